@@ -29,7 +29,7 @@ VERBS = {
     "backup": _LazyCommand("ops.cluster.backup:backup", "Make a verified backup of a running or stopped cluster."),
     "chat": _LazyCommand("ops.chat.command:chat", "Send group messages and manage group membership."),
     "config": _LazyCommand("ops.cluster.configuration:config", "Show or validate a configuration."),
-    "demo": _LazyCommand("ops.lab.demo:demo", "Run the reference load on a cluster and print a summary."),
+    "demo": _LazyCommand("ops.lab.demo:demo", "Run the reference load, or a narrated failure, on a new cluster."),
     "drill": _LazyCommand("ops.lab.drills.command:drill", "Inject a failure under load and measure the recovery."),
     "engine": _LazyCommand("ops.cluster.jetstream_setup:engine", "Store the log in a NATS JetStream stream."),
     "explain": _LazyCommand("ops.rooms.explain:explain", "Explain the result of a request."),

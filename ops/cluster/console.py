@@ -55,7 +55,7 @@ def _term_line(term: Mapping[str, Any], directory: Path) -> str:
     if not term["sample_rooms"]:
         return f"term: {term['name']}"
     command = pasteable_command("term open", [term["name"]], "--rooms FILE", pasteable_option("--dir", directory))
-    return f"term: {term['name']}, with sample rooms; load yours with `{command}`"
+    return f"term: {term['name']}, with sample rooms; load yours: `{command}`"
 
 
 def _print_chat(chat: Mapping[str, Any]) -> None:

@@ -1,4 +1,4 @@
-"""`aulario demo`: run a sample load on a new cluster, kill the primary halfway through, and check the logs."""
+"""`aulario demo`: run a sample load on a new cluster and kill its primary halfway, or run a narrated scenario."""
 
 from __future__ import annotations
 
@@ -24,6 +24,9 @@ from ops.cluster.launcher import interrupt_on_signals, running_cluster
 from ops.lab.consistency_check import at_rest, until
 from ops.lab.reference_load import draw_load
 from ops.lab.report.load_driver import LoadDriver, first_result_after_failover, opened_stage
+from ops.lab.report.translations import LANGUAGES
+from ops.lab.scenarios.cases import SCENARIOS
+from ops.lab.scenarios.runner import run_scenario
 from ops.lab.scratch_directory import free_base_port, scratch_directory
 from ops.log.audit import broken_rules, first_difference
 from ops.log.reader import opened
@@ -31,39 +34,63 @@ from ops.terminal.exit_codes import INTEGRITY, OK, REFUSED, UNREACHABLE, Command
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import JSON, TABLE, output_option, print_json, print_table
 from ops.terminal.streams import telling
+from ops.terminal.wrapping import echo
 from projections.rooms.history.latency import FinalReply
 
 SETTLED_WITHIN_S = 10.0
 COUNTED = {"ACCEPTED": "accepted", "DENIED": "denied", "CANCELED": "canceled"}
-COLUMNS = (
-    "faculty", "pattern", "programs", "accepted", "denied", "canceled", "unknown",
-    "classrooms", "labs", "mobile labs", "mean ms",
-)  # fmt: skip
+COLUMNS = ("faculty", "pattern", "accepted", "classrooms", "labs", "mobile", "mean ms")
 
 
 @click.command()
+@click.argument("scenario", type=click.Choice(list(SCENARIOS), case_sensitive=False), required=False)
 @click.option("--seed", type=click.IntRange(0), help="Seed for the generated requests (default: random, and printed).")
 @click.option("--dir", "directory", type=click.Path(file_okay=False, path_type=Path),
               help="Create the cluster in this new directory and keep it.")  # fmt: skip
+@click.option("--language", type=click.Choice(LANGUAGES), help="Language of a scenario's narration (default: en).")
 @output_option(TABLE, JSON)
-def demo(seed: int | None, directory: Path | None, output: str) -> None:
-    """Run the reference load on a new cluster: ten faculties with five programs each, using both messaging patterns.
+def demo(scenario: str | None, seed: int | None, directory: Path | None, language: str | None, output: str) -> None:
+    """Run the reference load, or one narrated scenario, on a new cluster.
 
+    In the reference load, ten faculties with five programs each request rooms, using both messaging patterns.
     The primary is killed after half of the results. At the end, the logs of both servers are checked and
     the command that shows the rooms in a browser is printed.
     Exits with 4 if a result was lost, a room was granted twice or the logs differ, and with 3 if a program
     never received its result.
 
+    A scenario prints what the programs, the processes and the log did, and exits with 1 if that was not as expected:
+
+    \b
+    expiry  A faculty never answers a proposal, so its hold expires.
+    cp5     The primary fails right after a request is sent.
+    cp10    A faculty's connections are cut and restored.
+    cp11    A client with an unknown key tries every kind of port.
+
     \b
     Examples:
       aulario demo
       aulario demo --seed 42 -o json
+      aulario demo cp5
+      aulario demo expiry --language es
     """
+    if scenario is None:
+        if language is not None:
+            raise click.UsageError("--language requires a scenario, as in `aulario demo cp5 --language es`")
+        _run_reference_load(seed, directory, output)
+        return
+    if seed is not None:
+        raise click.UsageError("--seed is for the reference load; a scenario always sends the same requests")
+    interrupt_on_signals()
+    with _directory(directory, keep=False) as cluster_dir:
+        run_scenario(scenario, cluster_dir, language or "en", output)
+
+
+def _run_reference_load(seed: int | None, directory: Path | None, output: str) -> None:
     began_s = time.monotonic()
     seed = secrets.randbits(32) if seed is None else seed
     interrupt_on_signals()
     click.echo(f"seed {seed}", err=True)
-    with _directory(directory) as cluster_dir:
+    with _directory(directory, keep=True) as cluster_dir:
         config = prepare(cluster_dir, base_port=free_base_port(), pattern=BOTH, one_round_trip=False, overrides={})
         with running_cluster(cluster_dir, config, shared=True) as cluster, opened_stage(cluster) as stage:
             click.echo(f"ready after {time.monotonic() - began_s:.1f} s: {len(config.servers)} servers, witness, "
@@ -78,11 +105,24 @@ def demo(seed: int | None, directory: Path | None, output: str) -> None:
             print_json(summary)
         else:
             print_table(_rows(stage), COLUMNS)
-            for key, value in summary.items():
-                click.echo(f"{key:<14} {value}")
+            for line in _summary_lines(summary, outcome):
+                echo(line)
     if exit_code != OK:
         raise CommandExit(outcome, exit_code)
     click.echo(f"to see these rooms in a browser: {_up_command(cluster_dir)}", err=True)
+
+
+def _summary_lines(summary: Mapping[str, Any], outcome: str) -> Iterator[str]:
+    results = ", ".join(f"{summary[name]} {name}" for name in (*COUNTED.values(), "unknown"))
+    yield f"results   {summary['programs']} programs: {results}"
+    if summary["failover_ms"] is None:
+        yield "failover  not measured: no result could be attributed to the killed primary's successor"
+    else:
+        yield f"failover  {summary['failover_ms']:.0f} ms from the kill to the first result of the new primary"
+    logs = "equal" if summary["logs_equal"] else "different"
+    findings = f"{summary['lost']} results lost, {summary['duplicates']} duplicates, {summary['violations']} violations"
+    yield f"logs      {logs} on both servers; {findings}"
+    yield f"verdict   {outcome} ({summary['seconds']:.1f} s)"
 
 
 def _up_command(cluster_dir: Path) -> str:
@@ -103,8 +143,8 @@ def _verdict(summary: Mapping[str, Any]) -> tuple[str, int]:
 
 
 @contextmanager
-def _directory(requested: Path | None) -> Iterator[Path]:
-    """Yield the requested directory, or a temporary one that is removed only if the demo is interrupted."""
+def _directory(requested: Path | None, *, keep: bool) -> Iterator[Path]:
+    """Yield the requested directory, or a temporary one that stays after a failure, and after success if `keep`."""
     if requested is not None:
         if is_cluster(requested.absolute()):
             raise CommandExit(f"{requested} already contains a cluster: give the demo a new directory", REFUSED)
@@ -112,7 +152,7 @@ def _directory(requested: Path | None) -> Iterator[Path]:
         return
     with scratch_directory("demo") as scratch:
         yield scratch.path
-        scratch.is_kept = True  # the final output line refers to this directory
+        scratch.is_kept = keep
 
 
 def run_load(stage: LoadDriver, wishes: Sequence[RequestToSend]) -> float | None:
@@ -175,10 +215,9 @@ def _rows(stage: LoadDriver) -> Iterator[dict[str, Any]]:
         yield {
             "faculty": f"{faculty.id} {faculty.name}",
             "pattern": faculty.pattern,
-            "programs": len(faculty_results),
-            **{name: statuses[name] for name in (*COUNTED.values(), "unknown")},
+            "accepted": f"{statuses['accepted']} of {len(faculty_results)}",
             "classrooms": sum(len(seen.classrooms) for seen in granted),
             "labs": sum(len(seen.labs) for seen in granted),
-            "mobile labs": sum(len(seen.mobile) for seen in granted),
+            "mobile": sum(len(seen.mobile) for seen in granted),
             "mean ms": round(sum(results.us for results in faculty_results) / 1_000 / len(faculty_results), 1),
         }

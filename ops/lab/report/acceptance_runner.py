@@ -37,6 +37,13 @@ SEEN_WITHIN_S: Final = 20.0
 POLL_S: Final = 0.02
 CUT_MS: Final = 700
 
+StepObserver = Callable[..., None]
+"""Called with the name and the details of each fault that a case injects, so that `aulario demo` can narrate it."""
+
+
+def _ignore_step(_name: str, **_details: object) -> None:
+    pass
+
 
 def cp1(stage: LoadDriver) -> AcceptanceResult:
     """Check that three programs of one faculty each get 7 classrooms and 2 labs."""
@@ -94,17 +101,20 @@ def cp4(stage: LoadDriver) -> AcceptanceResult:
                  "after": statuses[4]})  # fmt: skip
 
 
-def cp5(stage: LoadDriver) -> AcceptanceResult:
+def cp5(stage: LoadDriver, on_step: StepObserver = _ignore_step) -> AcceptanceResult:
     """Check that a request is confirmed exactly once if the primary freezes before reading it and is then killed."""
     faculty, primary = stage.config.faculties[1], stage.replaceable_primary()
     stage.kill(primary, signal.SIGSTOP)
+    on_step("frozen", server=primary["name"])
 
     def kill_primary() -> None:
         _until(lambda: ((fetch_status(faculty.http) or {}).get("in_flight") or 0) > 0)
         stage.kill(primary)
+        on_step("killed", server=primary["name"])
 
     with _in_background(kill_primary):
         [result] = stage.ask(_requests(faculty, _term("CP5"), (7, 2)), 1)
+    on_step("restarted", server=primary["name"])
     stage.heal(primary["name"])
     _await_quiescence(stage)
     times = _times_confirmed(stage, result)
@@ -152,22 +162,26 @@ def cp9(steps: Sequence[ConcurrencyStep], told: Sequence[FinalReply], *, alive: 
                  "lost": lost, "missing": missing, "p99": round(worst_us / 1_000), "alive": alive})  # fmt: skip
 
 
-def cp10(stage: LoadDriver, directory: Path) -> AcceptanceResult:
+def cp10(stage: LoadDriver, directory: Path, on_step: StepObserver = _ignore_step) -> AcceptanceResult:
     """Check that a request is confirmed exactly once if its reply is lost and the connection drops and recovers.
 
     The faculty is restarted behind TCP relays to simulate the failure.
     """
     faculty = stage.faculties("async")[-1]
     request = ProgramRequest(next(iter(faculty.programs.values()), "CP10"), 7, 2, _term("CP10"), str(uuid4()))
+    on_step("relayed", faculty=faculty.id)
     with _relayed(stage, faculty, directory) as (to_requests, to_heartbeats):
         for relay in to_requests:
             relay.hold(Direction.DOWN)
+        on_step("replies_held", faculty=faculty.id)
 
         def cut_and_restore() -> None:
             _until(lambda: any(event["type"] == "Reserved" for event in _events_of(stage, request.transaction_id)))
             for relay in (*to_requests, *to_heartbeats):
                 relay.cut()
+            on_step("cut", faculty=faculty.id)
             time.sleep(CUT_MS / 1_000)
+            on_step("restored")
             for relay in (*to_requests, *to_heartbeats):
                 relay.hold()
                 relay.restore()

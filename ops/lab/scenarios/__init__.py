@@ -1,0 +1,1 @@
+"""The narrated scenarios of `aulario demo`."""

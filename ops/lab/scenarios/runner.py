@@ -1,0 +1,67 @@
+"""Run one scenario on a new cluster and print its narration."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import click
+
+from nodes.config.cluster import BOTH
+from ops.cluster.directory import prepare
+from ops.cluster.launcher import running_cluster
+from ops.lab.report.load_driver import opened_stage
+from ops.lab.scenarios.cases import SCENARIOS
+from ops.lab.scenarios.timeline import Step, Timeline, texts_in
+from ops.lab.scratch_directory import free_base_port
+from ops.terminal.exit_codes import REFUSED, CommandExit
+from ops.terminal.output import JSON, print_json
+from ops.terminal.wrapping import echo
+
+
+class _Narrator:
+    """Put steps into words, and print them at once if `is_printing`."""
+
+    def __init__(self, texts: Mapping[str, Any], *, is_printing: bool) -> None:
+        self.lines: list[dict[str, Any]] = []
+        self._texts = texts
+        self._is_printing = is_printing
+        self._began_us: int | None = None
+
+    def say(self, text: str) -> None:
+        if self._is_printing:
+            echo(text)
+
+    def show(self, step: Step) -> None:
+        if self._began_us is None:
+            self._began_us = step.wall_us
+        seconds = (step.wall_us - self._began_us) / 1e6
+        kind, _, actor_id = step.actor.partition("-")
+        actor = self._texts["actor"][kind].format(id=actor_id)
+        text = self._texts["step"][step.name].format_map(step.values)
+        self.lines.append({"seconds": round(seconds, 3), "actor": step.actor, "step": step.name, "text": text})
+        self.say(f"{seconds:6.2f} s  {actor:<10}  {text}")
+
+
+def run_scenario(name: str, directory: Path, language: str, output: str) -> None:
+    """Run a scenario in a new cluster directory. Raise `CommandExit` if the expected thing did not happen."""
+    texts = texts_in(language)
+    narrator = _Narrator(texts, is_printing=output != JSON)
+    base_port = free_base_port()
+    config = prepare(directory, base_port=base_port, faculties=2, pattern=BOTH, one_round_trip=False, overrides={})
+    narrator.say(texts["title"][name])
+    narrator.say(texts["expected"].format(text=texts["expectation"][name]))
+    click.echo(texts["starting"], err=True)
+    with running_cluster(directory, config) as cluster, opened_stage(cluster) as driver:
+        primary = driver.primary()
+        timeline = Timeline(driver, directory, narrator.show)
+        timeline.record("ready", primary=primary["name"], epoch=primary["epoch"])
+        narrator.say("")
+        outcome = SCENARIOS[name](driver, timeline, directory)
+    observed = texts["observed"][outcome.summary].format_map(outcome.values)
+    narrator.say(f"\n{observed}\n{texts['passed' if outcome.passed else 'failed']}")
+    if output == JSON:
+        print_json({"scenario": name, "passed": outcome.passed, "observed": observed, "steps": narrator.lines})
+    if not outcome.passed:
+        raise CommandExit(f"scenario {name} did not end as expected", REFUSED)

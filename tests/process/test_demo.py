@@ -1,0 +1,71 @@
+"""`aulario demo` narrates what really happened, fails if it was not as expected, and fits a screen."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+import sys
+
+import pytest
+
+from tests.process.running_cluster import environ
+from tests.unit.ops.command import aulario, json_lines
+from tests.waiting import WITHIN_S
+
+SLOW = {"AULARIO_TIMING_PROFILE": "slow"}
+STEPS = {
+    "expiry": "reserve Reserved proposal request Denied result Expired late_answer reply Reserved Confirmed result",
+    "cp5": "frozen request killed failover server_changed Reserved Confirmed result restarted InSyncChanged",
+    "cp10": "replies_held request Reserved cut restored Confirmed result",
+    "cp11": f"unknown_key {'refused ' * 7} allowed_key request Reserved Confirmed result",
+}
+
+
+@pytest.mark.parametrize("scenario", STEPS)
+def test_scenario_narrates_its_steps_in_order_and_cites_real_events(scenario, tmp_path):
+    finished = aulario("demo", scenario, "--dir", tmp_path, "--language", "es", "-o", "json", environ=SLOW)
+    assert finished.returncode == 0, finished.stdout + finished.stderr
+    [narration] = json_lines(finished.stdout)
+    steps = narration["steps"]
+    remaining = iter(step["step"] for step in steps)
+    assert all(name in remaining for name in STEPS[scenario].split()), steps
+    assert max(len(f"  0.00 s  servidor a  {step['text']}") for step in steps) <= 100
+    assert len(narration["observed"]) <= 100
+
+    events = json_lines(aulario("log", "export", tmp_path / "server-b").stdout)
+    logged = {f"log-{event['seq']}": event["type"] for event in events}
+    for step in steps:
+        if step["actor"].startswith("log-"):
+            assert step["text"].startswith(f"{logged[step['actor']]}: ")
+
+
+@pytest.mark.parametrize(
+    ("scenario", "settings", "observed"),
+    [
+        ("expiry", {"AULARIO_TIMING_ACK_TIMEOUT_MS": "1"}, "Other program: "),
+        ("cp11", {"AULARIO_SECURITY": "none"}, "does not check keys"),
+    ],
+)
+def test_scenario_exits_with_1_if_the_expected_thing_does_not_happen(scenario, settings, observed, tmp_path):
+    finished = aulario("demo", scenario, "--dir", tmp_path, environ=SLOW | settings)
+    assert finished.returncode == 1, finished.stdout + finished.stderr
+    assert observed in finished.stdout
+    assert finished.stdout.endswith("Result: NOT as expected.\n")
+
+
+def test_summary_of_the_reference_load_fits_one_screen_and_agrees_with_the_log(tmp_path):
+    command = [sys.executable, "-m", "ops.cli", "demo", "--seed", "7", "--dir", "new"]
+    in_terminal = [sys.executable, "-c", "import pty, sys; sys.exit(pty.spawn(sys.argv[1:]) != 0)", *command]
+    finished = subprocess.run(
+        in_terminal, cwd=tmp_path, env=environ(SLOW | {"COLUMNS": "100"}), stdin=subprocess.DEVNULL,
+        capture_output=True, text=True, timeout=WITHIN_S, check=False,
+    )  # fmt: skip
+    assert finished.returncode == 0, finished.stdout
+    *summary, _command_with_long_path = finished.stdout.splitlines()
+    assert len(summary) < 24
+    assert max(map(len, summary)) <= 100
+
+    events = json_lines(aulario("log", "export", tmp_path / "new/server-b").stdout)
+    confirmed = sum(event["type"] == "Confirmed" for event in events)
+    assert f"50 programs: {confirmed} accepted" in finished.stdout
+    assert sum(map(int, re.findall(r"(\d) of 5", finished.stdout))) == confirmed
