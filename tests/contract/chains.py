@@ -1,4 +1,4 @@
-"""Chains of batches to store, made from nothing but their place."""
+"""Deterministic chains of batches for storage tests."""
 
 from collections.abc import Sequence
 
@@ -24,5 +24,5 @@ def chain(count: int, after: LogHead = EMPTY, *, events: int = 3, body_bytes: in
 
 
 def datas(batches: Sequence[Batch]) -> list[bytes]:
-    """The bytes of `batches`: what two logs must have in common."""
+    """Return the encoded bytes of each batch."""
     return [batch.data for batch in batches]

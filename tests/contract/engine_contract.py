@@ -1,6 +1,4 @@
-"""What an engine must do for the servers whose log it holds (es.external_log.replica). The tests of each engine inherit
-this suite.
-"""
+"""The contract of an external log engine (es.external_log.replica). Each engine's tests inherit this suite."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
@@ -21,16 +19,16 @@ class Engine(ABC):
     """An engine with an empty log."""
 
     @abstractmethod
-    def tell(self, server: str, message: Frame | Fetch) -> None:
-        """A server asks."""
+    def send(self, server: str, message: Frame | Fetch) -> None:
+        """Send a request from a server to the engine."""
 
     @abstractmethod
-    def hear(self, server: str) -> Message:
-        """The next answer that it gets."""
+    def receive(self, server: str) -> Message:
+        """Return the server's next reply."""
 
     @abstractmethod
-    def forget(self) -> None:
-        """The engine comes back from a copy of its first batch."""
+    def restore_old_copy(self) -> None:
+        """Restore the engine from a copy that has only the first batch."""
 
 
 def append(batch: Batch) -> Frame:
@@ -41,28 +39,28 @@ def read(after: LogHead = EMPTY) -> Fetch:
     return Fetch(CLUSTER, EPOCH, Member("a", "1"), after.seq, after.hash)
 
 
-def stands(batch: Batch) -> Ack:
+def ack_of(batch: Batch) -> Ack:
     return Ack(CLUSTER, EPOCH, ENGINE, batch.last_seq, batch.hash)
 
 
-def answers(engine: Engine, server: str, *asked: Frame | Fetch) -> list[Message]:
-    for message in asked:
-        engine.tell(server, message)
-    return [engine.hear(server) for _ in asked]
+def answers(engine: Engine, server: str, *messages: Frame | Fetch) -> list[Message]:
+    for message in messages:
+        engine.send(server, message)
+    return [engine.receive(server) for _ in messages]
 
 
-def what_follows(engine: Engine, server: str, after: LogHead = EMPTY) -> list[bytes]:
-    """What a server reads up to the end."""
-    found: list[bytes] = []
+def read_all(engine: Engine, server: str, after: LogHead = EMPTY) -> list[bytes]:
+    """Return the encoded batches that a server reads after `after`."""
+    batches: list[bytes] = []
     while True:
         (answer,) = answers(engine, server, read(after))
         assert isinstance(answer, Batches)
         assert (answer.after_seq, answer.hash) == (after.seq, after.hash)
         if not answer.batches:
             assert answer.head_seq == answer.commit_seq == after.seq
-            return found
-        found += answer.batches
-        after = head_of(decode_batch(found[-1]))
+            return batches
+        batches += answer.batches
+        after = head_of(decode_batch(batches[-1]))
 
 
 class EngineContract(ABC):
@@ -71,41 +69,43 @@ class EngineContract(ABC):
     def engine(self) -> Engine: ...
 
     def fill(self, engine: Engine, server: str, batches: Sequence[Batch]) -> None:
-        assert answers(engine, server, read(), *map(append, batches))[1:] == [stands(batch) for batch in batches]
+        assert answers(engine, server, read(), *map(append, batches))[1:] == [ack_of(batch) for batch in batches]
 
-    def test_a_batch_stands_after_the_one_that_it_follows(self, engine: Engine) -> None:
+    def test_appended_batches_are_read_back_in_order(self, engine: Engine) -> None:
         batches = chain(300)
         self.fill(engine, "a", batches)
-        assert what_follows(engine, "b") == datas(batches)
-        assert what_follows(engine, "b", head_of(batches[7])) == datas(batches[8:])
+        assert read_all(engine, "b") == datas(batches)
+        assert read_all(engine, "b", head_of(batches[7])) == datas(batches[8:])
 
-    def test_of_two_batches_after_the_same_one_the_engine_takes_one(self, engine: Engine) -> None:
+    def test_only_one_of_two_competing_appends_is_accepted(self, engine: Engine) -> None:
         end = EMPTY
         for epoch in range(1, 2 * ROUNDS, 2):
-            ours, others = chain(2, after=end, epoch=epoch), chain(2, after=end, epoch=epoch + 1)
+            batches_a, batches_b = chain(2, after=end, epoch=epoch), chain(2, after=end, epoch=epoch + 1)
             for server in "ab":
-                assert what_follows(engine, server, end) == []
-            for server, batches in ("a", ours), ("b", others):
+                assert read_all(engine, server, end) == []
+            for server, batches in ("a", batches_a), ("b", batches_b):
                 for batch in batches:
-                    engine.tell(server, append(batch))
-            heard = {"a": engine.hear("a"), "b": engine.hear("b")}
-            winner, loser = ("a", "b") if heard["b"] == REFUSED else ("b", "a")
-            won = ours if winner == "a" else others
-            assert heard == {winner: stands(won[0]), loser: REFUSED}
-            assert engine.hear(winner) == stands(won[1])
-            assert what_follows(engine, loser, end) == datas(won), "what built on a refused batch was dropped"
-            end = head_of(won[1])
+                    engine.send(server, append(batch))
+            replies = {"a": engine.receive("a"), "b": engine.receive("b")}
+            winner, loser = ("a", "b") if replies["b"] == REFUSED else ("b", "a")
+            winning_batches = batches_a if winner == "a" else batches_b
+            assert replies == {winner: ack_of(winning_batches[0]), loser: REFUSED}
+            assert engine.receive(winner) == ack_of(winning_batches[1])
+            assert read_all(engine, loser, end) == datas(winning_batches), "what built on a refused batch was dropped"
+            end = head_of(winning_batches[1])
 
-    def test_a_log_that_was_put_back_to_an_older_state_takes_what_it_lacks(self, engine: Engine) -> None:
+    def test_engine_restored_from_an_old_copy_accepts_the_missing_batches(self, engine: Engine) -> None:
         batches = chain(3)
         self.fill(engine, "a", batches)
-        engine.forget()
+        engine.restore_old_copy()
         first, end = head_of(batches[0]), head_of(batches[-1])
         for server in "bc":
             assert answers(engine, server, read(end)) == [
                 Batches(CLUSTER, EPOCH, first.seq, first.seq, first.hash, first.seq, ())
             ]
         for server in "bc":
-            missing = batches[1:]
-            assert answers(engine, server, *map(append, missing)) == [stands(batch) for batch in missing]
-        assert what_follows(engine, "d") == datas(batches)
+            missing_batches = batches[1:]
+            assert answers(engine, server, *map(append, missing_batches)) == [
+                ack_of(batch) for batch in missing_batches
+            ]
+        assert read_all(engine, "d") == datas(batches)

@@ -15,27 +15,27 @@ from es.log.lmdb_log import LmdbLog
 from tests.contract.chains import chain
 
 
-def say(line: str) -> None:
+def print_line(line: str) -> None:
     sys.stdout.write(line + "\n")
     sys.stdout.flush()
 
 
 def main() -> None:
     log = LmdbLog.open(Path(sys.argv[1]))
-    writes, batches_a_write = int(sys.argv[2]), int(sys.argv[3])
-    say("open")
+    writes, batches_per_write = int(sys.argv[2]), int(sys.argv[3])
+    print_line("open")
     for _ in range(writes) if writes else itertools.count():
         try:
-            head = log.write(LogWrite(chain(batches_a_write, log.head(), body_bytes=200)))
+            head = log.write(LogWrite(chain(batches_per_write, log.head(), body_bytes=200)))
         except LogWriteFailed as failure:
-            say(f"failed {failure.code}")
-            again = "refused" if refuses(log) else "taken"
-            say(f"next {again}")
+            print_line(f"failed {failure.code}")
+            next_result = "refused" if refuses_writes(log) else "taken"
+            print_line(f"next {next_result}")
             return
-        say(str(head.seq))
+        print_line(str(head.seq))
 
 
-def refuses(log: LmdbLog) -> bool:
+def refuses_writes(log: LmdbLog) -> bool:
     try:
         log.write(LogWrite(records=[("promised", b"1")]))
     except LogWriteFailed:

@@ -1,6 +1,7 @@
-"""A `nats-server` for tests, alone, with its data in a directory of its own.
+"""A standalone `nats-server` for tests, with its own data directory.
 
-It has two accounts: one that may do everything, and one with the rights that docs/jetstream.md lists."""
+It has two users: one with full access, and one with the permissions that docs/jetstream.md lists.
+"""
 
 from __future__ import annotations
 
@@ -23,9 +24,11 @@ RIGHTS = {
     ),
     "subscribe": ("_INBOX.>", "S.beacon", "S.to.*"),
 }  # fmt: skip
-"""Of the servers of a cluster with the stream S."""
+"""The permissions that the servers of a cluster need for the stream S."""
 
-ALL_STREAMS = {kind: [re.sub(r"\bS\b(?!TREAM)", "*", one) for one in subjects] for kind, subjects in RIGHTS.items()}
+ALL_STREAMS = {
+    kind: [re.sub(r"\bS\b(?!TREAM)", "*", subject) for subject in subjects] for kind, subjects in RIGHTS.items()
+}
 TWO_ACCOUNTS = {"authorization": {"users": [
     {"user": "all", "password": "x"},
     {"user": "server", "password": "x", "permissions": ALL_STREAMS},
@@ -35,28 +38,36 @@ PROGRAM = Path(sys.executable).parent / "nats-server"
 
 
 class NatsServer:
-    """It listens on a port that the system has chosen, also after `restart`."""
+    """A NATS server on a free port, which it keeps across restarts."""
 
-    def __init__(self, place: Path, configuration: Mapping[str, Any] = TWO_ACCOUNTS) -> None:
-        self.place = place
-        (place / "nats.conf").write_text(json.dumps(configuration))
-        own = ("--config", place / "nats.conf", "--addr", "127.0.0.1", "--jetstream", "--store_dir", place / "data")
-        self._options = tuple(map(str, own))
-        self._process = self._started("--port", "-1", "--ports_file_dir", str(place))
-        ports = place / f"nats-server_{self._process.pid}.ports"
-        said = wait_for(lambda: ports.exists() and ports.read_text(), "it says where it listens")
-        self.url: str = json.loads(said)["nats"][0]
+    def __init__(self, directory: Path, configuration: Mapping[str, Any] = TWO_ACCOUNTS) -> None:
+        self.directory = directory
+        (directory / "nats.conf").write_text(json.dumps(configuration))
+        options = (
+            "--config",
+            directory / "nats.conf",
+            "--addr",
+            "127.0.0.1",
+            "--jetstream",
+            "--store_dir",
+            directory / "data",
+        )
+        self._options = tuple(map(str, options))
+        self._process = self._spawn("--port", "-1", "--ports_file_dir", str(directory))
+        ports = directory / f"nats-server_{self._process.pid}.ports"
+        ports_json = wait_for(lambda: ports.exists() and ports.read_text(), "the ports file")
+        self.url: str = json.loads(ports_json)["nats"][0]
 
-    def _started(self, *options: str) -> subprocess.Popen[bytes]:
-        with (self.place / "nats.log").open("ab") as log:
+    def _spawn(self, *options: str) -> subprocess.Popen[bytes]:
+        with (self.directory / "nats.log").open("ab") as log:
             return subprocess.Popen([PROGRAM, *self._options, *options], stdout=log, stderr=log)
 
     def url_of(self, user: str) -> str:
-        """For one of the two accounts."""
+        """Return the URL with a user's credentials."""
         return self.url.replace("//", f"//{user}:x@")
 
     def reload(self, configuration: Mapping[str, Any]) -> None:
-        (self.place / "nats.conf").write_text(json.dumps(configuration))
+        (self.directory / "nats.conf").write_text(json.dumps(configuration))
         self._process.send_signal(signal.SIGHUP)
 
     def freeze(self) -> None:
@@ -71,4 +82,4 @@ class NatsServer:
         self._process.wait()
 
     def start(self) -> None:
-        self._process = self._started("--port", self.url.rpartition(":")[2])
+        self._process = self._spawn("--port", self.url.rpartition(":")[2])

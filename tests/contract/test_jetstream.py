@@ -1,4 +1,4 @@
-"""A stream of NATS JetStream follows the contract of engines."""
+"""NATS JetStream satisfies the engine contract."""
 
 import asyncio
 import json
@@ -26,7 +26,7 @@ from nodes.jetstream.stream import LogStream
 from nodes.process.loop import Loop
 from ops.lab.scratch_directory import free_base_port
 from tests.contract.chains import chain, datas
-from tests.contract.engine_contract import CLUSTER, Engine, EngineContract, append, read, stands, what_follows
+from tests.contract.engine_contract import CLUSTER, Engine, EngineContract, ack_of, append, read, read_all
 from tests.contract.nats_server import TWO_ACCOUNTS, NatsServer
 from tests.process.running_cluster import wait_for
 from tests.unit.ops.command import aulario
@@ -35,7 +35,7 @@ from tests.waiting import WITHIN_S
 NUMBERS = count()
 
 
-class Waiting:
+class IdleParticipant:
     """A participant that only listens."""
 
     def deadline(self) -> None:
@@ -45,24 +45,24 @@ class Waiting:
 
 
 class Peer:
-    """The link of one server."""
+    """One server's link to JetStream."""
 
     def __init__(self, config: ClusterConfig, server: str) -> None:
         self.loop = Loop()
-        self.heard: deque[Message] = deque()
-        own = replace(config.servers[0], name=server)
+        self.received: deque[Message] = deque()
+        server_config = replace(config.servers[0], name=server)
         self.replica = SimpleNamespace(trouble=None)
-        self.link = JetStreamLink(config, own, self.loop, self.replica, self._deliver)  # type: ignore[arg-type]
+        self.link = JetStreamLink(config, server_config, self.loop, self.replica, self._deliver)  # type: ignore[arg-type]
 
     def _deliver(self, message: Message, sender: str, now: ClockReading) -> None:
-        self.heard.append(message)
+        self.received.append(message)
 
-    def until(self, fact: Callable[[], Any]) -> None:
-        while not fact():
-            self.loop.turn(Waiting())
+    def until(self, condition: Callable[[], Any]) -> None:
+        while not condition():
+            self.loop.turn(IdleParticipant())
 
     def trouble(self) -> str:
-        """What the replica is told."""
+        """Return the problem that the link reports to the replica, or an empty string."""
         self.link.tick(self.loop.clock())
         return self.replica.trouble or ""
 
@@ -74,19 +74,19 @@ class Peer:
 class RealEngine(Engine):
     def __init__(self, nats: NatsServer) -> None:
         self.engine = JetStreamConfig((nats.url_of("all"),), f"stream-{next(NUMBERS)}", replicas=1)
-        of_servers = replace(self.engine, urls=(nats.url_of("server"),))
-        self.config = replace(one_host(Path("/"), cluster_id=CLUSTER), engine=of_servers)
+        server_engine = replace(self.engine, urls=(nats.url_of("server"),))
+        self.config = replace(one_host(Path("/"), cluster_id=CLUSTER), engine=server_engine)
         self.peers: dict[str, Peer] = {}
         self.manage(lambda stream: stream.create())
 
-    def manage(self, act: Callable[[LogStream], Coroutine[Any, Any, Any]]) -> None:
+    def manage(self, action: Callable[[LogStream], Coroutine[Any, Any, Any]]) -> None:
         async def managed() -> None:
             async def on_error(error: Exception) -> None:
                 raise error
 
             stream = LogStream(self.engine, "test", on_error)
             await stream.connect()
-            await act(stream)
+            await action(stream)
             await stream.close()
 
         asyncio.run(managed())
@@ -96,26 +96,26 @@ class RealEngine(Engine):
             self.peers[server] = Peer(self.config, server)
         return self.peers[server]
 
-    def tell(self, server: str, message: Frame | Fetch) -> None:
+    def send(self, server: str, message: Frame | Fetch) -> None:
         link = self.peer(server).link
         if isinstance(message, Fetch):
             link.tell(SendMessage(ENGINE.node, message))
         else:
             link.publish(PublishFrame(message))
 
-    def hear(self, server: str) -> Message:
+    def receive(self, server: str) -> Message:
         peer = self.peer(server)
-        peer.until(lambda: peer.heard)
-        return peer.heard.popleft()
+        peer.until(lambda: peer.received)
+        return peer.received.popleft()
 
-    def forget(self) -> None:
-        async def again(stream: LogStream) -> None:
+    def restore_old_copy(self) -> None:
+        async def recreate(stream: LogStream) -> None:
             first, _ = await stream.read(0)
             await stream.nats.jetstream().delete_stream(stream.name)
             await stream.create()
             assert await stream.append(first[0], 0)
 
-        self.manage(again)
+        self.manage(recreate)
 
     def close(self) -> None:
         for peer in self.peers.values():
@@ -135,34 +135,36 @@ class TestJetStream(EngineContract):
         with closing(RealEngine(nats)) as engine:
             yield engine
 
-    def test_a_lost_confirmation_is_found_out(self, engine: RealEngine, nats: NatsServer) -> None:
+    def test_append_is_acknowledged_after_its_confirmation_timed_out(
+        self, engine: RealEngine, nats: NatsServer
+    ) -> None:
         first, second = chain(2)
         self.fill(engine, "a", [first])
         nats.freeze()
-        engine.tell("a", append(second))
+        engine.send("a", append(second))
         link = engine.peer("a").link
         wait_for(lambda: link.ignored["engine silent"], "no confirmation comes")
         nats.thaw()
-        assert engine.hear("a") == stands(second)
-        assert what_follows(engine, "b") == [first.data, second.data]
+        assert engine.receive("a") == ack_of(second)
+        assert read_all(engine, "b") == [first.data, second.data]
 
-    def test_a_lost_connection_is_a_trouble_until_it_is_back(self, engine: RealEngine, nats: NatsServer) -> None:
+    def test_lost_connection_is_reported_until_it_is_restored(self, engine: RealEngine, nats: NatsServer) -> None:
         self.fill(engine, "a", chain(1))
         nats.stop()
-        wait_for(engine.peer("a").trouble, "it says what is wrong")
+        wait_for(engine.peer("a").trouble, "the link reports the outage")
         nats.start()
-        wait_for(lambda: not engine.peer("a").trouble(), "nothing is wrong, though the server has nothing to ask")
+        wait_for(lambda: not engine.peer("a").trouble(), "the idle link recovers")
 
-    def ends_with(self, engine: RealEngine, why: str, **other: Any) -> None:
-        """A server that reads from another place ends, and says so."""
+    def assert_config_error(self, engine: RealEngine, message: str, **settings: Any) -> None:
+        """Check that a server with these engine settings stops with a ConfigError."""
         assert engine.config.engine is not None
-        peer = Peer(replace(engine.config, engine=replace(engine.config.engine, **other)), "a")
+        peer = Peer(replace(engine.config, engine=replace(engine.config.engine, **settings)), "a")
         peer.link.tell(SendMessage(ENGINE.node, read()))
-        with closing(peer), pytest.raises(ConfigError, match=why):
-            peer.until(lambda: peer.heard)
+        with closing(peer), pytest.raises(ConfigError, match=message):
+            peer.until(lambda: peer.received)
 
-    def test_wrong_credentials_end_a_server(self, engine: RealEngine, nats: NatsServer) -> None:
-        self.ends_with(engine, "engine.credentials: .*Authorization Violation", urls=(nats.url_of("nobody"),))
+    def test_wrong_credentials_stop_the_server(self, engine: RealEngine, nats: NatsServer) -> None:
+        self.assert_config_error(engine, "engine.credentials: .*Authorization Violation", urls=(nats.url_of("nobody"),))
 
     def configure(self, engine: RealEngine, **settings: Any) -> None:
         """Create the stream again, with some settings changed."""
@@ -193,9 +195,11 @@ class TestJetStream(EngineContract):
             ({"discard": "old", "storage": "memory"}, "discard = new, not old; storage = file, not memory"),
         ],
     )
-    def test_an_unsafe_stream_ends_a_server(self, engine: RealEngine, settings: dict[str, Any], message: str) -> None:
+    def test_unsafe_stream_settings_stop_the_server(
+        self, engine: RealEngine, settings: dict[str, Any], message: str
+    ) -> None:
         self.configure(engine, **settings)
-        self.ends_with(engine, f"engine.stream: the stream '{engine.engine.stream}' must have {message}")
+        self.assert_config_error(engine, f"engine.stream: the stream '{engine.engine.stream}' must have {message}")
 
     def test_engine_fill_names_the_wrong_setting(self, engine: RealEngine, tmp_path: Path) -> None:
         self.configure(engine, storage="memory")
@@ -210,7 +214,7 @@ class TestJetStream(EngineContract):
         self.configure(engine, max_bytes=1 << 30, max_msgs=100, max_msgs_per_subject=50, discard_new_per_subject=True)
         self.fill(engine, "a", chain(2))
 
-    def test_a_stream_that_has_dropped_messages_ends_a_server(self, engine: RealEngine) -> None:
+    def test_stream_that_dropped_messages_stops_the_server(self, engine: RealEngine) -> None:
         self.fill(engine, "a", chain(3))
         engine.peers.pop("a").close()
 
@@ -221,7 +225,7 @@ class TestJetStream(EngineContract):
                 await manager.update_stream(replace(config, max_msgs_per_subject=limit))
 
         engine.manage(limit_briefly)
-        self.ends_with(engine, "has only 2 of its 3 messages; delete it and run `aulario engine fill`")
+        self.assert_config_error(engine, "has only 2 of its 3 messages; delete it and run `aulario engine fill`")
 
     def test_copies_are_counted_from_the_stream_not_the_configuration(self, engine: RealEngine) -> None:
         engine.config = replace(engine.config, engine=replace(engine.engine, replicas=5))
@@ -255,12 +259,12 @@ class TestJetStream(EngineContract):
                 await receive(client, sid, subject, reply, data, headers)
 
         monkeypatch.setattr(Client, "_process_msg", lossy)
-        engine.tell("b", read())
-        first = engine.hear("b")
+        engine.send("b", read())
+        first = engine.receive("b")
         assert not to_drop
         assert list(first.batches) == datas(batches)[: len(first.batches)]
         assert (first.head_seq > first.commit_seq) == (len(first.batches) < 5), "the replica knows that more remains"
-        assert what_follows(engine, "b") == datas(batches)
+        assert read_all(engine, "b") == datas(batches)
 
     def test_a_server_reconnects_after_nats_has_rejected_it(self, engine: RealEngine, nats: NatsServer) -> None:
         first, second = chain(2)
@@ -273,24 +277,24 @@ class TestJetStream(EngineContract):
         finally:
             nats.reload(TWO_ACCOUNTS)
         wait_for(lambda: not peer.trouble(), "it reconnects")
-        engine.tell("a", append(second))
-        assert engine.hear("a") == stands(second)
-        assert what_follows(engine, "b") == datas([first, second])
-        engine.peer("b").link.tell(SendMessage("a", stands(first)))
-        assert engine.hear("a") == stands(first), "it has subscribed again"
+        engine.send("a", append(second))
+        assert engine.receive("a") == ack_of(second)
+        assert read_all(engine, "b") == datas([first, second])
+        engine.peer("b").link.tell(SendMessage("a", ack_of(first)))
+        assert engine.receive("a") == ack_of(first), "it has subscribed again"
 
     def test_an_idle_server_notices_that_the_stream_is_gone(self, engine: RealEngine) -> None:
         self.fill(engine, "a", chain(1))
         engine.manage(lambda stream: stream.nats.jetstream().delete_stream(stream.name))
         wait_for(lambda: "NATS has no stream" in engine.peer("a").trouble(), "it reports the outage")
 
-    def test_a_message_that_is_no_batch_ends_a_server(self, engine: RealEngine) -> None:
+    def test_non_batch_message_in_the_stream_stops_the_server(self, engine: RealEngine) -> None:
         engine.manage(lambda stream: stream.nats.jetstream().publish(f"{stream.name}.log", b"hello"))
-        self.ends_with(engine, "engine.stream: .* contains a message that is not a batch")
+        self.assert_config_error(engine, "engine.stream: .* contains a message that is not a batch")
 
-    def test_a_server_waits_for_a_missing_stream_and_says_so(self, engine: RealEngine) -> None:
+    def test_server_reports_a_missing_stream_and_waits_for_it(self, engine: RealEngine) -> None:
         engine.manage(lambda stream: stream.nats.jetstream().delete_stream(stream.name))
-        engine.tell("a", read())
+        engine.send("a", read())
         wait_for(lambda: "create it with `aulario engine fill`" in engine.peer("a").trouble(), "it names the remedy")
         engine.manage(lambda stream: stream.create())
-        assert what_follows(engine, "a") == []
+        assert read_all(engine, "a") == []

@@ -1,4 +1,4 @@
-"""What a log on disk must survive: other processes, a full map, a full disk, SIGKILL, failing flushes."""
+"""The LMDB log with concurrent processes, a full map, a full disk, SIGKILL and failing fsyncs."""
 
 import errno
 import os
@@ -38,11 +38,11 @@ def path(tmp_path: Path) -> Path:
 
 @pytest.fixture
 def writer(path: Path) -> Iterator[Callable[..., "subprocess.Popen[str]"]]:
-    """Starts tests.contract.log_writer, which has the log open when this returns."""
-    with ExitStack() as running:
+    """Yield a function that starts tests.contract.log_writer and waits until it has opened the log."""
+    with ExitStack() as stack:
 
         def start(
-            where: Path = path, *, writes: int = 0, batches: int = 1, prefix: tuple[str, ...] = (),
+            log_path: Path = path, *, writes: int = 0, batches: int = 1, prefix: tuple[str, ...] = (),
             file_bytes_max: int | None = None,
         ) -> "subprocess.Popen[str]":  # fmt: skip
             def limit() -> None:
@@ -55,13 +55,13 @@ def writer(path: Path) -> Iterator[Callable[..., "subprocess.Popen[str]"]]:
                 sys.executable,
                 "-m",
                 "tests.contract.log_writer",
-                str(where),
+                str(log_path),
                 str(writes),
                 str(batches),
             ]
             process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, cwd=ROOT, preexec_fn=limit)
-            running.enter_context(process)
-            running.callback(process.kill)
+            stack.enter_context(process)
+            stack.callback(process.kill)
             assert process.stdout is not None
             assert process.stdout.readline() == "open\n"
             return process
@@ -69,12 +69,12 @@ def writer(path: Path) -> Iterator[Callable[..., "subprocess.Popen[str]"]]:
         yield start
 
 
-def said(process: "subprocess.Popen[str]") -> list[str]:
+def output_lines(process: "subprocess.Popen[str]") -> list[str]:
     assert process.stdout is not None
     return process.stdout.read().split("\n")[:-1]
 
 
-def test_nobody_else_may_write_where_a_process_writes(
+def test_second_process_cannot_open_the_log_for_writing(
     path: Path, writer: Callable[..., "subprocess.Popen[str]"]
 ) -> None:
     process = writer()
@@ -87,13 +87,15 @@ def test_nobody_else_may_write_where_a_process_writes(
     LmdbLog.open(path).close()
 
 
-def test_a_second_log_in_one_process_is_refused_too(path: Path) -> None:
+def test_same_process_cannot_open_the_log_twice_for_writing(path: Path) -> None:
     with closing(LmdbLog.open(path)), pytest.raises(LogInUse, match=f"process {os.getpid()}$"):
         LmdbLog.open(path)
     LmdbLog.open(path).close()
 
 
-def test_others_read_while_a_process_writes(path: Path, writer: Callable[..., "subprocess.Popen[str]"]) -> None:
+def test_log_is_readable_while_another_process_writes(
+    path: Path, writer: Callable[..., "subprocess.Popen[str]"]
+) -> None:
     process = writer()
     assert process.stdout is not None
     with closing(LmdbLog.open(path, readonly=True)) as log:
@@ -110,8 +112,8 @@ def test_others_read_while_a_process_writes(path: Path, writer: Callable[..., "s
     assert (report.damage, report.structure_checked) == (None, False)
 
 
-def told_around_growth(log: LmdbLog, path: Path, *script: str) -> tuple[str, str]:
-    """What a reader in a process of its own prints before and after the log gets 600 events and a larger map."""
+def reader_output_around_growth(log: LmdbLog, path: Path, *script: str) -> tuple[str, str]:
+    """Return what a reader process prints before and after 600 new events grow the map."""
     command = [sys.executable, "-c", "\n".join(script), str(path)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=ROOT) as reader:
         assert reader.stdout is not None
@@ -124,7 +126,7 @@ def told_around_growth(log: LmdbLog, path: Path, *script: str) -> tuple[str, str
 def test_a_reader_adopts_a_map_that_the_writer_has_grown(path: Path) -> None:
     shutil.rmtree(path)
     with closing(LmdbLog.create(path, IDENTITY)) as log:
-        assert told_around_growth(
+        assert reader_output_around_growth(
             log, path,
             "import sys; from pathlib import Path; from es.log.lmdb_log import LmdbLog",
             "log = LmdbLog.open(Path(sys.argv[1]), readonly=True)",
@@ -135,7 +137,7 @@ def test_a_reader_adopts_a_map_that_the_writer_has_grown(path: Path) -> None:
 
 def test_the_map_may_grow_while_a_reader_opens_the_log(path: Path) -> None:
     with closing(LmdbLog.open(path)) as log:
-        assert told_around_growth(
+        assert reader_output_around_growth(
             log, path,
             "import sys; from pathlib import Path; from es.log import lmdb_log",
             "def opened(*arguments, open_environment=lmdb_log._open_environment):",
@@ -151,9 +153,9 @@ def test_a_full_map_grows_under_readers(tmp_path: Path) -> None:
     batches = chain(200, body_bytes=4_000)
     with closing(LmdbLog.create(tmp_path / "log", IDENTITY)) as log:
         iteration = log.batches()
-        for at in range(0, 200, 20):
-            log.write(LogWrite(batches[at : at + 20]))
-            assert next(iteration) == batches[at // 20]
+        for start in range(0, 200, 20):
+            log.write(LogWrite(batches[start : start + 20]))
+            assert next(iteration) == batches[start // 20]
         assert [*batches[:10], *iteration] == batches
     with closing(LmdbLog.open(tmp_path / "log")) as log:
         assert log.head() == head_of(batches[-1])
@@ -167,7 +169,7 @@ def test_the_map_does_not_move_under_a_read_transaction(tmp_path: Path, monkeypa
 
     def decode_slowly(data: bytes) -> Batch:
         reading.set()
-        grown.wait(timeout=0.2)  # would come at once if the writer did not wait for this transaction
+        grown.wait(timeout=0.2)  # would return at once if the writer did not wait for this transaction
         return decode_batch(data)
 
     batches = chain(300, body_bytes=4_000)
@@ -183,11 +185,11 @@ def test_the_map_does_not_move_under_a_read_transaction(tmp_path: Path, monkeypa
 
 
 def test_a_killed_reader_does_not_pin_pages_for_ever(tmp_path: Path) -> None:
-    pinning = "import sys, lmdb; txn = lmdb.open(sys.argv[1], readonly=True).begin(); print(flush=True); input()"
+    reader_script = "import sys, lmdb; txn = lmdb.open(sys.argv[1], readonly=True).begin(); print(flush=True); input()"
     batches = chain(10, body_bytes=4_000)
     with closing(LmdbLog.create(tmp_path / "log", IDENTITY)) as log:
         log.write(LogWrite(batches))
-        command = [sys.executable, "-c", pinning, str(tmp_path / "log")]
+        command = [sys.executable, "-c", reader_script, str(tmp_path / "log")]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as reader:
             assert reader.stdout is not None
             assert reader.stdout.readline() == b"\n"
@@ -197,20 +199,20 @@ def test_a_killed_reader_does_not_pin_pages_for_ever(tmp_path: Path) -> None:
     assert (tmp_path / "log" / DATA_FILE).stat().st_size <= 2 << 20
 
 
-def test_what_is_stored_past_the_head_is_not_written_over(path: Path) -> None:
-    intruding = "\n".join((
+def test_unexpected_batch_past_the_head_is_reported_as_damage(path: Path) -> None:
+    intruder_script = "\n".join((
         "import sys, lmdb",
         "environment = lmdb.open(sys.argv[1], max_dbs=2)",
         "with environment.begin(write=True, db=environment.open_db(b'batches')) as txn:",
         "    txn.put((99).to_bytes(8, 'big'), b'strange')",
     ))  # fmt: skip
     with closing(LmdbLog.open(path)) as log:
-        subprocess.run([sys.executable, "-c", intruding, str(path)], check=True)
+        subprocess.run([sys.executable, "-c", intruder_script, str(path)], check=True)
         with pytest.raises(LogDamaged, match="past its head, seq 0"):
             log.write(LogWrite(chain(1)))
 
 
-def test_the_map_has_a_bound(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_write_beyond_the_maximum_map_size_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("es.log.lmdb_log.MAP_BYTES_MAX", 1 << 18)
     first = chain(2)
     with closing(LmdbLog.create(tmp_path / "log", IDENTITY)) as log:
@@ -238,21 +240,21 @@ def test_a_full_disk_refuses_the_write_and_keeps_the_rest(small_disk: Path) -> N
         writes = (log.write(LogWrite([batch])) for batch in batches)
         with pytest.raises(LogWriteFailed, match=os.strerror(errno.ENOSPC)):
             list(writes)
-        durable = log.head()
+        durable_head = log.head()
         with pytest.raises(LogWriteFailed, match=os.strerror(errno.ENOSPC)):
             log.write(LogWrite(records=[("promised", b"1")]))
-    assert 0 < durable.seq < batches[-1].last_seq
+    assert 0 < durable_head.seq < batches[-1].last_seq
     assert verify(small_disk / "log").damage is None
     with closing(LmdbLog.open(small_disk / "log")) as log:
-        assert log.head() == durable
-        assert list(log.batches()) == batches[: durable.seq // 3]
+        assert log.head() == durable_head
+        assert list(log.batches()) == batches[: durable_head.seq // 3]
 
 
 def test_a_file_that_may_not_grow_refuses_the_write_and_keeps_the_rest(
     path: Path, writer: Callable[..., "subprocess.Popen[str]"]
 ) -> None:
-    *durable_seqs, failed, following = said(writer(file_bytes_max=200_000))
-    assert (failed, following) == ("failed LOG_WRITE_FAILED", "next refused")
+    *durable_seqs, failed, next_line = output_lines(writer(file_bytes_max=200_000))
+    assert (failed, next_line) == ("failed LOG_WRITE_FAILED", "next refused")
     assert verify(path).damage is None
     with closing(LmdbLog.open(path)) as log:
         assert log.head().seq == int(durable_seqs[-1])
@@ -266,22 +268,29 @@ def test_a_failing_flush_refuses_this_write_and_all_later_ones(
     if shutil.which("strace") is None or subprocess.run(probe, capture_output=True).returncode:
         pytest.skip("injecting a failing flush needs strace: apt-get install strace")
     prefix = ("strace", "-f", "-qq", "-o", "/dev/null", "-e", "inject=fdatasync:error=EIO:when=5+")
-    assert said(writer(writes=9, prefix=prefix)) == ["3", "6", "9", "12", "failed LOG_WRITE_FAILED", "next refused"]
+    assert output_lines(writer(writes=9, prefix=prefix)) == [
+        "3",
+        "6",
+        "9",
+        "12",
+        "failed LOG_WRITE_FAILED",
+        "next refused",
+    ]
     assert verify(path).damage is None
     with closing(LmdbLog.open(path)) as log:
         assert log.head().seq == 12
 
 
 @pytest.mark.parametrize("writes_before_the_kill", [1, 7, 40])
-def test_a_killed_writer_loses_nothing_it_had_reported(
+def test_killed_writer_loses_no_completed_write(
     path: Path, writer: Callable[..., "subprocess.Popen[str]"], writes_before_the_kill: int
 ) -> None:
     process = writer(batches=5)
     assert process.stdout is not None
-    reported = [process.stdout.readline() for _ in range(writes_before_the_kill)]
+    reported_lines = [process.stdout.readline() for _ in range(writes_before_the_kill)]
     process.send_signal(signal.SIGKILL)
-    reported += [line + "\n" for line in said(process)]
-    durable_seq = int(reported[-1])
+    reported_lines += [line + "\n" for line in output_lines(process)]
+    durable_seq = int(reported_lines[-1])
     report = verify(path)
     assert (report.damage, report.structure_checked) == (None, True)
     with closing(LmdbLog.open(path)) as log:
@@ -289,7 +298,7 @@ def test_a_killed_writer_loses_nothing_it_had_reported(
         assert list(log.batches()) == chain(log.head().seq // 3, body_bytes=200)
 
 
-def test_a_log_is_missing_where_none_was_made(tmp_path: Path) -> None:
+def test_opening_a_missing_log_raises_and_creates_nothing(tmp_path: Path) -> None:
     for readonly in (False, True):
         with pytest.raises(LogMissing):
             LmdbLog.open(tmp_path / "nowhere", readonly=readonly)
@@ -298,18 +307,18 @@ def test_a_log_is_missing_where_none_was_made(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_log_is_not_made_twice(path: Path) -> None:
+def test_creating_an_existing_log_fails(path: Path) -> None:
     with pytest.raises(LogError, match="already"):
         LmdbLog.create(path, IDENTITY)
 
 
-def test_an_interrupted_creation_is_no_log_and_can_be_repeated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_interrupted_creation_leaves_no_log_and_can_be_retried(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def interrupted(*_names: object) -> None:
         raise OSError(errno.EIO, "interrupted")
 
     path = tmp_path / "log"
-    with monkeypatch.context() as broken:
-        broken.setattr(os, "rename", interrupted)
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "rename", interrupted)
         with pytest.raises(LogError, match="interrupted"):
             LmdbLog.create(path, IDENTITY)
     with pytest.raises(LogMissing):
@@ -319,12 +328,12 @@ def test_an_interrupted_creation_is_no_log_and_can_be_repeated(tmp_path: Path, m
     assert sorted(file.name for file in path.iterdir()) == [DATA_FILE, LOCK_FILE, LAST_WRITE_FILE, "lock.mdb"]
 
 
-def test_nobody_but_its_owner_may_look_into_a_log(path: Path) -> None:
+def test_log_files_are_accessible_only_to_their_owner(path: Path) -> None:
     assert path.stat().st_mode & 0o777 == 0o700
     assert {file.stat().st_mode & 0o777 for file in path.iterdir()} == {0o600}
 
 
-def test_a_file_of_another_kind_is_not_taken_for_a_log(path: Path) -> None:
+def test_foreign_or_empty_data_file_is_reported_as_damaged(path: Path) -> None:
     (path / DATA_FILE).write_bytes(b"not a database\n" * 1_000)
     for readonly in (False, True):
         with pytest.raises(LogDamaged):

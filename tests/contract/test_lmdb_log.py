@@ -1,4 +1,4 @@
-"""The store on LMDB follows the contract, and what only a store on disk must do besides."""
+"""The LMDB log satisfies the event log contract."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -19,14 +19,14 @@ class TestLmdbLog(EventLogContract):
         for log, _path in self._open.values():
             log.close()
 
-    def made(self, path: Path) -> EventLog:
-        return self._kept(LmdbLog.create(path, IDENTITY), path)
+    def create(self, path: Path) -> EventLog:
+        return self._track(LmdbLog.create(path, IDENTITY), path)
 
-    def reopened(self, log: EventLog) -> EventLog:
+    def reopen(self, log: EventLog) -> EventLog:
         path = self._open[id(log)][1]
         log.close()
-        return self._kept(LmdbLog.open(path), path)
+        return self._track(LmdbLog.open(path), path)
 
-    def _kept(self, log: LmdbLog, path: Path) -> LmdbLog:
+    def _track(self, log: LmdbLog, path: Path) -> LmdbLog:
         self._open[id(log)] = (log, path)
         return log

@@ -1,4 +1,4 @@
-"""Damage to a stored log is always found, and found by a process that may die of it."""
+"""Verification detects damage to a stored log. It runs in a child process, because damage can crash LMDB."""
 
 import os
 import random
@@ -30,7 +30,7 @@ BATCHES = chain(40, events=4, body_bytes=300)
 SMALL_BATCHES = chain(400, events=1)
 
 
-def stored(path: Path, batches: list[Batch]) -> Path:
+def store_log(path: Path, batches: list[Batch]) -> Path:
     with closing(LmdbLog.create(path, IDENTITY)) as log:
         log.write(LogWrite(batches[:-1], records=[("promised", b"4")]))
         log.write(LogWrite(batches[-1:], commit_seq=batches[-2].last_seq))
@@ -39,15 +39,15 @@ def stored(path: Path, batches: list[Batch]) -> Path:
 
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
-    return stored(tmp_path / "log", BATCHES)
+    return store_log(tmp_path / "log", BATCHES)
 
 
-def change(path: Path, at: int, new: Callable[[bytes], bytes], size: int = 1) -> None:
+def change(path: Path, offset: int, transform: Callable[[bytes], bytes], size: int = 1) -> None:
     with (path / DATA_FILE).open("r+b") as file:
-        file.seek(at)
+        file.seek(offset)
         old = file.read(size)
-        file.seek(at)
-        file.write(new(old))
+        file.seek(offset)
+        file.write(transform(old))
 
 
 def flip(byte: bytes) -> bytes:
@@ -55,15 +55,15 @@ def flip(byte: bytes) -> bytes:
 
 
 def flip_in(path: Path, content: bytes, distance: int) -> None:
-    """Flip a bit so many bytes after each place where `content` is stored: LMDB keeps older copies of pages."""
-    places = [match.start() for match in re.finditer(re.escape(content), (path / DATA_FILE).read_bytes())]
-    assert places
-    for place in places:
-        change(path, place + distance, flip)
+    """Flip a bit `distance` bytes after every occurrence of `content`, since LMDB keeps old copies of pages."""
+    offsets = [match.start() for match in re.finditer(re.escape(content), (path / DATA_FILE).read_bytes())]
+    assert offsets
+    for offset in offsets:
+        change(path, offset + distance, flip)
 
 
 def edit(path: Path, change: Callable[[lmdb.Transaction, lmdb._Database], object], name: bytes = b"batches") -> None:
-    """Change what is stored behind the log's back."""
+    """Edit the LMDB database directly, bypassing the log."""
     with lmdb.open(str(path), max_dbs=2) as environment:
         database = environment.open_db(name, create=False)
         with environment.begin(write=True) as txn:
@@ -71,42 +71,42 @@ def edit(path: Path, change: Callable[[lmdb.Transaction, lmdb._Database], object
 
 
 def forge(path: Path, name: bytes, value: bytes) -> None:
-    """Store a value whose seal is right and whose meaning is wrong."""
-    seal = sha256(name + b"\0" + value).digest()
-    edit(path, lambda txn, meta: txn.put(name, seal + value, db=meta), b"meta")
+    """Store a wrong metadata value with a valid checksum."""
+    checksum = sha256(name + b"\0" + value).digest()
+    edit(path, lambda txn, meta: txn.put(name, checksum + value, db=meta), b"meta")
 
 
-def test_a_sound_log_is_reported_whole(path: Path) -> None:
+def test_intact_log_is_reported_without_damage(path: Path) -> None:
     report = verify_in_child(path)
     assert report == verify(path)
     assert (report.batches, report.events, report.head) == (40, 160, head_of(BATCHES[-1]))
     assert (report.commit_seq, report.structure_checked, report.damage) == (156, True, None)
 
 
-def test_an_empty_log_is_sound(tmp_path: Path) -> None:
+def test_empty_log_verifies(tmp_path: Path) -> None:
     LmdbLog.create(tmp_path / "log", IDENTITY).close()
     assert verify_in_child(tmp_path / "log").head == EMPTY
 
 
-def test_a_walk_may_begin_later_and_takes_the_link_before_it_along(path: Path) -> None:
+def test_partial_verification_starts_one_batch_before_the_given_seq(path: Path) -> None:
     assert verify(path, 9).batches == 39  # from seq 5 on
     assert verify(path, 10).batches == 38
     assert verify(path, 161).batches == 1
     assert verify(path, 10_000).head == head_of(BATCHES[-1])
 
 
-def test_progress_is_told(tmp_path: Path) -> None:
-    told: list[int] = []
-    verify(stored(tmp_path / "log", SMALL_BATCHES), on_progress=told.append)
-    assert told == [0, 256]
+def test_verification_reports_progress(tmp_path: Path) -> None:
+    progress_reports: list[int] = []
+    verify(store_log(tmp_path / "log", SMALL_BATCHES), on_progress=progress_reports.append)
+    assert progress_reports == [0, 256]
 
 
 @pytest.mark.parametrize("index", [0, 20, 39])
-def test_a_flipped_bit_in_a_batch_is_found_and_placed(path: Path, index: int) -> None:
+def test_flipped_bit_in_a_batch_is_reported_with_its_seq(path: Path, index: int) -> None:
     flip_in(path, BATCHES[index].data[:60], 400)
-    sound_seq = BATCHES[index].first_seq - 1
+    intact_seq = BATCHES[index].first_seq - 1
     with pytest.raises(
-        LogDamaged, match=rf"seq {sound_seq + 1}\b.*\(intact up to seq {sound_seq}\)|does not match its hash"
+        LogDamaged, match=rf"seq {intact_seq + 1}\b.*\(intact up to seq {intact_seq}\)|does not match its hash"
     ):
         verify_in_child(path)
 
@@ -133,60 +133,60 @@ def test_a_flipped_bit_in_a_record_is_found(path: Path) -> None:
         LmdbLog.open(path)
 
 
-def test_any_flipped_bit_is_found_or_hurts_nothing(tmp_path: Path) -> None:
-    drawn = random.Random(17)
-    path = stored(tmp_path / "log", chain(12, events=2, body_bytes=150))
-    whole = (path / DATA_FILE).read_bytes()
-    sound = verify(path)
-    used = [at for at, byte in enumerate(whole) if byte]
-    found = 0
-    for at in drawn.sample(used, 36):
-        (path / DATA_FILE).write_bytes(whole)
-        change(path, at, flip)
+def test_random_bit_flip_is_detected_or_harmless(tmp_path: Path) -> None:
+    rng = random.Random(17)
+    path = store_log(tmp_path / "log", chain(12, events=2, body_bytes=150))
+    original_bytes = (path / DATA_FILE).read_bytes()
+    intact_report = verify(path)
+    nonzero_offsets = [offset for offset, byte in enumerate(original_bytes) if byte]
+    detected_count = 0
+    for offset in rng.sample(nonzero_offsets, 36):
+        (path / DATA_FILE).write_bytes(original_bytes)
+        change(path, offset, flip)
         try:
-            assert verify_in_child(path) == sound, f"the flip at byte {at} is silent"
+            assert verify_in_child(path) == intact_report, f"the flip at byte {offset} is silent"
         except LogDamaged:
-            found += 1
-    assert found >= 12
+            detected_count += 1
+    assert detected_count >= 12
 
 
-@pytest.mark.parametrize("kept", [0.0, 0.3, 0.9])
-def test_a_truncated_file_is_found(path: Path, kept: float) -> None:
-    used = (path / DATA_FILE).read_bytes().rstrip(b"\0")  # beyond, it has only grown ahead
-    os.truncate(path / DATA_FILE, int(len(used) * kept))
+@pytest.mark.parametrize("kept_fraction", [0.0, 0.3, 0.9])
+def test_a_truncated_file_is_found(path: Path, kept_fraction: float) -> None:
+    used_bytes = (path / DATA_FILE).read_bytes().rstrip(b"\0")  # the rest is preallocated space
+    os.truncate(path / DATA_FILE, int(len(used_bytes) * kept_fraction))
     with pytest.raises(LogDamaged):
         verify_in_child(path)
 
 
 def test_a_zeroed_page_is_found(path: Path) -> None:
-    whole = (path / DATA_FILE).read_bytes()
-    found = 0
-    for at in range(0, len(whole), PAGE_BYTES):
-        (path / DATA_FILE).write_bytes(whole)
-        change(path, at, lambda old: bytes(len(old)), PAGE_BYTES)
+    original_bytes = (path / DATA_FILE).read_bytes()
+    detected_count = 0
+    for offset in range(0, len(original_bytes), PAGE_BYTES):
+        (path / DATA_FILE).write_bytes(original_bytes)
+        change(path, offset, lambda old: bytes(len(old)), PAGE_BYTES)
         try:
             assert verify_in_child(path).head in (head_of(BATCHES[-1]), head_of(BATCHES[-2]))
         except LogDamaged:
-            found += 1
-    assert found > len(BATCHES) // 2
+            detected_count += 1
+    assert detected_count > len(BATCHES) // 2
 
 
-@pytest.mark.parametrize(("harm", "what"), [("truncated", "died of SIGBUS"), ("zeroed", "MDB_CORRUPTED")])
-def test_the_death_of_the_process_that_read_is_damage(tmp_path: Path, harm: str, what: str) -> None:
-    path = stored(tmp_path / "log", SMALL_BATCHES)
+@pytest.mark.parametrize(("damage", "message"), [("truncated", "died of SIGBUS"), ("zeroed", "MDB_CORRUPTED")])
+def test_crash_of_the_verifying_process_is_reported_as_damage(tmp_path: Path, damage: str, message: str) -> None:
+    path = store_log(tmp_path / "log", SMALL_BATCHES)
     size = (path / DATA_FILE).stat().st_size
-    holding = "import sys; from pathlib import Path; from es.log.directory_lock import DirectoryLock; "
-    holding += "lock = DirectoryLock(Path(sys.argv[1])); print(flush=True); input()"
-    # While somebody holds the directory its pages are not looked at, so that only the death shows it.
-    command = [sys.executable, "-c", holding, str(path)]
+    locking_script = "import sys; from pathlib import Path; from es.log.directory_lock import DirectoryLock; "
+    locking_script += "lock = DirectoryLock(Path(sys.argv[1])); print(flush=True); input()"
+    # The page check is skipped while the directory is locked, so only the crash reveals the damage.
+    command = [sys.executable, "-c", locking_script, str(path)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=ROOT) as holder:
         assert holder.stdout is not None
         assert holder.stdout.readline() == "\n"
-        if harm == "truncated":
+        if damage == "truncated":
             os.truncate(path / DATA_FILE, 3 * PAGE_BYTES)
         else:
             change(path, 2 * PAGE_BYTES, lambda old: bytes(len(old)), size - 2 * PAGE_BYTES)
-        with pytest.raises(LogDamaged, match=what):
+        with pytest.raises(LogDamaged, match=message):
             verify_in_child(path)
         holder.communicate("\n", timeout=WITHIN_S)
 
@@ -195,12 +195,12 @@ META_TXNID = 16 + 8 + 16 + 48 + 48 + 8  # page header, then MDB_meta up to mm_tx
 
 
 @pytest.mark.parametrize("readonly", [False, True])
-def test_an_old_meta_page_that_comes_back_is_found(path: Path, readonly: bool) -> None:
-    """LMDB serves the root before the last write, and every page of that is sound."""
-    before = (path / DATA_FILE).read_bytes()[: 2 * PAGE_BYTES]
+def test_restored_old_meta_page_is_detected(path: Path, readonly: bool) -> None:
+    """LMDB then serves the state before the last write, in which every page is valid."""
+    old_meta_pages = (path / DATA_FILE).read_bytes()[: 2 * PAGE_BYTES]
     with closing(LmdbLog.open(path)) as log:
         log.write(LogWrite(chain(1, log.head())))
-    change(path, 0, lambda _: before, 2 * PAGE_BYTES)
+    change(path, 0, lambda _: old_meta_pages, 2 * PAGE_BYTES)
     with pytest.raises(LogDamaged, match="it contains only 2 of 3 durable writes"):
         verify_in_child(path)
     with pytest.raises(LogDamaged):
@@ -208,7 +208,7 @@ def test_an_old_meta_page_that_comes_back_is_found(path: Path, readonly: bool) -
 
 
 @pytest.mark.parametrize(("page", "txnid"), [(0, 6), (1, 1)], ids=["the older is newer", "the newer is older"])
-def test_a_flipped_bit_that_makes_the_older_root_the_newer_one_is_found(path: Path, page: int, txnid: int) -> None:
+def test_bit_flip_that_makes_lmdb_use_the_older_meta_page_is_detected(path: Path, page: int, txnid: int) -> None:
     def renumber(old: bytes) -> bytes:
         assert old == bytes([4 + page]), "LMDB numbers the two roots so after four commits"
         return bytes([txnid])
@@ -218,23 +218,23 @@ def test_a_flipped_bit_that_makes_the_older_root_the_newer_one_is_found(path: Pa
         verify_in_child(path)
 
 
-@pytest.mark.parametrize("noted", [b"", b"\0" * 40, b"torn"])
-def test_a_last_write_that_was_not_noted_accuses_nobody(path: Path, noted: bytes) -> None:
+@pytest.mark.parametrize("contents", [b"", b"\0" * 40, b"torn"])
+def test_empty_or_torn_last_write_file_is_not_reported_as_damage(path: Path, contents: bytes) -> None:
     """After a power cut the file holds an older number or none."""
-    (path / LAST_WRITE_FILE).write_bytes(noted)
+    (path / LAST_WRITE_FILE).write_bytes(contents)
     assert verify_in_child(path).head == head_of(BATCHES[-1])
     with closing(LmdbLog.open(path)) as log:
         log.write(LogWrite(commit_seq=log.head().seq))
     assert last_write(path) == 3
 
 
-def test_a_new_log_owes_nothing_to_the_one_before_it(path: Path) -> None:
+def test_new_log_ignores_the_previous_logs_last_write_file(path: Path) -> None:
     (path / DATA_FILE).unlink()
     LmdbLog.create(path, IDENTITY).close()
     assert verify_in_child(path).head == EMPTY
 
 
-def test_a_log_from_before_writes_were_counted_is_sound(path: Path) -> None:
+def test_log_without_a_write_counter_verifies(path: Path) -> None:
     edit(path, lambda txn, meta: txn.delete(b"writes", db=meta), b"meta")
     (path / LAST_WRITE_FILE).unlink()
     with closing(LmdbLog.open(path)) as log:
@@ -249,7 +249,7 @@ def test_a_missing_batch_is_found(path: Path) -> None:
 
 
 @pytest.mark.parametrize("index", [0, 20])
-def test_a_hole_is_not_taken_for_the_end_of_the_chain(path: Path, index: int) -> None:
+def test_missing_batch_raises_instead_of_ending_the_iteration(path: Path, index: int) -> None:
     first_seq = BATCHES[index].first_seq
     edit(path, lambda txn, batches: txn.delete(first_seq.to_bytes(8, "big"), db=batches))
     with closing(LmdbLog.open(path)) as log, pytest.raises(LogDamaged, match=f"no batch holds seq {first_seq}"):
@@ -257,7 +257,7 @@ def test_a_hole_is_not_taken_for_the_end_of_the_chain(path: Path, index: int) ->
 
 
 @pytest.mark.parametrize("index", [0, 39])
-def test_a_missing_end_is_found(path: Path, index: int) -> None:
+def test_missing_first_or_last_batch_is_detected(path: Path, index: int) -> None:
     key = BATCHES[index].first_seq.to_bytes(8, "big")
     edit(path, lambda txn, batches: txn.delete(key, db=batches))
     assert verify(path).damage is not None
@@ -275,8 +275,8 @@ def test_a_commit_point_past_the_head_is_found(path: Path) -> None:
         verify_in_child(path)
 
 
-def test_a_chain_that_begins_with_somebody_elses_hash_is_found(tmp_path: Path) -> None:
-    path = stored(tmp_path / "log", chain(2))
+def test_first_batch_without_the_genesis_hash_is_detected(tmp_path: Path) -> None:
+    path = store_log(tmp_path / "log", chain(2))
     first = chain(1, EMPTY._replace(hash=b"x" * 32))[0]
     second = chain(1, head_of(first))[0]
 
@@ -290,7 +290,7 @@ def test_a_chain_that_begins_with_somebody_elses_hash_is_found(tmp_path: Path) -
         verify_in_child(path)
 
 
-def test_a_count_of_pages_that_the_chain_does_not_show_is_found(path: Path) -> None:
+def test_wrong_entry_count_in_the_meta_page_is_detected(path: Path) -> None:
     entries_of_main = 16 + 24 + 48 + 32  # page header, MDB_meta.mm_dbs[1].md_entries
     for page in (0, 1):
         change(path, page * PAGE_BYTES + entries_of_main, flip)
@@ -300,14 +300,14 @@ def test_a_count_of_pages_that_the_chain_does_not_show_is_found(path: Path) -> N
         verify_in_child(path)
 
 
-def test_a_truncation_under_the_walk_is_no_damage(tmp_path: Path) -> None:
-    path = stored(tmp_path / "log", SMALL_BATCHES)
-    truncating = "\n".join((
+def test_concurrent_truncation_is_not_reported_as_damage(tmp_path: Path) -> None:
+    path = store_log(tmp_path / "log", SMALL_BATCHES)
+    truncating_script = "\n".join((
         "import sys; from pathlib import Path; from es.log.base import LogWrite; from es.log.lmdb_log import LmdbLog",
         "log = LmdbLog.open(Path(sys.argv[1])); print('open', flush=True)",
         "input(); log.write(LogWrite(truncate_after=log.commit_seq())); print('truncated', flush=True); input()",
     ))  # fmt: skip
-    command = [sys.executable, "-c", truncating, str(path)]
+    command = [sys.executable, "-c", truncating_script, str(path)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=ROOT) as writer:
         assert writer.stdin is not None and writer.stdout is not None
         assert writer.stdout.readline() == "open\n"
@@ -324,19 +324,19 @@ def test_a_truncation_under_the_walk_is_no_damage(tmp_path: Path) -> None:
     assert (report.damage, report.structure_checked, report.head.seq) == (None, False, 399)
 
 
-def test_a_batch_stored_in_another_place_is_found(path: Path) -> None:
-    moved = BATCHES[20]
-    edit(path, lambda txn, batches: txn.put((77).to_bytes(8, "big"), moved.hash + moved.data, db=batches))
+def test_batch_stored_under_the_wrong_seq_is_detected(path: Path) -> None:
+    moved_batch = BATCHES[20]
+    edit(path, lambda txn, batches: txn.put((77).to_bytes(8, "big"), moved_batch.hash + moved_batch.data, db=batches))
     with pytest.raises(LogDamaged, match="stored at seq 77"):
         verify_in_child(path)
 
 
 def test_a_batch_that_is_not_canonical_is_found(tmp_path: Path) -> None:
     first = chain(1)[0]
-    loose = msgpack.packb([1, 1, 1, bytes(32), 5, list(first.entries)], use_single_float=True).replace(
+    padded_bytes = msgpack.packb([1, 1, 1, bytes(32), 5, list(first.entries)], use_single_float=True).replace(
         b"\x05\x93", b"\xcd\x00\x05\x93", 1
     )
-    batch = decode_batch(loose)
+    batch = decode_batch(padded_bytes)
     assert not is_canonical(batch)
     with closing(LmdbLog.create(tmp_path / "log", IDENTITY)) as log:
         log.write(LogWrite([batch]))
@@ -344,7 +344,7 @@ def test_a_batch_that_is_not_canonical_is_found(tmp_path: Path) -> None:
         verify_in_child(tmp_path / "log")
 
 
-def test_a_format_of_another_time_is_refused(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unsupported_format_version_is_rejected(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("es.log.lmdb_log.FORMAT", b"2")
     with pytest.raises(LogError, match="format b'1'; this version supports b'2'"):
         LmdbLog.open(path)
@@ -352,7 +352,7 @@ def test_a_format_of_another_time_is_refused(path: Path, monkeypatch: pytest.Mon
         verify(path)
 
 
-def test_there_is_nothing_to_verify_where_there_is_no_log(tmp_path: Path) -> None:
+def test_verifying_a_directory_without_a_log_raises_log_missing(tmp_path: Path) -> None:
     with pytest.raises(LogMissing, match="there is no log"):
         verify_in_child(tmp_path)
     with lmdb.open(str(tmp_path / "other")):
@@ -361,16 +361,16 @@ def test_there_is_nothing_to_verify_where_there_is_no_log(tmp_path: Path) -> Non
         verify_in_child(tmp_path / "other")
 
 
-def test_a_verification_that_takes_too_long_is_no_damage(path: Path) -> None:
-    with pytest.raises(LogError, match="within 1 ms") as refused:
+def test_verification_timeout_is_not_reported_as_damage(path: Path) -> None:
+    with pytest.raises(LogError, match="within 1 ms") as error:
         verify_in_child(path, time_limit_ms=1)
-    assert not isinstance(refused.value, LogDamaged)
+    assert not isinstance(error.value, LogDamaged)
 
 
-def test_a_child_that_goes_on_saying_how_far_it_is_is_heard(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It may take longer than one that says nothing. Each of its lines waits until the one before was heard."""
+def test_progress_is_forwarded_while_the_child_process_runs(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The child waits after each progress line until the parent has received it."""
     monkeypatch.setattr("es.log.verify.HEARD_EVERY_MS", 10)
-    heard = path / "heard"
+    marker_prefix = path / "heard"
     child = (
         "import pathlib, sys, time\n"
         "for seq in (256, 512):\n"
@@ -380,10 +380,10 @@ def test_a_child_that_goes_on_saying_how_far_it_is_is_heard(path: Path, monkeypa
     )
     seqs: list[int] = []
 
-    def hear(seq: int) -> None:
+    def on_progress(seq: int) -> None:
         seqs.append(seq)
-        Path(f"{heard}{seq}").touch()
+        Path(f"{marker_prefix}{seq}").touch()
 
-    ended = _run_verifier([sys.executable, "-c", child, str(heard)], 60_000, hear)
-    assert ended is not None and ended.returncode == 0
-    assert sorted({*seqs}) == [256, 512], "a child that is slow to go on is heard to be where it was"
+    process = _run_verifier([sys.executable, "-c", child, str(marker_prefix)], 60_000, on_progress)
+    assert process is not None and process.returncode == 0
+    assert sorted({*seqs}) == [256, 512], "a slow child's last seq may be reported repeatedly"

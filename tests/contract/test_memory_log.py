@@ -1,4 +1,4 @@
-"""The store in memory follows the contract."""
+"""The in-memory log satisfies the event log contract."""
 
 from pathlib import Path
 
@@ -9,9 +9,9 @@ from tests.contract.event_log_contract import EventLogContract
 
 
 class TestMemoryLog(EventLogContract):
-    def made(self, path: Path) -> EventLog:
+    def create(self, path: Path) -> EventLog:
         return MemoryLog(IDENTITY)
 
-    def reopened(self, log: EventLog) -> EventLog:
+    def reopen(self, log: EventLog) -> EventLog:
         log.close()
         return log

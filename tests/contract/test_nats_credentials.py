@@ -1,4 +1,4 @@
-"""A file of credentials lets a server in: its parts are made here as NATS's own tools make them."""
+"""Logging in to NATS with a credentials file, generated here in the format of NATS's own tools."""
 
 from __future__ import annotations
 
@@ -24,32 +24,32 @@ UNLIMITED: Final = dict.fromkeys(("subs", "data", "payload", "imports", "exports
 STORES: Final = {"mem_storage": -1, "disk_storage": -1, "streams": -1, "consumer": -1}
 
 
-class Owner:
-    """A pair of keys of one kind, and its names in NATS's spelling."""
+class KeyPair:
+    """An operator's, account's or user's key pair, encoded as NATS nkeys."""
 
     def __init__(self, kind: int) -> None:
         self.key = Ed25519PrivateKey.generate()
-        self.name = spelled(bytes([kind]), self.key.public_key().public_bytes_raw())
-        self.seed = spelled(bytes([SEED | kind >> 5, (kind & 31) << 3]), self.key.private_bytes_raw())
+        self.name = encode_nkey(bytes([kind]), self.key.public_key().public_bytes_raw())
+        self.seed = encode_nkey(bytes([SEED | kind >> 5, (kind & 31) << 3]), self.key.private_bytes_raw())
 
-    def token(self, subject: Owner, **claims: Any) -> str:
-        """What this owner says of another."""
-        said = {"jti": "1", "iat": 1, "iss": self.name, "sub": subject.name, "nats": claims | {"version": 2}}
-        parts = [web_text(json.dumps(part).encode()) for part in ({"typ": "JWT", "alg": "ed25519-nkey"}, said)]
-        return ".".join([*parts, web_text(self.key.sign(".".join(parts).encode()))])
+    def token(self, subject: KeyPair, **claims: Any) -> str:
+        """Return a JWT with `claims` about `subject`, signed by this key."""
+        payload = {"jti": "1", "iat": 1, "iss": self.name, "sub": subject.name, "nats": claims | {"version": 2}}
+        parts = [base64url(json.dumps(part).encode()) for part in ({"typ": "JWT", "alg": "ed25519-nkey"}, payload)]
+        return ".".join([*parts, base64url(self.key.sign(".".join(parts).encode()))])
 
 
-def spelled(kind: bytes, key: bytes) -> str:
+def encode_nkey(kind: bytes, key: bytes) -> str:
     data = kind + key
     return b32encode(data + crc_hqx(data, 0).to_bytes(2, "little")).decode().rstrip("=")
 
 
-def web_text(data: bytes) -> str:
+def base64url(data: bytes) -> str:
     return urlsafe_b64encode(data).decode().rstrip("=")
 
 
 def test_a_server_signs_in_with_a_credentials_file_and_reads_it_again_to_reconnect(tmp_path: Path) -> None:
-    operator, system, account = Owner(OPERATOR), Owner(ACCOUNT), Owner(ACCOUNT)
+    operator, system, account = KeyPair(OPERATOR), KeyPair(ACCOUNT), KeyPair(ACCOUNT)
     configuration = {
         "operator": operator.token(operator, type="operator"),
         "system_account": system.name,
@@ -61,8 +61,8 @@ def test_a_server_signs_in_with_a_credentials_file_and_reads_it_again_to_reconne
     }
     credentials = tmp_path / "nats.creds"
 
-    def issue_credentials(issuer: Owner) -> None:
-        user = Owner(USER)
+    def issue_credentials(issuer: KeyPair) -> None:
+        user = KeyPair(USER)
         credentials.write_text(
             f"-----BEGIN NATS USER JWT-----\n{issuer.token(user, type='user', subs=-1, data=-1, payload=-1)}\n"
             f"------END NATS USER JWT------\n\nkeep this secret\n\n"
@@ -93,7 +93,7 @@ def test_a_server_signs_in_with_a_credentials_file_and_reads_it_again_to_reconne
         server.stop()
         server.start()
         await wait_for_event("is not a NATS credentials file")
-        issue_credentials(Owner(ACCOUNT))
+        issue_credentials(KeyPair(ACCOUNT))
         await wait_for_event("Authorization Violation")
         issue_credentials(account)
         await wait_for_event("reconnected")
@@ -107,9 +107,9 @@ def test_a_server_signs_in_with_a_credentials_file_and_reads_it_again_to_reconne
         server.stop()
 
 
-def test_another_file_is_refused_by_name(tmp_path: Path) -> None:
-    damaged = tmp_path / "damaged"
-    damaged.write_text("-----BEGIN NATS USER JWT-----\na.b.c\n-----BEGIN USER NKEY SEED-----\nSUA1\n")
-    for path in (tmp_path / "missing", Path(__file__), damaged):
+def test_missing_or_invalid_credentials_file_is_reported_with_its_path(tmp_path: Path) -> None:
+    damaged_file = tmp_path / "damaged"
+    damaged_file.write_text("-----BEGIN NATS USER JWT-----\na.b.c\n-----BEGIN USER NKEY SEED-----\nSUA1\n")
+    for path in (tmp_path / "missing", Path(__file__), damaged_file):
         with pytest.raises(ConfigError, match=f"engine.credentials: {path}"):
             read_credentials(path)

@@ -21,17 +21,17 @@ from tests.waiting import WITHIN_S
 
 ROOT = Path(__file__).parents[2]
 WRITES, BATCHES, EVENTS = 10, 50, 10 * 50 * 3
-"""Enough for a log to grow where pages are 16 KiB; `_goes_on_here_and_there` writes megabytes."""
+"""Enough for a log to grow where pages are 16 KiB; `_check_usable_on_both_hosts` writes megabytes."""
 
 Machine = Callable[..., str]
 
 
 @pytest.fixture(params=[16_384, 65_536], ids=["16 KiB", "64 KiB"])
-def elsewhere(request: pytest.FixtureRequest, tmp_path: Path) -> Machine:
-    """Runs a Python module on a machine with larger pages; gives what it prints."""
+def large_page_host(request: pytest.FixtureRequest, tmp_path: Path) -> Machine:
+    """Return a function that runs a Python module with a larger page size and returns its output."""
     compiler = shutil.which("gcc")
     if compiler is None:
-        pytest.skip("the library that answers for larger pages is compiled with gcc: apt-get install gcc")
+        pytest.skip("the library that simulates larger pages is compiled with gcc: apt-get install gcc")
     library = tmp_path / "page_size.so"
     source = Path(__file__).with_name("page_size.c")
     subprocess.run([compiler, "-Wall", "-Werror", "-shared", "-fPIC", "-o", library, source, "-ldl"], check=True)
@@ -39,45 +39,45 @@ def elsewhere(request: pytest.FixtureRequest, tmp_path: Path) -> Machine:
 
     def run(*module: object) -> str:
         command = [sys.executable, "-m", *map(str, module)]
-        done = subprocess.run(command, env=environ, cwd=ROOT, capture_output=True, text=True, timeout=WITHIN_S)
-        assert done.returncode == 0, done.stderr
-        return done.stdout
+        process = subprocess.run(command, env=environ, cwd=ROOT, capture_output=True, text=True, timeout=WITHIN_S)
+        assert process.returncode == 0, process.stderr
+        return process.stdout
 
     assert run("tests.contract.test_page_sizes") == f"{request.param}\n"
     return run
 
 
-def test_a_cluster_that_is_made_with_larger_pages_keeps_its_logs_there_and_here(
-    elsewhere: Machine, tmp_path: Path
-) -> None:
-    elsewhere("ops", "init", "--dir", tmp_path / "cluster")
+def test_log_created_with_large_pages_works_with_both_page_sizes(large_page_host: Machine, tmp_path: Path) -> None:
+    large_page_host("ops", "init", "--dir", tmp_path / "cluster")
     log = tmp_path / "cluster" / "server-a"
-    _write_there(elsewhere, log)
-    _goes_on_here_and_there(elsewhere, log)
+    _write_on(large_page_host, log)
+    _check_usable_on_both_hosts(large_page_host, log)
 
 
-def test_a_log_that_is_carried_to_larger_pages_goes_on_there_and_here(elsewhere: Machine, tmp_path: Path) -> None:
+def test_log_moved_to_a_host_with_large_pages_works_with_both_page_sizes(
+    large_page_host: Machine, tmp_path: Path
+) -> None:
     """One write of that size leaves a file that ends within a larger page."""
     log = tmp_path / "log"
-    with closing(LmdbLog.create(log, IDENTITY)) as made:
-        made.write(LogWrite(chain(100, body_bytes=1_000)))
-    _write_there(elsewhere, log)
-    _goes_on_here_and_there(elsewhere, log)
+    with closing(LmdbLog.create(log, IDENTITY)) as new_log:
+        new_log.write(LogWrite(chain(100, body_bytes=1_000)))
+    _write_on(large_page_host, log)
+    _check_usable_on_both_hosts(large_page_host, log)
 
 
-def _write_there(elsewhere: Machine, log: Path) -> None:
-    said = elsewhere("tests.contract.log_writer", log, WRITES, BATCHES).splitlines()
-    assert len(said) == 1 + WRITES and said[-1].isdecimal(), said[-2:]
+def _write_on(large_page_host: Machine, log: Path) -> None:
+    lines = large_page_host("tests.contract.log_writer", log, WRITES, BATCHES).splitlines()
+    assert len(lines) == 1 + WRITES and lines[-1].isdecimal(), lines[-2:]
 
 
-def _goes_on_here_and_there(elsewhere: Machine, log: Path) -> None:
-    with closing(LmdbLog.open(log)) as carried:
-        written = carried.write(LogWrite(chain(200, carried.head(), body_bytes=4_000)))
-    assert verify(log).head == written
-    _write_there(elsewhere, log)
-    assert '"damage": null' in elsewhere("es.log.verify", log, 1)
+def _check_usable_on_both_hosts(large_page_host: Machine, log: Path) -> None:
+    with closing(LmdbLog.open(log)) as moved_log:
+        head = moved_log.write(LogWrite(chain(200, moved_log.head(), body_bytes=4_000)))
+    assert verify(log).head == head
+    _write_on(large_page_host, log)
+    assert '"damage": null' in large_page_host("es.log.verify", log, 1)
     report = verify(log)
-    assert (report.events, report.damage) == (written.seq + EVENTS, None)
+    assert (report.events, report.damage) == (head.seq + EVENTS, None)
 
 
 if __name__ == "__main__":

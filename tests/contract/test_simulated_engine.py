@@ -1,4 +1,4 @@
-"""The engine of simulations follows the contract."""
+"""The simulated engine satisfies the engine contract."""
 
 from collections import defaultdict
 
@@ -14,16 +14,16 @@ class Simulated(Engine):
         self.engine = SimulatedEngine()
         self.connections: defaultdict[str, Connection] = defaultdict(Connection)
 
-    def tell(self, server: str, message: Frame | Fetch) -> None:
+    def send(self, server: str, message: Frame | Fetch) -> None:
         self.connections[server].pending.append(message)
 
-    def hear(self, server: str) -> Message:
+    def receive(self, server: str) -> Message:
         connection = self.connections[server]
         answer = self.engine.ask(connection.pending[0])
         connection.on_answer(answer)
         return answer
 
-    def forget(self) -> None:
+    def restore_old_copy(self) -> None:
         del self.engine.log[1:]
 
 

@@ -1,7 +1,7 @@
-"""Every decoder that takes what others send, and what it must never do with it.
+"""Every decoder of network input, with the checks that its results must pass.
 
-It gives a value or raises its documented error. What it accepts is within the limits, and is the same again when it
-is encoded and decoded once more; what it refuses can be answered or counted.
+A decoder returns a value or raises its documented error. An accepted value is within the limits and round-trips. A
+refused message can be answered or counted.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ M = TypeVar("M")
 
 
 class Decoder(NamedTuple):
-    """`decode` gives a value or raises `refuses`; `fault` says what is wrong with that value, if anything."""
+    """`decode` returns a value or raises one of `refuses`; `fault` describes any problem with the value."""
 
     name: str
     decode: Callable[[bytes], Any]
@@ -41,7 +41,7 @@ class Decoder(NamedTuple):
 
 
 def check(decoder: Decoder, frame: bytes) -> None:
-    """Let it decode the frame: an exception or an assertion is a mistake of the product."""
+    """Decode the frame. An undocumented exception or a failed assertion is a bug in the decoder."""
     try:
         value = decoder.decode(frame)
     except decoder.refuses:
@@ -58,9 +58,11 @@ _NUMBERS: Final[dict[type, tuple[str, ...]]] = {
 
 
 def _requests_fault(frame: bytes, decoded: wire.DecodedPayload[Any]) -> str | None:
-    tagged = [worker_jobs.tagged(message) for message in decoded.messages]
-    if [worker_jobs.untagged(one) for one in worker_jobs.unpack(worker_jobs.pack(tagged))] != decoded.messages:
-        return "a worker hands on something else"
+    tagged_messages = [worker_jobs.tagged(message) for message in decoded.messages]
+    if [
+        worker_jobs.untagged(message) for message in worker_jobs.unpack(worker_jobs.pack(tagged_messages))
+    ] != decoded.messages:
+        return "a worker forwards a different message"
     return _messages_fault(frame, decoded, wire.decode_requests)
 
 
@@ -73,31 +75,31 @@ def _closing_fault(frame: bytes, decoded: wire.DecodedPayload[Any]) -> str | Non
 
 
 def _messages_fault(
-    frame: bytes, decoded: wire.DecodedPayload[Any], again: Callable[[bytes], wire.DecodedPayload[Any]]
+    frame: bytes, decoded: wire.DecodedPayload[Any], decode: Callable[[bytes], wire.DecodedPayload[Any]]
 ) -> str | None:
     if not decoded.messages:
-        return "nothing in it is answered or counted"
+        return "no message is answered or counted"
     accepted: dict[int, tuple[str, ...]] = {}
-    for at, message in enumerate(decoded.messages):
+    for index, message in enumerate(decoded.messages):
         if isinstance(message, DroppedMessage | InvalidMessage):
             if fault := _refusal_fault(message, decoded.encoding):
                 return fault
             continue
-        accepted[at] = _NUMBERS.get(type(message), ())
-        if again(wire.encode(message, decoded.encoding)).messages != [message]:
-            return f"a {type(message).__name__} does not come back as it was"
+        accepted[index] = _NUMBERS.get(type(message), ())
+        if decode(wire.encode(message, decoded.encoding)).messages != [message]:
+            return f"a {type(message).__name__} does not round-trip"
     return limit_broken(frame, accepted) if accepted else None
 
 
 def _refusal_fault(message: Malformed, encoding: Encoding) -> str | None:
-    """A refusal is counted under a known reason, or answered with something that a client can read."""
+    """Check that a refused message is counted under a known reason or gets a reply that clients can decode."""
     if isinstance(message, DroppedMessage):
         return None if message.why in wire.WHYS else f"there is no counter for {message.why!r}"
     answer = message.as_res()
-    answered = wire.decode_answers(wire.encode(answer, encoding)).messages
-    if message.transaction_id == "":  # a program's, which need not have one
+    decoded_answers = wire.decode_answers(wire.encode(answer, encoding)).messages
+    if message.transaction_id == "":  # a program's request needs no id
         return None if len(answer.reason or "") <= TEXT_CHARS else "its refusal breaks a limit"
-    return None if answered == [answer] else "its refusal is none that a client could read"
+    return None if decoded_answers == [answer] else "a client cannot decode its refusal"
 
 
 def _program_request_fault(frame: bytes, decoded: tuple[ProgramRequest | Malformed, Encoding]) -> str | None:
@@ -105,20 +107,22 @@ def _program_request_fault(frame: bytes, decoded: tuple[ProgramRequest | Malform
     if isinstance(message, DroppedMessage | InvalidMessage):
         return _refusal_fault(message, encoding)
     if wire.decode_program_request(wire.encode(message, encoding)) != (message, encoding):
-        return "a request does not come back as it was"
+        return "a request does not round-trip"
     return limit_broken(frame, {0: COUNTS})
 
 
 # --- heartbeats
 
 
-def _beat_fault(frame: bytes, beat: wire_beats.ServerHeartbeat | None) -> str | None:
-    if beat is None:
+def _beat_fault(frame: bytes, heartbeat: wire_beats.ServerHeartbeat | None) -> str | None:
+    if heartbeat is None:
         return None
-    if wire_beats.decode_node_beat(wire_beats.encode_node_beat(beat)) != beat:
-        return "a beat does not come back as it was"
-    if len(frame) > wire_beats.BEAT_BYTES_MAX or any(len(text) > TEXT_CHARS for text in (beat.node, *beat.in_sync)):
-        return "a beat breaks a limit"
+    if wire_beats.decode_node_beat(wire_beats.encode_node_beat(heartbeat)) != heartbeat:
+        return "a heartbeat does not round-trip"
+    if len(frame) > wire_beats.BEAT_BYTES_MAX or any(
+        len(text) > TEXT_CHARS for text in (heartbeat.node, *heartbeat.in_sync)
+    ):
+        return "a heartbeat breaks a limit"
     return None
 
 
@@ -127,26 +131,26 @@ def _beat_fault(frame: bytes, beat: wire_beats.ServerHeartbeat | None) -> str | 
 
 def _message_fault(_frame: bytes, message: Message) -> str | None:
     if unpack(pack(message)) != message:
-        return "a message does not come back as it was"
+        return "a message does not round-trip"
     return field_broken(tuple(message))
 
 
 def _register_fault(_frame: bytes, register: Register) -> str | None:
     if unpack_register(register.pack()) != register:
-        return "a register does not come back as it was"
+        return "a register does not round-trip"
     return field_broken(tuple(register))
 
 
 def _batch_fault(_frame: bytes, batch: Batch) -> str | None:
     if not is_canonical(batch):
         return None  # a verification refuses it
-    again = encode_batch(batch.epoch, batch.first_seq, batch.prev_hash, batch.ts_us, batch.entries)
-    return None if again.data == batch.data else "a batch does not come back as it was"
+    encoded_batch = encode_batch(batch.epoch, batch.first_seq, batch.prev_hash, batch.ts_us, batch.entries)
+    return None if encoded_batch.data == batch.data else "a batch does not round-trip"
 
 
 def _checkpoint_fault(frame: bytes, signed: signed_checkpoint.SignedCheckpoint) -> str | None:
     if signed_checkpoint.encode(signed) != frame:
-        return "a checkpoint does not come back as it was"
+        return "a checkpoint does not round-trip"
     return field_broken(tuple(signed.checkpoint))
 
 
@@ -161,4 +165,4 @@ DECODERS: Final = (
     Decoder("decode_batch", decode_batch, _batch_fault, (RemoteProtocolError,)),
     Decoder("checkpoint.decode", signed_checkpoint.decode, _checkpoint_fault, (RemoteProtocolError,)),
 )
-"""All of them; each is given every frame, also those for another one."""
+"""Every decoder gets every frame, including frames meant for another decoder."""

@@ -1,6 +1,6 @@
-"""`python -m tests.property.hostile_frames`: frames that break the protocol, for every decoder.
+"""`python -m tests.property.hostile_frames`: fuzz every decoder with malformed frames.
 
-Most are whole messages with something wrong in a few places: what is wrong everywhere is refused at its first byte.
+Most frames are valid messages with a few errors, because random bytes are usually rejected at the first byte.
 """
 
 from __future__ import annotations
@@ -26,19 +26,19 @@ from nodes.rooms import wire
 from nodes.transport.encoding import Encoding
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from tests.property.decoders import DECODERS, Decoder, check
-from tests.property.test_wire_fuzz import accepted, asked, proposals, refusals, requests
+from tests.property.test_wire_fuzz import acceptances, program_requests, proposals, refusals, requests
 from tests.property.writing import HOSTILE, Pairs, tree, write
 from tests.prove.command import command, replay, start
 
 NAME: Final = "property.hostile_frames"
-WRONGS_MAX: Final = 4
-LINES_BASE, LINES_A_BYTE = 2_000, 64
-ALLOCATED_BASE, ALLOCATED_A_BYTE = 256 << 10, 128
-"""What a decoder may run and allocate for a frame. An empty map is one byte, and Python's has 64."""
+MUTATIONS_MAX: Final = 4
+LINES_BASE, LINES_PER_BYTE = 2_000, 64
+ALLOCATED_BASE, ALLOCATED_PER_BYTE = 256 << 10, 128
+"""A decoder's budget per frame. An empty map takes one byte on the wire and 64 in Python."""
 
 hashes = st.binary(min_size=HASH_BYTES, max_size=HASH_BYTES)
 numbers = st.integers(0, 1 << 40)
-both = st.sampled_from([Member("a", "1"), Member("b", "2")])
+member_values = st.sampled_from([Member("a", "1"), Member("b", "2")])
 entries = st.builds(
     LogEntry, st.just(0), st.just("rooms"), st.just("Reserved"), st.just(1), st.text(max_size=9),
     st.binary(max_size=16), st.tuples(numbers, st.text(max_size=9), st.none()),
@@ -47,64 +47,85 @@ batches = st.builds(
     encode_batch, numbers, st.integers(1, 1 << 40), hashes, numbers, st.lists(entries, min_size=1, max_size=1)
 )
 registers = st.builds(
-    Register, st.just("hostile"), numbers, both, st.sets(both, min_size=1).map(lambda in_sync: members(*in_sync)),
-    numbers, st.just("a/1/2"),
-)  # fmt: skip
+    Register,
+    st.just("hostile"),
+    numbers,
+    member_values,
+    st.sets(member_values, min_size=1).map(lambda in_sync: members(*in_sync)),
+    numbers,
+    st.just("a/1/2"),
+)
 
 
-def _of(kind: Any) -> st.SearchStrategy[Any]:
-    """Values of the type that a field of a message between nodes has."""
+def _values_of_type(kind: Any) -> st.SearchStrategy[Any]:
+    """Return a strategy for a replication message field of this type."""
     if get_origin(kind) is tuple:
-        inner = st.lists(_of(get_args(kind)[0]), max_size=3)
-        return inner.map(lambda found: members(*found) if get_args(kind)[0] is Member else tuple(found))
+        inner = st.lists(_values_of_type(get_args(kind)[0]), max_size=3)
+        return inner.map(lambda items: members(*items) if get_args(kind)[0] is Member else tuple(items))
     packed = batches.map(lambda batch: batch.data)
-    return {Register: registers, Member: both, bytes: hashes | packed, str: st.just("hostile"), int: numbers}[kind]
+    return {Register: registers, Member: member_values, bytes: hashes | packed, str: st.just("hostile"), int: numbers}[
+        kind
+    ]
 
 
-between_nodes = st.one_of([
-    st.builds(message, *map(_of, get_type_hints(message).values())).map(pack) for message in get_args(Message)
-])  # fmt: skip
+replication_messages = st.one_of(
+    [
+        st.builds(message, *map(_values_of_type, get_type_hints(message).values())).map(pack)
+        for message in get_args(Message)
+    ]
+)
 checkpoints = st.builds(
-    lambda at, signature: encode(SignedCheckpoint(at, signature)),
+    lambda checkpoint, signature: encode(SignedCheckpoint(checkpoint, signature)),
     st.builds(Checkpoint, st.just("hostile"), st.just("a"), st.just("1"), numbers, numbers, hashes, numbers),
     st.binary(min_size=SIGNATURE_BYTES, max_size=SIGNATURE_BYTES),
 )
-of_clients = st.builds(wire.encode, requests | proposals | refusals | accepted | asked, st.just(Encoding.MSGPACK))
-of_nodes = st.one_of(
-    between_nodes, checkpoints, batches.map(lambda batch: batch.data), registers.map(lambda register: register.pack())
+client_frames = st.builds(
+    wire.encode, requests | proposals | refusals | acceptances | program_requests, st.just(Encoding.MSGPACK)
 )
-beats = st.builds(
+node_frames = st.one_of(
+    replication_messages,
+    checkpoints,
+    batches.map(lambda batch: batch.data),
+    registers.map(lambda register: register.pack()),
+)
+heartbeat_frames = st.builds(
     ServerHeartbeat, st.just("a"), st.sampled_from(["primary", "backup"]), numbers, numbers, st.booleans(),
     st.just("tcp://127.0.0.1:1"), st.sampled_from([(), ("a",), ("a", "b")]),
 ).map(encode_node_beat)  # fmt: skip
 
 
 @st.composite
-def spoiled(draw: st.DrawFn) -> bytes:
-    """A message of any kind in which some values are replaced, added, doubled or gone."""
-    is_clients = draw(st.booleans())
-    message = tree(msgpack.unpackb(draw(of_clients if is_clients else of_nodes)))
-    for _ in range(draw(st.integers(0, WRONGS_MAX))):
+def with_mutated_values(draw: st.DrawFn) -> bytes:
+    """Draw a message in which some values are replaced, added, duplicated or removed."""
+    is_client_message = draw(st.booleans())
+    message = tree(msgpack.unpackb(draw(client_frames if is_client_message else node_frames)))
+    for _ in range(draw(st.integers(0, MUTATIONS_MAX))):
         container = message
-        while (inner := [one for one in _values(container) if isinstance(one, list)]) and draw(st.booleans()):
+        while (inner := [value for value in _values(container) if isinstance(value, list)]) and draw(st.booleans()):
             container = draw(st.sampled_from(inner))
-        at, wrong = draw(st.integers(0, len(container))), draw(st.sampled_from(HOSTILE))
-        new = (draw(st.sampled_from(["x", "tipo", wrong])), wrong) if isinstance(container, Pairs) else wrong
-        container[at : at + draw(st.integers(0, 1))] = draw(st.sampled_from([[new], [], container[at : at + 1] * 2]))
-    return write(message, draw(st.sampled_from(Encoding)) if is_clients else Encoding.MSGPACK)
+        position, hostile_value = draw(st.integers(0, len(container))), draw(st.sampled_from(HOSTILE))
+        new_item = (
+            (draw(st.sampled_from(["x", "tipo", hostile_value])), hostile_value)
+            if isinstance(container, Pairs)
+            else hostile_value
+        )
+        container[position : position + draw(st.integers(0, 1))] = draw(
+            st.sampled_from([[new_item], [], container[position : position + 1] * 2])
+        )
+    return write(message, draw(st.sampled_from(Encoding)) if is_client_message else Encoding.MSGPACK)
 
 
 @st.composite
-def mutated(draw: st.DrawFn) -> bytes:
-    """A frame in which some bytes are others, or gone."""
-    frame = draw(spoiled() | beats)
-    for _ in range(draw(st.integers(0, WRONGS_MAX))):
-        at = draw(st.integers(0, len(frame)))
-        frame = frame[:at] + draw(st.binary(max_size=4)) + frame[at + draw(st.integers(0, 4)) :]
+def with_mutated_bytes(draw: st.DrawFn) -> bytes:
+    """Draw a frame in which some bytes are replaced or removed."""
+    frame = draw(with_mutated_values() | heartbeat_frames)
+    for _ in range(draw(st.integers(0, MUTATIONS_MAX))):
+        position = draw(st.integers(0, len(frame)))
+        frame = frame[:position] + draw(st.binary(max_size=4)) + frame[position + draw(st.integers(0, 4)) :]
     return frame
 
 
-frames = st.one_of(spoiled(), mutated(), st.binary(max_size=300))
+frames = st.one_of(with_mutated_values(), with_mutated_bytes(), st.binary(max_size=300))
 
 
 def _values(container: list[Any]) -> list[Any]:
@@ -121,8 +142,10 @@ def crafted() -> Iterator[bytes]:
 
 
 def check_cost(decoder: Decoder, frame: bytes) -> None:
-    """What a decoder runs and allocates for a frame is in proportion to its size. Counts and not times: the same on a
-    busy machine."""
+    """Check that a decoder's executed lines and allocations are proportional to the frame's size.
+
+    Counts, unlike times, are the same on a busy machine.
+    """
     lines = 0
 
     def trace(_frame: FrameType, _event: str, _argument: Any) -> Any:
@@ -130,14 +153,14 @@ def check_cost(decoder: Decoder, frame: bytes) -> None:
         lines += 1
         return trace
 
-    def weigh() -> int:
+    def measure_allocation() -> int:
         before = tracemalloc.get_traced_memory()[0]
         tracemalloc.reset_peak()
-        with suppress(Exception):  # `check` says what it may raise
+        with suppress(Exception):  # `check` tests which exceptions are allowed
             decoder.decode(frame)
         return tracemalloc.get_traced_memory()[1] - before
 
-    allocated = min(weigh(), weigh())  # the first call may fill caches
+    allocated = min(measure_allocation(), measure_allocation())  # the first call may fill caches
     before_trace = sys.gettrace()
     sys.settrace(trace)
     try:
@@ -145,12 +168,12 @@ def check_cost(decoder: Decoder, frame: bytes) -> None:
             decoder.decode(frame)
     finally:
         sys.settrace(before_trace)
-    assert allocated <= ALLOCATED_BASE + ALLOCATED_A_BYTE * len(frame), f"{decoder.name} allocates {allocated} bytes"
-    assert lines <= LINES_BASE + LINES_A_BYTE * len(frame), f"{decoder.name} runs {lines} lines"
+    assert allocated <= ALLOCATED_BASE + ALLOCATED_PER_BYTE * len(frame), f"{decoder.name} allocates {allocated} bytes"
+    assert lines <= LINES_BASE + LINES_PER_BYTE * len(frame), f"{decoder.name} runs {lines} lines"
 
 
 def hostile_frames(count: int, seed: int) -> RunSeriesSummary:
-    """`count` frames for every decoder; the first mistake ends it, with the smallest frame that shows it."""
+    """Give each decoder `count` frames. Stop at the first failure and report the smallest frame that causes it."""
     began_s = time.monotonic()
 
     @hypothesis.seed(seed)

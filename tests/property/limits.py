@@ -1,6 +1,6 @@
-"""The limits of the wire protocol, looked for in the bytes of a frame by a reader that knows nothing of the product's.
+"""An independent check of the wire protocol's limits, on a frame's raw bytes.
 
-What a decoder accepted must keep them: a second opinion on every message that it let through.
+Every message that a decoder accepts must pass it.
 """
 
 from __future__ import annotations
@@ -22,8 +22,10 @@ IDS: Final = ("faculty_id", "program_id")
 
 
 def limit_broken(frame: bytes, accepted: Mapping[int, Sequence[str]]) -> str | None:
-    """A limit of the wire protocol that the frame breaks as a whole, or in one of the messages at these places (the
-    only one is at 0), of which these fields are numbers; None if there is none."""
+    """Return the first limit that the frame or an accepted message exceeds, or None.
+
+    `accepted` maps each accepted message's index in the frame to the names of its numeric fields.
+    """
     is_array = frame[:1] == b"[" or b"\x90" <= frame[:1] <= b"\x9f" or frame[:1] in (b"\xdc", b"\xdd")
     if len(frame) > (ARRAY_BYTES if is_array else MESSAGE_BYTES):
         return f"a frame of {len(frame)} bytes"
@@ -33,21 +35,23 @@ def limit_broken(frame: bytes, accepted: Mapping[int, Sequence[str]]) -> str | N
         return "what was accepted cannot be read"
     if len(items) > ARRAY_MESSAGES:
         return f"an array of {len(items)} messages"
-    return next((broken for at, numbers in accepted.items() if (broken := _message_broken(items[at], numbers))), None)
+    return next(
+        (problem for index, numbers in accepted.items() if (problem := _message_broken(items[index], numbers))), None
+    )
 
 
 def _json_items(frame: bytes, is_array: bool, _accepted: Container[int]) -> list[Any]:
-    whole = json.loads(frame.decode(), object_pairs_hook=Pairs)
-    return whole if is_array else [whole]
+    document = json.loads(frame.decode(), object_pairs_hook=Pairs)
+    return document if is_array else [document]
 
 
 def _msgpack_items(frame: bytes, is_array: bool, accepted: Container[int]) -> list[Any]:
-    """Those that were accepted; the others may be too deep for any reader, and are None here."""
+    """Unpack the accepted messages. The rest may be nested too deeply to read, and become None."""
     unpacker = msgpack.Unpacker(object_pairs_hook=Pairs, strict_map_key=False)
     unpacker.feed(frame)
     items = []
-    for at in range(unpacker.read_array_header() if is_array else 1):
-        items.append(unpacker.unpack() if at in accepted else unpacker.skip())
+    for index in range(unpacker.read_array_header() if is_array else 1):
+        items.append(unpacker.unpack() if index in accepted else unpacker.skip())
     return items
 
 
@@ -69,19 +73,19 @@ def _value_broken(value: Any, depth_left: int) -> str | None:
         return None
     if depth_left == 0:
         return f"nesting deeper than {DEPTH}"
-    inner: list[Any] = value
+    children: list[Any] = value
     if isinstance(value, Pairs):
         keys = [key for key, _ in value]
         if any(not isinstance(key, str) for key in keys):
             return "a key that is no text"
         if len(set(keys)) != len(keys):
             return "a key that occurs twice"
-        inner = [*keys, *(one for _, one in value)]
-    return next((broken for one in inner if (broken := _value_broken(one, depth_left - 1))), None)
+        children = [*keys, *(item for _, item in value)]
+    return next((problem for item in children if (problem := _value_broken(item, depth_left - 1))), None)
 
 
 def field_broken(value: Any) -> str | None:
-    """A limit of what nodes say to each other that a decoded value breaks in one of its fields, if any."""
+    """Return the first limit of the replication protocol that a decoded value exceeds, or None."""
     if type(value) is str:
         return None if len(value) <= LIFE_CHARS else f"a name of {len(value)} characters"
     if type(value) is int:
@@ -89,5 +93,5 @@ def field_broken(value: Any) -> str | None:
     if isinstance(value, tuple):
         if len(value) > BATCHES:
             return f"{len(value)} values"
-        return next((broken for one in value if (broken := field_broken(one))), None)
+        return next((problem for item in value if (problem := field_broken(item))), None)
     return None if type(value) is bytes else f"a {type(value).__name__}"

@@ -1,4 +1,4 @@
-"""A connection that carries whatever frames it is given: a peer that need not keep to any protocol."""
+"""A peer that sends arbitrary frames, without following any protocol."""
 
 from __future__ import annotations
 
@@ -17,20 +17,22 @@ class RawPeer:
         self._socket = socket
 
     def send(self, frames: Sequence[bytes], within_ms: int) -> bool:
-        """Send one message of these frames; false if the other side took nothing in that time."""
+        """Send one multipart message. Return False if the socket is not writable within the time."""
         if not self._socket.poll(within_ms, zmq.POLLOUT):
             return False
         self._socket.send_multipart(frames, zmq.NOBLOCK)
         return True
 
     def taken(self, within_ms: int) -> list[list[bytes]]:
-        """The frames of messages that have arrived, a bounded number of them; waits so long for the first. A REQ that
-        has its answer is never asked for another: it only says that there is none."""
+        """Return a bounded number of received messages, waiting up to `within_ms` for the first.
+
+        Polling first keeps a REQ socket that already has its reply from being read again.
+        """
         messages: list[list[bytes]] = []
         while len(messages) < DRAIN_MESSAGES_MAX and self._socket.poll(0 if messages else within_ms, zmq.POLLIN):
             messages.append(self._socket.recv_multipart(zmq.NOBLOCK))
         return messages
 
     def close(self) -> None:
-        """Give the socket back; what has not left yet never does."""
+        """Close the socket, discarding unsent messages."""
         self._socket.close()

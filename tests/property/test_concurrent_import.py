@@ -30,10 +30,12 @@ def random_rows(random):
     for line in range(40):
         hours = random.choice([*TIMES * 3, ()])
         weeks = random.choice([0, random.choice(WEEKS)]) if hours else 0
-        fit = Requirements(random.choice([20, 25, 35, 45, 60]), hours=hours, weeks=weeks)
-        fit = fit if hours else random.choice([fit, None])
+        requirements = Requirements(random.choice([20, 25, 35, 45, 60]), hours=hours, weeks=weeks)
+        requirements = requirements if hours else random.choice([requirements, None])
         counts = random.choice([(1, 0)] * 30 + [(0, 1)] * 3 + [(2, 0)])
-        yield ImportedRequest(line, str(UUID(int=line)), random.choice(faculty_ids), f"Course {line}", *counts, fit)
+        yield ImportedRequest(
+            line, str(UUID(int=line)), random.choice(faculty_ids), f"Course {line}", *counts, requirements
+        )
 
 
 def forked(driver):
@@ -65,7 +67,7 @@ def send(driver, preview, at_once, random):
                 answer = driver.accept(rows[position].wish.transaction_id, faculty_id)
             else:
                 if faculty_id != REORDERING:
-                    position = next(one for one in sent if rows[one].wish.faculty_id == faculty_id)
+                    position = next(index for index in sent if rows[index].wish.faculty_id == faculty_id)
                 sent.remove(position)
                 answer = reserve(driver, rows[position])
             if isinstance(answer, Proposal):
@@ -77,10 +79,10 @@ def send(driver, preview, at_once, random):
 
 
 def reserve(driver, row):
-    wish = row.wish
+    request = row.wish
     return driver.reserve(
-        wish.transaction_id, wish.classrooms, wish.labs, term=TERM, faculty_id=wish.faculty_id,
-        program_id=100 + wish.line, program=wish.program, fit=wish.fit, planned=row.planned,
+        request.transaction_id, request.classrooms, request.labs, term=TERM, faculty_id=request.faculty_id,
+        program_id=100 + request.line, program=request.program, fit=request.fit, planned=row.planned,
     )  # fmt: skip
 
 

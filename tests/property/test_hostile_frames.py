@@ -1,4 +1,4 @@
-"""What breaks the protocol is refused, by every decoder, for no more work and memory than its size justifies."""
+"""Every decoder rejects malformed frames, with work and memory proportional to their size."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from hypothesis import given, settings
 from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage
 from nodes.transport.encoding import SINGLE_BYTES_MAX
 from tests.property.decoders import DECODERS, Decoder, check
-from tests.property.hostile_frames import beats, check_cost, crafted, frames, of_clients, of_nodes
+from tests.property.hostile_frames import check_cost, client_frames, crafted, frames, heartbeat_frames, node_frames
 from tests.property.limits import limit_broken
 
 
 @pytest.fixture
-def weighing() -> Any:
+def tracing_memory() -> Any:
     tracemalloc.start()
     yield
     tracemalloc.stop()
@@ -26,29 +26,29 @@ def weighing() -> Any:
 
 @settings(max_examples=300)
 @given(frames)
-def test_a_frame_is_refused_or_whole(frame: bytes) -> None:
+def test_fuzzed_frame_is_rejected_or_decodes_to_a_valid_message(frame: bytes) -> None:
     for decoder in DECODERS:
         check(decoder, frame)
 
 
 @pytest.mark.parametrize("decoder", DECODERS, ids=lambda decoder: decoder.name)
-def test_a_hostile_value_is_refused_and_costs_little(decoder: Decoder, weighing: None) -> None:
+def test_crafted_frame_is_handled_with_bounded_work_and_memory(decoder: Decoder, tracing_memory: None) -> None:
     for frame in crafted():
         check(decoder, frame)
         check_cost(decoder, frame)
 
 
-def test_every_decoder_is_given_something_that_it_accepts() -> None:
-    """What is refused at its first byte shows nothing."""
-    accepted = set()
+def test_generators_produce_a_valid_frame_for_every_decoder() -> None:
+    """Otherwise the fuzzing would only exercise the check of the first byte."""
+    accepting_decoders = set()
 
     @settings(max_examples=600, derandomize=True, database=None)
-    @given(of_clients | of_nodes | beats)
+    @given(client_frames | node_frames | heartbeat_frames)
     def gather(frame: bytes) -> None:
-        accepted.update(decoder.name for decoder in DECODERS if _accepts(decoder, frame))
+        accepting_decoders.update(decoder.name for decoder in DECODERS if _accepts(decoder, frame))
 
     gather()
-    assert accepted == {decoder.name for decoder in DECODERS}
+    assert accepting_decoders == {decoder.name for decoder in DECODERS}
 
 
 def _accepts(decoder: Decoder, frame: bytes) -> bool:
@@ -60,27 +60,27 @@ def _accepts(decoder: Decoder, frame: bytes) -> bool:
     return message is not None and not isinstance(message, DroppedMessage | InvalidMessage)
 
 
-def _makes_room_for_what_is_promised(frame: bytes) -> object:
+def _preallocating_decoder(frame: bytes) -> object:
     return [None] * min(int.from_bytes(frame[1:5], "big"), 1 << 20) if frame[:1] == b"\xdd" else None
 
 
-def _compares_all_with_all(frame: bytes) -> object:
-    equal = 0
-    for one in frame[:300]:
-        for other in frame[:300]:
-            equal += one == other
-    return equal
+def _quadratic_decoder(frame: bytes) -> object:
+    equal_pairs = 0
+    for byte in frame[:300]:
+        for other_byte in frame[:300]:
+            equal_pairs += byte == other_byte
+    return equal_pairs
 
 
-@pytest.mark.parametrize("careless", [_makes_room_for_what_is_promised, _compares_all_with_all])
-def test_a_decoder_that_costs_too_much_is_found(careless: Any, weighing: None) -> None:
-    decoder = Decoder("control", careless, lambda frame, value: None)
+@pytest.mark.parametrize("expensive_decode", [_preallocating_decoder, _quadratic_decoder])
+def test_cost_check_detects_an_expensive_decoder(expensive_decode: Any, tracing_memory: None) -> None:
+    decoder = Decoder("control", expensive_decode, lambda frame, value: None)
     with pytest.raises(AssertionError, match="control "):
         deque(check_cost(decoder, frame) for frame in crafted())
 
 
 @pytest.mark.parametrize(
-    ("frame", "said"),
+    ("frame", "violation"),
     [
         (b'{"transaction_id":"t","transaction_id":"t"}', "a key that occurs twice"),
         (b'{"x":[[[[]]]]}', "nesting deeper than 4"),
@@ -94,5 +94,5 @@ def test_a_decoder_that_costs_too_much_is_found(careless: Any, weighing: None) -
         (b'{"salones":1000,"x":[[[]]]}', None),
     ],
 )
-def test_the_second_opinion_knows_the_limits(frame: bytes, said: str | None) -> None:
-    assert limit_broken(frame, {0: ("salones",)}) == said
+def test_independent_limit_check_detects_each_violation(frame: bytes, violation: str | None) -> None:
+    assert limit_broken(frame, {0: ("salones",)}) == violation

@@ -18,9 +18,9 @@ def random_rows(random):
     for line in range(random.randint(2, 14)):
         hours = random.choice([*HOURS * 6, ()])
         weeks = random.choice([0, 0, random.choice(WEEKS)]) if hours else 0
-        fit = Requirements(random.choice([20, 25, 35, 45, 60]), hours=hours, weeks=weeks)
+        requirements = Requirements(random.choice([20, 25, 35, 45, 60]), hours=hours, weeks=weeks)
         counts = random.choice([(1, 0)] * 20 + [(0, 1)] * 3 + [(2, 0)])
-        yield ImportedRequest(line, str(UUID(int=line)), random.choice([1, 2]), f"Course {line}", *counts, fit)
+        yield ImportedRequest(line, str(UUID(int=line)), random.choice([1, 2]), f"Course {line}", *counts, requirements)
 
 
 def preview_of(driver, rows, **options):
@@ -32,10 +32,10 @@ def preview_of(driver, rows, **options):
 
 def send(driver, preview, indexes):
     for row in (preview.rows[index] for index in indexes):
-        line, transaction_id, faculty_id, program, classrooms, labs, fit, *_ = row.wish
+        line, transaction_id, faculty_id, program, classrooms, labs, requirements, *_ = row.wish
         answer = driver.reserve(
             transaction_id, classrooms, labs, term=TERM, faculty_id=faculty_id, program_id=100 + line, program=program,
-            fit=fit, planned=row.planned,
+            fit=requirements, planned=row.planned,
         )  # fmt: skip
         result = driver.accept(transaction_id, faculty_id) if isinstance(answer, Proposal) else answer
         assert result == row.result._replace(now=None)

@@ -1,4 +1,4 @@
-"""Rooms that fit, against a search that looks at every choice there is."""
+"""The best-fit policy, compared with an exhaustive search."""
 
 from __future__ import annotations
 
@@ -23,47 +23,51 @@ ROOMS = st.lists(
 )  # fmt: skip
 CATALOGS = ROOMS.map(lambda rooms: Catalog.of(Room(f"R{number}", *room) for number, room in enumerate(rooms)))
 WISHES = st.lists(st.sampled_from(["Accesible", "pizarra", "A", "b"]), max_size=2).map(tuple)
-FITS = st.builds(Requirements, st.integers(0, 3), LABELS, WISHES)
-ASKED = st.tuples(st.integers(0, 4), st.integers(0, 2)).filter(any)
+REQUIREMENTS = st.builds(Requirements, st.integers(0, 3), LABELS, WISHES)
+COUNTS = st.tuples(st.integers(0, 4), st.integers(0, 2)).filter(any)
 
 
-def wishes_met(room: Room, fit: Requirements) -> int:
-    has = {spelling(label) for label in (room.id, room.building, *room.labels)}
-    return sum(spelling(wish) in has for wish in fit.wishes)
+def wishes_met(room: Room, requirements: Requirements) -> int:
+    features = {spelling(label) for label in (room.id, room.building, *room.labels)}
+    return sum(spelling(wish) in features for wish in requirements.wishes)
 
 
-def rank(catalog: Catalog, fit: Requirements, positions: tuple[int, ...], labs: tuple[int, ...]) -> Any:
-    """The rules in their order: the lower the better."""
-    rooms = [[catalog.rooms[position] for position in one] for one in (positions, labs)]
-    missed = [sorted(-wishes_met(room, fit) for room in one) for one in rooms]
-    apart = len({room.building for one in rooms for room in one}) > 1
-    last = sum(room.seats for one in rooms for room in one) if fit.seats else (positions, labs)
-    return missed, apart, last
+def rank(catalog: Catalog, requirements: Requirements, positions: tuple[int, ...], labs: tuple[int, ...]) -> Any:
+    """Return a sort key with the policy's criteria in order. Lower is better."""
+    rooms = [[catalog.rooms[position] for position in group] for group in (positions, labs)]
+    unmet_wishes = [sorted(-wishes_met(room, requirements) for room in group) for group in rooms]
+    spans_buildings = len({room.building for group in rooms for room in group}) > 1
+    tie_breaker = sum(room.seats for group in rooms for room in group) if requirements.seats else (positions, labs)
+    return unmet_wishes, spans_buildings, tie_breaker
 
 
 @settings(max_examples=300, deadline=None)
-@given(CATALOGS, st.integers(0, 255), ASKED, FITS)
-def test_no_choice_is_better_by_the_rules(
-    catalog: Catalog, free: int, asked: tuple[int, int], fit: Requirements
+@given(CATALOGS, st.integers(0, 255), COUNTS, REQUIREMENTS)
+def test_best_fit_equals_the_best_choice_of_an_exhaustive_search(
+    catalog: Catalog, free: int, counts: tuple[int, int], requirements: Requirements
 ) -> None:
     free &= catalog.every
-    able = available(catalog, free, fit)
-    classrooms = [position for position in range(8) if (able & catalog.classrooms) >> position & 1]
-    labs = [position for position in range(8) if (able & catalog.labs) >> position & 1]
-    real_labs = min(asked[1], len(labs))
-    needed = sum(asked) - real_labs
-    chosen = best_fit(catalog, free, *asked, False, fit)
-    if chosen is None:
+    candidates = available(catalog, free, requirements)
+    classrooms = [position for position in range(8) if (candidates & catalog.classrooms) >> position & 1]
+    labs = [position for position in range(8) if (candidates & catalog.labs) >> position & 1]
+    real_labs = min(counts[1], len(labs))
+    needed = sum(counts) - real_labs
+    selection = best_fit(catalog, free, *counts, False, requirements)
+    if selection is None:
         assert needed > len(classrooms)
         return
-    assert (len(chosen.classrooms), len(chosen.labs), len(chosen.mobile)) == (asked[0], real_labs, asked[1] - real_labs)
-    taken = rank(catalog, fit, tuple(sorted(chosen.classrooms + chosen.mobile)), chosen.labs)
+    assert (len(selection.classrooms), len(selection.labs), len(selection.mobile)) == (
+        counts[0],
+        real_labs,
+        counts[1] - real_labs,
+    )
+    selection_rank = rank(catalog, requirements, tuple(sorted(selection.classrooms + selection.mobile)), selection.labs)
     choices = product(combinations(classrooms, needed), combinations(labs, real_labs))
-    assert taken == min(rank(catalog, fit, *choice) for choice in choices)
+    assert selection_rank == min(rank(catalog, requirements, *choice) for choice in choices)
 
 
 @pytest.mark.parametrize(
-    ("asked", "fit", "rooms"),
+    ("counts", "requirements", "rooms"),
     [
         (1, Requirements(50), ["A3"]),
         (1, Requirements(70), ["A1+A2"]),
@@ -75,22 +79,24 @@ def test_no_choice_is_better_by_the_rules(
     ],
     ids=str,
 )
-def test_a_registrar_gets_what_he_expects(asked: int, fit: Requirements, rooms: list[str]) -> None:
-    chosen = best_fit(LABELLED, LABELLED.every, asked, 0, False, fit)
-    assert chosen is not None
-    assert list(LABELLED.names(chosen.classrooms)) == rooms
+def test_best_fit_chooses_the_expected_rooms_in_examples(
+    counts: int, requirements: Requirements, rooms: list[str]
+) -> None:
+    selection = best_fit(LABELLED, LABELLED.every, counts, 0, False, requirements)
+    assert selection is not None
+    assert list(LABELLED.names(selection.classrooms)) == rooms
 
 
-def test_a_joined_room_is_free_if_its_parts_are_and_shares_none() -> None:
+def test_joined_room_needs_free_parts_and_is_not_given_together_with_them() -> None:
     assert best_fit(LABELLED, LABELLED.every ^ 1, 1, 0, False, Requirements(70)) is None
     assert best_fit(LABELLED, LABELLED.every, 5, 0, False) is None, "joined rooms add nothing to their parts"
-    partly = best_fit(LABELLED, LABELLED.every, 5, 0, True)
-    assert partly is not None
-    assert len(partly.classrooms) == 4
+    partial_selection = best_fit(LABELLED, LABELLED.every, 5, 0, True)
+    assert partial_selection is not None
+    assert len(partial_selection.classrooms) == 4
 
 
 @pytest.mark.parametrize(
-    ("asked", "fit", "sentence"),
+    ("counts", "requirements", "sentence"),
     [
         ((1, 0), Requirements(300), "no classroom has 300 seats; the largest has 75"),
         ((1, 0), Requirements(70, ("accesible",)), "no classroom with accesible has 70 seats; the largest has 60"),
@@ -103,13 +109,13 @@ def test_a_joined_room_is_free_if_its_parts_are_and_shares_none() -> None:
     ],
     ids=str,
 )  # fmt: skip
-def test_what_no_room_could_ever_meet_is_said_with_what_comes_nearest(
-    asked: tuple[int, int], fit: Requirements, sentence: str | None
+def test_unsatisfiable_requirements_are_reported_with_the_nearest_match(
+    counts: tuple[int, int], requirements: Requirements, sentence: str | None
 ) -> None:
-    assert no_such_room(LABELLED, *asked, fit) == sentence
+    assert no_such_room(LABELLED, *counts, requirements) == sentence
 
 
-@given(CATALOGS, FITS)
-def test_available_are_the_suited_ones_that_are_free(catalog: Catalog, fit: Requirements) -> None:
-    assert available(catalog, catalog.every, fit) == suited(catalog, fit)
-    assert available(catalog, 0, fit) == 0
+@given(CATALOGS, REQUIREMENTS)
+def test_available_rooms_are_the_suitable_free_rooms(catalog: Catalog, requirements: Requirements) -> None:
+    assert available(catalog, catalog.every, requirements) == suited(catalog, requirements)
+    assert available(catalog, 0, requirements) == 0

@@ -41,8 +41,8 @@ def stored(plain):
     return msgpack.unpackb(msgpack.packb(plain), use_list=False)
 
 
-def check_models_agree(played):
-    machine, history = played.driver.machine, played.history
+def check_models_agree(dated_history):
+    machine, history = dated_history.driver.machine, dated_history.history
     term, status = machine.inventory.terms[TERM], RoomStatusQuery(history)
     restored, restored_history = machine.fresh(), RequestHistory()
     restored.restore(stored(machine.to_plain()))
@@ -55,72 +55,85 @@ def check_models_agree(played):
     assert PlacementQuery(restored_history, TERM).closures() == PlacementQuery(history, TERM).closures()
 
     def rooms(state, hours):
-        found = (one.room.id for one in status.rooms(TERM, hours=hours) if one.state == state)
-        return term.catalog.mask(map(term.catalog.ids.index, found))
+        room_ids = (room_state.room.id for room_state in status.rooms(TERM, hours=hours) if room_state.state == state)
+        return term.catalog.mask(map(term.catalog.ids.index, room_ids))
 
     assert rooms(SHARED, ()) == term.timetable.rooms
     for hours in ((), *HOURS, *(in_weeks(HOURS[1], weeks) for weeks in WEEKS[:3])):
         assert rooms(FREE, hours) == term.free_at(hours) == restored.inventory.terms[TERM].free_at(hours)
 
 
-def check_queries(played):
-    history, exporter, from_export = played.history, EventExporter(), AllocationsFromExport()
-    for batch in played.driver.batches:
+def check_queries(dated_history):
+    history, exporter, from_export = dated_history.history, EventExporter(), AllocationsFromExport()
+    for batch in dated_history.driver.batches:
         for event in exporter.feed(batch):
             from_export.take(event)
 
-    def unordered(one):
+    def unordered(allocation):
         names = "classrooms", "labs", "mobile", "placements"
-        return replace(one, **{name: sorted(getattr(one, name), key=str) for name in names})
+        return replace(allocation, **{name: sorted(getattr(allocation, name), key=str) for name in names})
 
     allocations = AllocationHistory(history)
-    active = [[unordered(one) for one in source.all() if not one.ended] for source in (from_export, allocations)]
+    active = [
+        [unordered(allocation) for allocation in source.all() if not allocation.ended]
+        for source in (from_export, allocations)
+    ]
     assert active[0] == active[1]
-    for story in RequestQuery(history).search(limit=100):
-        reason = reason_of(history, story.number)
-        assert reason.classrooms + reason.labs + reason.mobile == len((*story.classrooms, *story.labs, *story.mobile))
-    for room, use in UtilizationQuery(history, TERM).by_room().items():
+    for lifecycle in RequestQuery(history).search(limit=100):
+        reason = reason_of(history, lifecycle.number)
+        assert reason.classrooms + reason.labs + reason.mobile == len(
+            (*lifecycle.classrooms, *lifecycle.labs, *lifecycle.mobile)
+        )
+    for room, usage in UtilizationQuery(history, TERM).by_room().items():
         if history.terms[TERM].calendar_at(history.seq) is None:  # an exam in a break adds to the weekly meetings
-            assert 0 <= use.used <= use.open + 1
+            assert 0 <= usage.used <= usage.open + 1
         assert all(period.has(room.id) or period.has("A1+A2") for period in allocations.room_history(TERM, room.id))
-    assert {one.changed_seq for one in allocations.changes(TERM, 0, every_step=True)} <= set(range(history.seq + 1))
+    assert {allocation.changed_seq for allocation in allocations.changes(TERM, 0, every_step=True)} <= set(
+        range(history.seq + 1)
+    )
     query = PlacementQuery(history, TERM)
-    dated = {(one.section.request, one.day.weekday(), one.start) for one in query.meetings(query.sections) if one.room}
-    weekly = {(one.request, one.day, one.start) for one in week_of(history, TERM)}
-    assert all(meeting in weekly or (meeting[0], None, 0) in weekly for meeting in dated)
+    dated_meetings = {
+        (allocation.section.request, allocation.day.weekday(), allocation.start)
+        for allocation in query.meetings(query.sections)
+        if allocation.room
+    }
+    weekly_meetings = {(allocation.request, allocation.day, allocation.start) for allocation in week_of(history, TERM)}
+    assert all(meeting in weekly_meetings or (meeting[0], None, 0) in weekly_meetings for meeting in dated_meetings)
 
 
 def snapshot_of(history):
     query = PlacementQuery(history, TERM)
-    sections = [(one.request, one.fit, one.placements) for one in query.sections]
+    sections = [(section.request, section.fit, section.placements) for section in query.sections]
     return sections, history.terms[TERM].closures_at(history.seq)
 
 
-def check_undo(played, before):
-    undo = inverse_of(played.history, played.corrections[-1], played.new_id(), OPERATOR, "undo")
-    assert isinstance(undone := played.do(undo), Accepted), undone
-    assert snapshot_of(played.history) == before
+def check_undo(dated_history, snapshot_before):
+    undo = inverse_of(dated_history.history, dated_history.corrections[-1], dated_history.new_id(), OPERATOR, "undo")
+    assert isinstance(undo_decision := dated_history.do(undo), Accepted), undo_decision
+    assert snapshot_of(dated_history.history) == snapshot_before
 
 
 def check_history(seed):
     """Play a history and check it. Return the number of accepted commands of each kind."""
-    played, counts = DatedHistory(seed).play(1), Counter()
+    dated_history, counts = DatedHistory(seed).play(1), Counter()
     for step in range(STEPS):
-        command, before = played.next_command(), snapshot_of(played.history)
-        complete = {one.request for one in played.sections() if one.unplaced is None}
-        decision = played.do(command)
+        command, snapshot_before = dated_history.next_command(), snapshot_of(dated_history.history)
+        fully_placed = {section.request for section in dated_history.sections() if section.unplaced is None}
+        decision = dated_history.do(command)
         if isinstance(decision, Accepted) and isinstance(command, CorrectPlacements):
             counts["amended" if command.amendments else "limited" if command.at else "whole"] += 1
-            assert played.do(command).answer == decision.answer
+            assert dated_history.do(command).answer == decision.answer
             if command.amendments and not command.exact:
-                assert complete <= {one.request for one in played.sections() if one.unplaced is None}
+                assert fully_placed <= {
+                    section.request for section in dated_history.sections() if section.unplaced is None
+                }
             if step % 3 == 0:
-                check_undo(played, before)
+                check_undo(dated_history, snapshot_before)
                 counts["undone"] += 1
         if step % 10 == 9:
-            check_models_agree(played)
-    assert check_rooms(played.driver.batches) == []
-    check_queries(played)
+            check_models_agree(dated_history)
+    assert check_rooms(dated_history.driver.batches) == []
+    check_queries(dated_history)
     return counts
 
 
@@ -177,9 +190,9 @@ def test_the_checker_detects_a_broken_rule(name, monkeypatch):
             monkeypatch.setattr(target, attribute, replacement)
 
     def violations(seed):
-        played = DatedHistory(seed)
+        dated_history = DatedHistory(seed)
         with suppress(AssertionError, KeyError):  # if the server stops, only what the checker finds in its log counts
-            played.play(STEPS)
-        return check_rooms(played.driver.batches)
+            dated_history.play(STEPS)
+        return check_rooms(dated_history.driver.batches)
 
     assert any(map(violations, range(400)))

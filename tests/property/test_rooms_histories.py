@@ -1,4 +1,4 @@
-"""Properties of whole histories: whatever is asked in whatever order, the rules hold."""
+"""The allocation rules hold for any sequence of commands."""
 
 from __future__ import annotations
 
@@ -20,15 +20,15 @@ ANY_INT = st.integers() | st.integers(-1, 5)
 
 @settings(max_examples=150, deadline=None)
 @given(STEPS)
-def test_the_independent_checker_finds_nothing(steps: list[Any]) -> None:
+def test_random_history_passes_the_audit_checker(steps: list[Any]) -> None:
     assert check_rooms(play(steps).batches) == []
 
 
 @settings(max_examples=100, deadline=None)
 @given(STEPS)
-def test_every_accepted_stands_in_the_log_with_its_rooms(steps: list[Any]) -> None:
+def test_every_accepted_result_is_in_the_log_with_its_rooms(steps: list[Any]) -> None:
     driver = Driver(machine())
-    seen = []
+    receipts = []
     for step in steps:
         if isinstance(step, Answer) and step.faculty_id is not None:
             decision = driver.decide(step)
@@ -38,10 +38,10 @@ def test_every_accepted_stands_in_the_log_with_its_rooms(steps: list[Any]) -> No
                 batch = next(batch for batch in driver.batches if batch.first_seq <= seq <= batch.last_seq)
                 result = decision.answer
                 rooms = result.classrooms, result.labs, result.mobile
-                seen.append(ObservedAllocation(step.transaction_id, step.faculty_id, seq, batch.hash.hex(), *rooms))
+                receipts.append(ObservedAllocation(step.transaction_id, step.faculty_id, seq, batch.hash.hex(), *rooms))
         elif isinstance(step, Reserve | Release):
             driver.do(step)
-    assert check_rooms(driver.batches, seen) == []
+    assert check_rooms(driver.batches, receipts) == []
 
 
 ENDINGS = ("Confirmed", "Rejected", "Expired", "Denied")
@@ -49,31 +49,31 @@ ENDINGS = ("Confirmed", "Rejected", "Expired", "Denied")
 
 @settings(max_examples=100, deadline=None)
 @given(STEPS, COMMANDS)
-def test_a_command_said_again_adds_nothing_and_hears_the_same(steps: list[Any], command: Any) -> None:
+def test_repeated_command_writes_nothing_and_gets_the_same_answer(steps: list[Any], command: Any) -> None:
     driver = play(steps)
     driver.expire()
     assume(not isinstance(command, RaiseAlert))
     first = driver.decide(command)
-    written = len(driver.batches)
-    again = driver.decide(command)
-    if isinstance(command, Answer) and command.faculty_id is None and again.answer != first.answer:
-        assert again.answer.code == commands.AMBIGUOUS, "only another faculty's transaction can stand in the way"
-        ended = {entry.body[0] for batch in driver.batches for entry in batch.entries if entry.type in ENDINGS}
-        assert len(ended) > 1
+    batch_count = len(driver.batches)
+    retry = driver.decide(command)
+    if isinstance(command, Answer) and command.faculty_id is None and retry.answer != first.answer:
+        assert retry.answer.code == commands.AMBIGUOUS, "the answer changes only if another faculty used the id"
+        faculty_ids = {entry.body[0] for batch in driver.batches for entry in batch.entries if entry.type in ENDINGS}
+        assert len(faculty_ids) > 1
     else:
-        assert again.answer == first.answer
-    assert len(driver.batches) == written
+        assert retry.answer == first.answer
+    assert len(driver.batches) == batch_count
 
 
 @settings(max_examples=100, deadline=None)
 @given(STEPS, COMMANDS)
-def test_deciding_changes_nothing(steps: list[Any], command: Any) -> None:
+def test_decide_and_due_do_not_change_the_state(steps: list[Any], command: Any) -> None:
     driver = play(steps)
-    before = driver.machine.to_plain()
+    state_before = driver.machine.to_plain()
     driver.machine.decide(command, driver.now_us)
     driver.machine.due(driver.now_us, 2)
     driver.machine.next_deadline()
-    assert driver.machine.to_plain() == before
+    assert driver.machine.to_plain() == state_before
 
 
 @settings(max_examples=300, deadline=None)
@@ -84,7 +84,7 @@ def test_deciding_changes_nothing(steps: list[Any], command: Any) -> None:
     | st.builds(Release, ANY_TEXT, ANY_INT, ANY_TEXT, ANY_TEXT)
     | st.builds(commands.CloseTerm, ANY_TEXT, ANY_TEXT),
 )
-def test_no_command_raises_or_writes_what_the_log_cannot_hold(steps: list[Any], command: Any) -> None:
+def test_arbitrary_field_values_never_raise_or_break_encoding(steps: list[Any], command: Any) -> None:
     driver = play(steps[:8])
     driver.do(command)
 

@@ -59,19 +59,23 @@ def random_rooms(rng):
 def random_section(rng):
     days = rng.sample(("MO", "TU"), rng.randint(1, 2))
     starts = [rng.randint(8, 10) for _ in days]
-    hours = hours_of(f"{day} {at:02}:00-{at + rng.randint(1, 2):02}:00" for day, at in zip(days, starts, strict=True))
-    fit = Requirements(
+    hours = hours_of(
+        f"{day} {start:02}:00-{start + rng.randint(1, 2):02}:00" for day, start in zip(days, starts, strict=True)
+    )
+    requirements = Requirements(
         seats=rng.choice((10, 10, 20, 20, 30, 30, 30, 40, 40, 50)), needs=rng.choice(((), (), (), ("pc",), ("sink",))),
         wishes=rng.choice(((), (), ("R0",), ("R1",))), hours=hours, weeks=rng.choice((0, 0, 0, 0b001, 0b011, 0b110)),
     )  # fmt: skip
-    return Section(rng.choice((1, 1, 2)), rng.randint(1, 3), fit, rng.random() < 0.2)
+    return Section(rng.choice((1, 1, 2)), rng.randint(1, 3), requirements, rng.random() < 0.2)
 
 
 def ask(driver, transaction_id, section):
     """Send a section to the real state machine, and return its room or None."""
-    faculty_id, program_id, fit, is_lab = section
+    faculty_id, program_id, requirements, is_lab = section
     names = {"faculty": f"F{faculty_id}", "program_id": program_id, "program": f"P{program_id}"}
-    answer = driver.reserve(transaction_id, int(not is_lab), int(is_lab), faculty_id=faculty_id, fit=fit, **names)
+    answer = driver.reserve(
+        transaction_id, int(not is_lab), int(is_lab), faculty_id=faculty_id, fit=requirements, **names
+    )
     if not isinstance(answer, Proposal):
         return None
     result = driver.accept(transaction_id, faculty_id)
@@ -102,8 +106,8 @@ def random_case(seed, is_dated):
 def close_for_one_week(case, room, week):
     """Close a room and move its sections. Those that are split by this can no longer move, like the closure."""
     used = [
-        name for name, (section, own) in case.existing.items()
-        if room in (own, *case.rooms[own].parts) and (section.fit.weeks or 0b111) >> week & 1
+        name for name, (section, section_room) in case.existing.items()
+        if room in (section_room, *case.rooms[section_room].parts) and (section.fit.weeks or 0b111) >> week & 1
     ]  # fmt: skip
     changes = tuple(Change(case.existing[name][0].faculty_id, name, case.existing[name][1], None) for name in used)
     at = (Period(weeks=1 << week),)
@@ -115,16 +119,18 @@ def close_for_one_week(case, room, week):
             del case.existing[section.transaction_id]
             case.blocked.update(
                 (part, ((day - date(2026, 8, 31)).days // 7, day.weekday() * 288 + minute // 5))
-                for own, when in section.placements for part in case.rooms[own].parts or (own,)
-                for day, start, end in when.occurrences() for minute in range(start, end, 60)
-            )  # fmt: skip
+                for section_room, when in section.placements
+                for part in case.rooms[section_room].parts or (section_room,)
+                for day, start, end in when.occurrences()
+                for minute in range(start, end, 60)
+            )
 
 
 def moments(hours, is_dated=False):
     weeks = [week for week in range(3) if (weeks_in(hours) or 0b111) >> week & 1]
-    found = {(week, time) for week in weeks for start, end in meetings(hours) for time in range(start, end, 12)}
+    all_moments = {(week, time) for week in weeks for start, end in meetings(hours) for time in range(start, end, 12)}
     days_off = ({(0, 0)} if weeks_in(hours) else {(0, 0), (1, 0), (1, 1)}) if is_dated else ()
-    return {(week, time) for week, time in found if (week, time // 288) not in days_off}
+    return {(week, time) for week, time in all_moments if (week, time // 288) not in days_off}
 
 
 def space(case, section, room):
@@ -142,27 +148,29 @@ def suits(section, room):
 
 
 def usable(case, section):
-    rooms = [one.id for one in case.rooms.values() if suits(section, one) and not case.closed & {one.id, *one.parts}]
+    rooms = [
+        room.id for room in case.rooms.values() if suits(section, room) and not case.closed & {room.id, *room.parts}
+    ]
     return [room for room in rooms if not space(case, section, room) & case.blocked]
 
 
 def all_fit(choices, used=frozenset()):
     """Return whether each section can get one of its `choices`, which are the spaces that it would occupy."""
-    return not choices or any(not used & taken and all_fit(choices[1:], used | taken) for taken in choices[0])
+    return not choices or any(not used & cells and all_fit(choices[1:], used | cells) for cells in choices[0])
 
 
 def most_assignable(case, required, move):
-    old = [
-        [space(case, section, one) for one in (usable(case, section) if move else [room])]
+    existing_choices = [
+        [space(case, section, candidate) for candidate in (usable(case, section) if move else [room])]
         for section, room in case.existing.values()
     ]
-    new = [[space(case, section, room) for room in usable(case, section)] for section in case.sections]
-    optional = [index for index, choices in enumerate(new) if choices and index not in required]
+    new_choices = [[space(case, section, room) for room in usable(case, section)] for section in case.sections]
+    optional = [index for index, choices in enumerate(new_choices) if choices and index not in required]
     return next(
         len(required) + count
         for count in range(len(optional), -1, -1)
         for added in combinations(optional, count)
-        if all_fit(sorted([*old, *(new[index] for index in (*required, *added))], key=len))
+        if all_fit(sorted([*existing_choices, *(new_choices[index] for index in (*required, *added))], key=len))
     )
 
 
@@ -179,15 +187,19 @@ def occupied_after(case, plan):
 
 def check_explanations(case, plan, used, move):
     assert set(plan.unassigned) == {index for index, room in enumerate(plan.rooms) if room is None}
-    fixed = set() if move else {cell for old in case.existing.values() for cell in space(case, *old)}
+    fixed = (
+        set()
+        if move
+        else {cell for existing_choices in case.existing.values() for cell in space(case, *existing_choices)}
+    )
     for slot in plan.full_slots:
         assert sum(plan.rooms[index] is None for index in slot.sections) >= slot.shortage > 0
         for section in (case.sections[index] for index in slot.sections):
             assert moments(slot.hours) <= moments(section.fit.times)
             assert section.fit.seats >= slot.seats
             assert set(slot.needs) <= set(section.fit.needs)
-            possible = [taken for room in usable(case, section) if not (taken := space(case, section, room)) & fixed]
-            assert {part for taken in possible for part, _ in taken} <= set(slot.rooms)
+            possible = [cells for room in usable(case, section) if not (cells := space(case, section, room)) & fixed]
+            assert {part for cells in possible for part, _ in cells} <= set(slot.rooms)
     for index, (cause, other_times) in plan.unassigned.items():
         section = case.sections[index]
         assert all(space(case, section, room) & used for room in usable(case, section))
@@ -203,7 +215,7 @@ def check_explanations(case, plan, used, move):
 @pytest.mark.parametrize("move", [False, True])
 @pytest.mark.parametrize("is_dated", [False, True])
 def test_plans_agree_with_exhaustive_search(move, is_dated):
-    seen = Counter()
+    stats = Counter()
     for seed in SEEDS:
         case = random_case(seed, is_dated)
         state = case.driver.machine.inventory
@@ -215,15 +227,15 @@ def test_plans_agree_with_exhaustive_search(move, is_dated):
         served = [index for index, section in enumerate(case.sections) if ask(replayed, f"new{index}", section)]
         assert all(default.rooms[index] for index in served), seed
         for plan, required in ((default, served), (unordered, [])):
-            most = most_assignable(case, required, move)
-            assert plan.assigned <= most <= plan.upper_bound, seed
-            assert move or (plan.assigned == most and not plan.moves), seed
+            optimum = most_assignable(case, required, move)
+            assert plan.assigned <= optimum <= plan.upper_bound, seed
+            assert move or (plan.assigned == optimum and not plan.moves), seed
             assert (plan.assigned_in_order, plan.assigned_ignoring_order) == (len(served), unordered.assigned), seed
             check_explanations(case, plan, occupied_after(case, plan), move)
-            seen.update(proven=plan.is_optimal, full=bool(plan.full_slots), moves=bool(plan.moves))
-        changes = tuple(Change(*one[:4]) for one in default.moves)
+            stats.update(proven=plan.is_optimal, full=bool(plan.full_slots), moves=bool(plan.moves))
+        changes = tuple(Change(*planned_move[:4]) for planned_move in default.moves)
         correction = Correct("move", TERM, "operator:ana", "plan", changes=changes)
         assert isinstance(case.driver.do(correction), TermChangeResult), seed
-        seen.update(gain=default.assigned > len(served), order_costs=unordered.assigned > default.assigned)
-    assert seen["proven"] > 0.75 * 2 * len(SEEDS), seen
-    assert all(seen[what] >= 5 for what in ("full", "gain", "moves" if move else "order_costs")), seen
+        stats.update(gain=default.assigned > len(served), order_costs=unordered.assigned > default.assigned)
+    assert stats["proven"] > 0.75 * 2 * len(SEEDS), stats
+    assert all(stats[kind] >= 5 for kind in ("full", "gain", "moves" if move else "order_costs")), stats

@@ -1,4 +1,4 @@
-"""What every allocation policy must hold to, and what the first one promises besides."""
+"""Properties of the whole-then-mobile allocation policy."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ CATALOGS = ROOMS.map(
     lambda rooms: Catalog.of(Room(f"R{n:02d}", kind, building, 1) for n, (kind, building) in enumerate(rooms))
 )
 FREE = st.lists(st.booleans(), min_size=40, max_size=40).map(lambda bits: sum(bit << n for n, bit in enumerate(bits)))
-ASKED = st.tuples(st.integers(0, 12), st.integers(0, 12)).filter(any)
+COUNTS = st.tuples(st.integers(0, 12), st.integers(0, 12)).filter(any)
 CAMPUS = Catalog.of(
     Room(f"{building}-{kind[0]}{n}", kind, building, 1)
     for building in ("B1", "B2") for kind, count in (("classroom", 4), ("lab", 2)) for n in range(count)
@@ -28,56 +28,58 @@ def positions(catalog: Catalog, rooms: int) -> set[int]:
     return {position for position in range(len(catalog.ids)) if rooms >> position & 1}
 
 
-@given(CATALOGS, FREE, ASKED, st.booleans())
+@given(CATALOGS, FREE, COUNTS, st.booleans())
 @example(CAMPUS, CAMPUS.every, (4, 2), False)
 @example(CAMPUS, CAMPUS.every, (5, 9), True)
-def test_a_choice_is_free_disjoint_of_the_right_kind_and_whole_if_and_only_if_it_fits(
-    catalog: Catalog, free: int, asked: tuple[int, int], partial: bool
+def test_selection_is_valid_and_complete_exactly_when_enough_rooms_are_free(
+    catalog: Catalog, free: int, counts: tuple[int, int], partial: bool
 ) -> None:
     free &= catalog.every
-    classrooms, labs = asked
+    classrooms, labs = counts
     open_classrooms, open_labs = positions(catalog, free & catalog.classrooms), positions(catalog, free & catalog.labs)
     missing_labs = max(0, labs - len(open_labs))
     fits = classrooms + missing_labs <= len(open_classrooms)
-    chosen = choose(catalog, free, classrooms, labs, partial)
-    if chosen is None:
+    selection = choose(catalog, free, classrooms, labs, partial)
+    if selection is None:
         assert not fits
         assert not partial or not ((open_classrooms and classrooms + missing_labs) or (open_labs and labs))
         return
-    everything = [*chosen.classrooms, *chosen.labs, *chosen.mobile]
-    assert len(set(everything)) == len(everything)
-    assert {*chosen.classrooms, *chosen.mobile} <= open_classrooms
-    assert set(chosen.labs) <= open_labs
-    assert len(chosen.labs) == min(labs, len(open_labs))
+    all_positions = [*selection.classrooms, *selection.labs, *selection.mobile]
+    assert len(set(all_positions)) == len(all_positions)
+    assert {*selection.classrooms, *selection.mobile} <= open_classrooms
+    assert set(selection.labs) <= open_labs
+    assert len(selection.labs) == min(labs, len(open_labs))
     if fits:
-        assert (len(chosen.classrooms), len(chosen.mobile)) == (classrooms, missing_labs)
+        assert (len(selection.classrooms), len(selection.mobile)) == (classrooms, missing_labs)
     else:
         assert partial
-        assert len(chosen.classrooms) == min(classrooms, len(open_classrooms))
-        assert len(chosen.classrooms) + len(chosen.mobile) == len(open_classrooms)
+        assert len(selection.classrooms) == min(classrooms, len(open_classrooms))
+        assert len(selection.classrooms) + len(selection.mobile) == len(open_classrooms)
 
 
-@given(CATALOGS, FREE, ASKED)
-def test_one_building_if_one_can_hold_it_all_and_the_lowest_of_them(
-    catalog: Catalog, free: int, asked: tuple[int, int]
+@given(CATALOGS, FREE, COUNTS)
+def test_policy_uses_the_first_building_that_fits_the_whole_request(
+    catalog: Catalog, free: int, counts: tuple[int, int]
 ) -> None:
     free &= catalog.every
-    chosen = choose(catalog, free, *asked, False)
-    if chosen is None:
+    selection = choose(catalog, free, *counts, False)
+    if selection is None:
         return
-    needed, labs = len(chosen.classrooms) + len(chosen.mobile), len(chosen.labs)
-    able = []
+    needed, labs = len(selection.classrooms) + len(selection.mobile), len(selection.labs)
+    fitting_buildings = []
     for building in catalog.buildings:
-        inside = catalog.mask(p for p, room in enumerate(catalog.rooms) if room.building == building.name) & free
-        classrooms_here = len(positions(catalog, inside & catalog.classrooms))
-        if classrooms_here >= needed and len(positions(catalog, inside & catalog.labs)) >= labs:
-            able.append(building.name)
-    used = [catalog.rooms[p].building for group in chosen for p in group]
-    if able:
-        assert set(used) == {able[0]}
+        free_in_building = (
+            catalog.mask(p for p, room in enumerate(catalog.rooms) if room.building == building.name) & free
+        )
+        classrooms_here = len(positions(catalog, free_in_building & catalog.classrooms))
+        if classrooms_here >= needed and len(positions(catalog, free_in_building & catalog.labs)) >= labs:
+            fitting_buildings.append(building.name)
+    used_buildings = [catalog.rooms[p].building for group in selection for p in group]
+    if fitting_buildings:
+        assert set(used_buildings) == {fitting_buildings[0]}
     else:
         lowest = sorted(positions(catalog, free & catalog.classrooms))
-        assert [*chosen.classrooms, *chosen.mobile] == lowest[:needed]
+        assert [*selection.classrooms, *selection.mobile] == lowest[:needed]
 
 
 def test_a_program_moves_to_the_next_building_rather_than_be_split() -> None:
@@ -91,5 +93,5 @@ def test_a_request_too_large_for_any_building_takes_the_lowest_rooms() -> None:
     assert choose(CAMPUS, CAMPUS.every, 5, 3, False) == RoomSelection((0, 1, 2, 3, 6), (4, 5, 10), ())
 
 
-def test_the_names_and_numbers_of_policies_are_theirs_alone() -> None:
+def test_policy_names_and_numbers_are_stable() -> None:
     assert [(policy.number, name) for name, policy in POLICIES.items()] == [(1, "whole-then-mobile/1")]

@@ -1,4 +1,4 @@
-"""The session table against a deliberately dumb model: a list of everything ever said."""
+"""The session table, compared with a simple model: a list of all entries."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ class SessionsAgree(RuleBasedStateMachine):
         super().__init__()
         self.table = SessionTable()
         self.open: list[int] = []
-        self.said: list[tuple[int, bytes, bytes]] = []
+        self.entries: list[tuple[int, bytes, bytes]] = []
 
     def known(self, key: bytes) -> list[bytes]:
-        return [value for _, other, value in self.said if other == key]
+        return [value for _, entry_key, value in self.entries if entry_key == key]
 
     @rule(scope=SCOPES)
     def open_scope(self, scope: int) -> None:
@@ -34,10 +34,10 @@ class SessionsAgree(RuleBasedStateMachine):
     @rule(data=st.data())
     def close_scope(self, data: st.DataObject) -> None:
         scope = data.draw(st.sampled_from(self.open))
-        dropped = self.table.close_scope(scope)
-        assert dropped == sum(1 for other, _, _ in self.said if other == scope)
+        dropped_count = self.table.close_scope(scope)
+        assert dropped_count == sum(1 for entry_scope, _, _ in self.entries if entry_scope == scope)
         self.open.remove(scope)
-        self.said = [line for line in self.said if line[0] != scope]
+        self.entries = [entry for entry in self.entries if entry[0] != scope]
 
     @precondition(lambda self: self.open)
     @rule(data=st.data(), key=KEYS, value=VALUES)
@@ -48,7 +48,7 @@ class SessionsAgree(RuleBasedStateMachine):
                 self.table.add(scope, key, value)
         else:
             self.table.add(scope, key, value)
-            self.said.append((scope, key, value))
+            self.entries.append((scope, key, value))
 
     @rule(key=KEYS, value=VALUES)
     def replace(self, key: bytes, value: bytes) -> None:
@@ -57,7 +57,7 @@ class SessionsAgree(RuleBasedStateMachine):
                 self.table.replace(key, value)
         else:
             self.table.replace(key, value)
-            self.said = [(s, k, value if k == key else v) for s, k, v in self.said]
+            self.entries = [(s, k, value if k == key else v) for s, k, v in self.entries]
 
     @rule(key=KEYS)
     def get(self, key: bytes) -> None:
@@ -65,9 +65,9 @@ class SessionsAgree(RuleBasedStateMachine):
 
     @invariant()
     def same_content(self) -> None:
-        assert len(self.table) == len(self.said)
+        assert len(self.table) == len(self.entries)
         assert self.table.to_plain() == tuple(
-            (scope, tuple(sorted((k, v) for s, k, v in self.said if s == scope))) for scope in sorted(self.open)
+            (scope, tuple(sorted((k, v) for s, k, v in self.entries if s == scope))) for scope in sorted(self.open)
         )
 
 

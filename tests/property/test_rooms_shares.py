@@ -1,5 +1,4 @@
-"""Whatever one faculty does, another one can still open a term, register a program and reserve; whatever one program
-does, so can the others of its faculty."""
+"""No faculty can exhaust the quotas for other faculties, and no program for the other programs of its faculty."""
 
 from __future__ import annotations
 
@@ -15,7 +14,7 @@ from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver, replays, request
 
 CATALOG = Catalog.of(Room(f"C{n}", "classroom", "B1", 1) for n in range(100))
-TIGHT = st.sampled_from([
+SMALL_QUOTAS = st.sampled_from([
     Quotas(**{f"{name}_max": 9})
     for name in ("open_terms", "terms_ever", "transactions_per_term", "transactions", "holds", "programs")
 ])  # fmt: skip
@@ -30,8 +29,7 @@ FLOODS = st.lists(
     ),
     max_size=6,
 )
-"""Requests in a row: how many, of how many programs, in which term (one never named before, or an old one), and what
-becomes of each."""
+"""Bursts of requests: their number, the number of programs, the term (new or reused), and how each request ends."""
 
 
 def play(bounds: Quotas, floods: list[tuple[int, int, str, str]], programs_max: int) -> Driver:
@@ -42,10 +40,10 @@ def play(bounds: Quotas, floods: list[tuple[int, int, str, str]], programs_max: 
             number += 1
             program = number % min(programs, programs_max) + 1
             name = f"term {number if term == 'new' else term}"
-            asked = request(f"t{number}", 1, 0, program_id=program, term=name)
-            driver.do(asked)
+            command = request(f"t{number}", 1, 0, program_id=program, term=name)
+            driver.do(command)
             if ending in ("accept", "reject"):
-                driver.do(Answer(asked.transaction_id, HOSTILE, ending == "accept"))
+                driver.do(Answer(command.transaction_id, HOSTILE, ending == "accept"))
             elif ending == "close":
                 driver.do(CloseTerm(name, "operator:registrar"))
             elif ending == "expired":
@@ -54,20 +52,20 @@ def play(bounds: Quotas, floods: list[tuple[int, int, str, str]], programs_max: 
 
 
 @settings(max_examples=300, deadline=None)
-@given(TIGHT, FLOODS)
-def test_another_faculty_opens_a_term_registers_a_program_and_reserves(bounds: Quotas, floods: list[Any]) -> None:
+@given(SMALL_QUOTAS, FLOODS)
+def test_flooding_faculty_cannot_block_another_faculty(bounds: Quotas, floods: list[Any]) -> None:
     driver = play(bounds, floods, programs_max=20)
     assert isinstance(driver.reserve("mine", 1, 0, faculty_id=HONEST, term="mine"), Proposal)
     for term in list(driver.machine.inventory.terms.values())[:1]:
-        asked = request("in theirs", 1, 0, faculty_id=HONEST, term=term.name)
-        assert isinstance(driver.do(asked), Proposal)
+        command = request("in theirs", 1, 0, faculty_id=HONEST, term=term.name)
+        assert isinstance(driver.do(command), Proposal)
     *_, replayed = replays(driver.machine, driver.batches)
     assert replayed.inventory.shares.to_plain() == driver.machine.inventory.shares.to_plain()
 
 
 @settings(max_examples=300, deadline=None)
-@given(TIGHT, FLOODS)
-def test_another_program_of_the_same_faculty_opens_a_term_and_reserves(bounds: Quotas, floods: list[Any]) -> None:
+@given(SMALL_QUOTAS, FLOODS)
+def test_flooding_program_cannot_block_another_program_of_its_faculty(bounds: Quotas, floods: list[Any]) -> None:
     driver = play(bounds, floods, programs_max=1)
-    driver.now_us += 1_000  # proposals are the faculty's, and end by themselves
+    driver.now_us += 1_000  # holds count against the faculty, so let them expire
     assert isinstance(driver.reserve("mine", 1, 0, program_id=2, term="mine"), Proposal)

@@ -1,4 +1,4 @@
-"""A state that was saved and read back is the state: it saves to the same bytes, and all that follows is the same."""
+"""A state restored from a snapshot serializes to the same bytes and behaves like the original."""
 
 from __future__ import annotations
 
@@ -31,33 +31,32 @@ from tests.unit.rooms.driver import Driver, fold
 CUT = st.integers(0, 100)
 
 
-def saved(machine: Machine) -> bytes:
+def serialized(machine: Machine) -> bytes:
     data: bytes = msgpack.packb(machine.to_plain())
     return data
 
 
-def again(machine: Machine) -> Any:
-    """The same state, from its saved form alone."""
+def restored_copy(machine: Machine) -> Any:
+    """Return a machine restored from the serialized state."""
     restored = machine.fresh()
-    restored.restore(msgpack.unpackb(saved(machine), use_list=False))
+    restored.restore(msgpack.unpackb(serialized(machine), use_list=False))
     return restored
 
 
 def check(driver: Driver, cut: int, commands: list[Any]) -> None:
-    """Fold the history up to a cut, save the state and read it back, and go on. Compare with the state that was never
-    saved, and with what that decides."""
+    """Snapshot and restore the state at `cut`, apply the remaining batches, and compare with the original machine."""
     machine = driver.machine.fresh()
     restored: RoomsMachine | None = None
-    at = cut % (len(driver.batches) + 1)
+    cut_index = cut % (len(driver.batches) + 1)
     for number, batch in enumerate(driver.batches):
-        if number == at:
-            restored = again(machine)
+        if number == cut_index:
+            restored = restored_copy(machine)
         fold(machine, batch)
         if restored is not None:
             fold(restored, batch)
-            assert saved(restored) == saved(machine)
-    restored = restored or again(machine)
-    assert saved(restored) == saved(driver.machine)
+            assert serialized(restored) == serialized(machine)
+    restored = restored or restored_copy(machine)
+    assert serialized(restored) == serialized(driver.machine)
     now_us = driver.now_us
     for command in commands:
         assert restored.decide(command, now_us) == driver.machine.decide(command, now_us)
@@ -68,45 +67,45 @@ def check(driver: Driver, cut: int, commands: list[Any]) -> None:
 
 @settings(max_examples=150, deadline=None)
 @given(histories.STEPS, CUT, st.lists(histories.COMMANDS | histories.CLOSINGS, max_size=10))
-def test_rooms_go_on_from_a_saved_state(steps: list[Any], cut: int, commands: list[Any]) -> None:
+def test_rooms_state_resumes_from_a_snapshot(steps: list[Any], cut: int, commands: list[Any]) -> None:
     check(histories.play(steps), cut, commands)
 
 
 @settings(max_examples=150, deadline=None)
-@given(term_histories.STEPS, CUT, st.lists(term_histories.FITTING | term_histories.CORRECTIONS, max_size=10))
-def test_rooms_that_operators_changed_go_on_from_a_saved_state(steps: list[Any], cut: int, commands: list[Any]) -> None:
+@given(term_histories.STEPS, CUT, st.lists(term_histories.NEW_REQUESTS | term_histories.CORRECTIONS, max_size=10))
+def test_rooms_state_with_corrections_resumes_from_a_snapshot(steps: list[Any], cut: int, commands: list[Any]) -> None:
     driver = term_histories.play(steps)
-    check(driver, cut, [term_histories.aimed(driver, command) for command in commands])
+    check(driver, cut, [term_histories.retarget(driver, command) for command in commands])
 
 
-def test_a_history_with_every_kind_of_event_can_be_cut_anywhere() -> None:
+def test_history_with_every_event_kind_resumes_from_a_snapshot_at_any_batch() -> None:
     driver = full_history()
     machine = driver.machine.fresh()
-    for at, batch in enumerate(driver.batches):
-        restored = again(machine)
-        for later in driver.batches[at:]:
-            fold(restored, later)
-        assert saved(restored) == saved(driver.machine)
+    for cut_index, batch in enumerate(driver.batches):
+        restored = restored_copy(machine)
+        for later_batch in driver.batches[cut_index:]:
+            fold(restored, later_batch)
+        assert serialized(restored) == serialized(driver.machine)
         fold(machine, batch)
 
 
 @settings(max_examples=100, deadline=None)
 @given(term_histories.STEPS, CUT)
-def test_a_chronicle_goes_on_from_a_saved_one(steps: list[Any], cut: int) -> None:
+def test_request_history_resumes_from_a_snapshot(steps: list[Any], cut: int) -> None:
     batches = term_histories.play(steps).batches
-    at = cut % (len(batches) + 1)
-    past = RequestHistory.of(batches[:at])
+    cut_index = cut % (len(batches) + 1)
+    history = RequestHistory.of(batches[:cut_index])
     restored = RequestHistory()
-    restored.restore(msgpack.unpackb(msgpack.packb(past.to_plain()), use_list=False))
-    restored.seq = past.seq
-    for batch in batches[at:]:
-        past.apply(batch)
+    restored.restore(msgpack.unpackb(msgpack.packb(history.to_plain()), use_list=False))
+    restored.seq = history.seq
+    for batch in batches[cut_index:]:
+        history.apply(batch)
         restored.apply(batch)
-    assert restored.to_plain() == past.to_plain()
-    assert RequestQuery(restored).search(limit=100) == RequestQuery(past).search(limit=100)
-    for name in past.terms:
-        assert RoomStatusQuery(restored).rooms(name) == RoomStatusQuery(past).rooms(name)
-        assert RoomStatusQuery(restored).tenants(name) == RoomStatusQuery(past).tenants(name)
+    assert restored.to_plain() == history.to_plain()
+    assert RequestQuery(restored).search(limit=100) == RequestQuery(history).search(limit=100)
+    for name in history.terms:
+        assert RoomStatusQuery(restored).rooms(name) == RoomStatusQuery(history).rooms(name)
+        assert RoomStatusQuery(restored).tenants(name) == RoomStatusQuery(history).tenants(name)
 
 
 GROUPS, USERS = st.sampled_from("gh"), st.sampled_from("uv")
@@ -119,12 +118,12 @@ REQUESTS = st.one_of(
 
 @settings(max_examples=100, deadline=None)
 @given(st.lists(REQUESTS, max_size=30), REQUESTS)
-def test_groups_go_on_from_a_saved_state(requests: list[Any], last: Any) -> None:
+def test_chat_groups_resume_from_a_snapshot(requests: list[Any], last: Any) -> None:
     driver: Any = Driver(GroupRegistry())  # type: ignore[arg-type]
     for request in requests:
         driver.do(RegistryCommand("operator:ana", request))
-    restored = again(driver.machine)
-    assert saved(restored) == saved(driver.machine)
+    restored = restored_copy(driver.machine)
+    assert serialized(restored) == serialized(driver.machine)
     assert restored.decide(RegistryCommand("operator:ana", last), 0) == driver.machine.decide(
         RegistryCommand("operator:ana", last), 0
     )

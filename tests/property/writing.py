@@ -1,4 +1,4 @@
-"""A writer of msgpack and JSON that writes what no honest one can: keys twice, half characters, lengths that lie."""
+"""A msgpack and JSON encoder for invalid input: duplicate keys, broken characters and false lengths."""
 
 from __future__ import annotations
 
@@ -11,18 +11,18 @@ from nodes.transport.encoding import Encoding
 
 
 class Raw(NamedTuple):
-    """Bytes in the place of a value, for each encoding; not every one of them is a value at all."""
+    """Literal bytes to write instead of a value, for each encoding. They need not be valid."""
 
     json: bytes
     msgpack: bytes
 
 
 class Pairs(list[tuple[Any, Any]]):
-    """A map in the order of its writing; a key may occur twice."""
+    """A map as an ordered list of pairs, so that a key may occur twice."""
 
 
 def tree(plain: Any) -> Any:
-    """A value as it is written here: maps as Pairs, tuples as lists, each container new."""
+    """Return a deep copy with maps as Pairs and tuples as lists."""
     if isinstance(plain, dict):
         return Pairs((key, tree(value)) for key, value in plain.items())
     if isinstance(plain, list | tuple):
@@ -39,7 +39,7 @@ def _to_json(value: Any) -> bytes:
     if isinstance(value, Raw):
         return value.json
     if isinstance(value, Pairs):
-        return b"{" + b",".join(_to_json(key) + b":" + _to_json(one) for key, one in value) + b"}"
+        return b"{" + b",".join(_to_json(key) + b":" + _to_json(item) for key, item in value) + b"}"
     if isinstance(value, list):
         return b"[" + b",".join(map(_to_json, value)) + b"]"
     if isinstance(value, bytes):
@@ -55,7 +55,7 @@ def _to_msgpack(value: Any) -> bytes:
         return value.msgpack
     if isinstance(value, Pairs):
         parts = [_packer.pack_map_header(len(value))]
-        parts += [_to_msgpack(key) + _to_msgpack(one) for key, one in value]
+        parts += [_to_msgpack(key) + _to_msgpack(item) for key, item in value]
     elif isinstance(value, list):
         parts = [_packer.pack_array_header(len(value)), *map(_to_msgpack, value)]
     else:
@@ -67,17 +67,17 @@ def _to_msgpack(value: Any) -> bytes:
 
 
 def nested(depth: int) -> Raw:
-    """Lists within each other."""
+    """Return nested lists."""
     return Raw(b"[" * depth + b"]" * depth, b"\x91" * (depth - 1) + b"\x90")
 
 
 def nested_maps(depth: int) -> Raw:
-    """Maps within each other."""
+    """Return nested maps."""
     return Raw(b'{"a":' * depth + b"1" + b"}" * depth, b"\x81\xa1a" * depth + b"\xc0")
 
 
-def promised(header: bytes, length: int, times: int) -> Raw:
-    """Containers that promise `length` items each, one within the other, and hold nothing."""
+def false_length(header: bytes, length: int, times: int) -> Raw:
+    """Return nested containers that each declare `length` items but have none."""
     return Raw(b'[{"":' * times, (header + length.to_bytes(4, "big")) * times)
 
 
@@ -98,7 +98,7 @@ TEXTS: Final = (
     Raw(b'"\xc0\x80"', b"\xa2\xc0\x80"),
     Raw(rb'"\x"', b"\xd9\x01a"), Raw(b'"', b"\xda"), Raw(b'"\n"', b"\xdb\x00\x00\x00\x01a"),
 )  # fmt: skip
-OTHERS: Final = (
+MALFORMED: Final = (
     None, Raw(b"tru", b"\xc1"), Raw(b"1 2", b"\xc0\xc0"), Raw(b"", b""), Raw(b"[1,]", b"\x91"), Raw(b"{,}", b"\x81"),
     Raw(b'{"a":1,"a":2}', b"\x82\xa1a\x01\xa1a\x02"), Raw(rb'{"a":1,"\u0061":2}', b"\x82\xa1a\x01\xd9\x01a\x02"),
     Raw(b"[]", b"\x90"), Raw(b"{}", b"\x80"), Raw(b"\x00", b"\xd4\x05a"), Raw(b"//", b"\xd6\xff\x00\x00\x00\x01"),
@@ -109,12 +109,12 @@ OTHERS: Final = (
 DEPTHS: Final = (2, 3, 4, 5, 9, 60, 500, 990, 1_024, 1_100)
 """Around the limit of the protocol, and around those of the libraries and of Python."""
 
-NESTS: Final = tuple(make(depth) for depth in DEPTHS for make in (nested, nested_maps))
-PROMISES: Final = tuple(
-    promised(header, length, times)
+NESTED: Final = tuple(make(depth) for depth in DEPTHS for make in (nested, nested_maps))
+FALSE_LENGTHS: Final = tuple(
+    false_length(header, length, times)
     for header in (b"\xdd", b"\xdf", b"\xdb", b"\xc6", b"\xc9")
     for length in (17, 1_001, 60_000, (1 << 32) - 1)
     for times in (1, 100, 1_000)
 )
-HOSTILE: Final = (*NUMBERS, *TEXTS, *OTHERS, *NESTS, *PROMISES)
+HOSTILE: Final = (*NUMBERS, *TEXTS, *MALFORMED, *NESTED, *FALSE_LENGTHS)
 """Values for any place in a message."""

@@ -27,7 +27,7 @@ class Clients(Workload):
             self.answers.append((node, answer))
 
 
-def started(new_machine):
+def start_cluster(new_machine):
     clients = Clients()
     cluster = FaultyCluster(1, lambda: [new_machine()], clients, Timing(), CALM)
     cluster.run_until(lambda: cluster.active() == ["a"] and cluster.in_sync(), 5_000_000, "a is primary")
@@ -53,7 +53,7 @@ def chat(request):
     ids=("lockers", "chat"),
 )
 def test_only_the_new_primary_answers(new_machine, on_a, on_b, request_, answer):
-    cluster, ask, answers = started(new_machine)
+    cluster, ask, answers = start_cluster(new_machine)
     cluster.cut([link for other in ("b", WITNESS) for link in (("a", other), (other, "a"))], 60_000_000)
     if on_a is not None:
         ask("a", on_a)
