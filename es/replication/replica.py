@@ -56,11 +56,8 @@ SECOND_REGISTER: Final = (
     "older copy and granted that epoch twice; keep every data directory as it is, and compare the logs"
 )
 
-WITNESS_SILENT: Final = "the witness does not answer, and no server may lead until it is back"
-COPY_MISSING: Final = (
-    "what is asked waits for a copy on {nodes}, and the witness, which could do without it, does not answer: "
-    "bring either back"
-)
+WITNESS_SILENT: Final = "the witness is unreachable, so no server can become primary; restart the witness"
+COPY_MISSING: Final = "requests cannot commit: server {nodes} and the witness are unreachable; restart either of them"
 
 
 class PromotionAttempt(NamedTuple):
@@ -186,8 +183,8 @@ class Replica:
             return "the witness has not agreed to a new primary yet"
         names = [member.node for member in register.in_sync]
         if node.me.node in names:
-            return "the register counts in another data directory of this node: this one was made anew and may not lead"
-        return f"only what is in sync may lead, and that is {' and '.join(names)}: bring it back"
+            return "this server cannot become primary: its data directory was recreated and is not in sync yet"
+        return f"only a server that is in sync can become primary; restart {' or '.join(names)}"
 
     def _blocked_commit_reason(self, now: ClockReading) -> str | None:
         """Return an explanation if commits are blocked because both a backup and the witness are unreachable (R3)."""

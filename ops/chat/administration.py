@@ -138,7 +138,7 @@ def list_groups(directory: Path, output: str) -> None:
     names = groups_of(place)
     replies = zip(names, ask_manager(place, *map(ShowGroup, names)), strict=True)
     rows = ({"group": name, "members": reply["count"], "here": len(reply["here"])} for name, reply in replies)
-    print_rows(rows, ("group", "members", "here"), output)
+    print_rows(rows, ("group", "members", "here"), output, headings={"here": "online"})
 
 
 @click.group()

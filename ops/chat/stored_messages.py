@@ -16,7 +16,8 @@ from ops.chat.bootstrap import OPERATOR, place_of
 from ops.chat.command_helpers import run
 from ops.chat.terminal_clients import short_number
 from ops.terminal.options import directory_option
-from ops.terminal.output import CSV, JSON, TABLE, output_option, print_rows, print_timed_table, time_text
+from ops.terminal.output import CSV, JSON, TABLE, output_option, print_rows, time_text
+from ops.terminal.time_zone import zone_name
 
 COLUMNS = ("number", "time", "author", "kind", "text")
 
@@ -59,10 +60,7 @@ def trace(group: str, author: str | None, directory: Path, output: str) -> None:
         for record in run(read())
         if author in (None, record.author.partition(":")[2])
     )
-    if output == TABLE:
-        print_timed_table(rows, COLUMNS)
-    else:
-        print_rows(rows, COLUMNS, output)
+    print_rows(rows, COLUMNS, output, headings={"time": f"time ({zone_name()})"})
 
 
 def _utc(ts_us: int) -> str:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from ops.terminal.abbreviations import short_hash
+
 
 def agreement(servers: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     """Return whether the running servers have the same state, from their latest comparisons of state digests.
@@ -35,7 +37,7 @@ def digest_lines(servers: Sequence[Mapping[str, Any]]) -> Iterator[str]:
     if not holders:
         return
     for (seq, digest), names in holders.items():
-        yield f"state digest of {', '.join(names)} at event {seq}: {digest}"
+        yield f"state digest of {', '.join(names)} at event {seq}: {short_hash(digest)}"
     result = agreement(servers)
     compared = f"state digests of {', '.join(result['servers'])}"
     if result["agree"] is None:

@@ -19,8 +19,10 @@ from ops.cluster.status_polling import label, observe, processes_in, strangers, 
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from ops.terminal.options import config_option, configuration, directory_option, where_of
 from ops.terminal.output import CSV, JSON, TABLE, output_option, print_json, print_rows, print_table
+from ops.terminal.wrapping import echo
 
 COLUMNS = ("process", "state", "pid", "role", "epoch", "seq", "in_sync", "endpoint")
+TABLE_COLUMNS = ("process", "state", "pid", "role", "primary", "epoch", "seq", "in_sync", "endpoint")
 VERSION = "version"
 """The table includes this column only if the processes run different versions."""
 
@@ -45,6 +47,8 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
     """Show the state of every process of a cluster. Exit code 3 if none answers, or if --wait times out.
 
     \b
+    primary  The server that the witness has registered as primary, or to
+             which a faculty sends its requests.
     epoch    Rises whenever the primary or the set of in-sync servers changes.
              A process with a lower epoch has not yet learned of the change.
     seq      The sequence number of the last event in the server's log. It is
@@ -53,7 +57,8 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
              Only these servers can take over as primary.
 
     A process is up, dead, silent (running but not answering), or foreign (another process uses its port). A server's
-    role is primary or backup. The witness names the server that may lead; a faculty follows the server it sends to.
+    role is primary or backup.
+
     Below the table are the servers' latest state digests and whether they agree. Standard error explains what running
     servers are waiting for, and at which address a server does not answer a faculty. It also warns if only one copy
     of the log is left, or if a server's clock differs from the time in the log.
@@ -81,22 +86,23 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
     else:
         versions = {process[VERSION] for process in processes if process["alive"]}
         title = f"cluster {observed['cluster_id']}"
-        columns: tuple[str, ...] = COLUMNS
+        columns: tuple[str, ...] = TABLE_COLUMNS
         if len(versions) > 1:
-            columns = (*COLUMNS[:-1], VERSION, COLUMNS[-1])
+            columns = (*columns[:-1], VERSION, columns[-1])
         elif any(versions):
             title += f", version {versions.pop()}"
-        print_table(_rows(processes), columns, title=title)
+        echo(title)
+        print_table(_table_rows(processes), columns)
         for line in digest_lines(observed["servers"]):
-            click.echo(line)
+            echo(line)
     for name, who, url in strangers(observed):
-        click.echo(f"{name}'s port is used by another process: {who} answers at {url}", err=True)
+        echo(f"{name}'s port is used by another process: {who} answers at {url}", err=True)
     disallowed, where = _disallowed_keys(config, processes), where_of(directory, config_file)
     for name, key in disallowed.items():
         command = f"aulario keys allow {name}.{key}.toml {where}"
-        click.echo(f"{name}'s key is not allowed here: {command}", err=True)
+        echo(f"{name}'s key is not allowed here: {command}", err=True)
     for why in (*_warnings(observed, disallowed), *single_copy_warnings(observed, where), *clock_warnings(observed)):
-        click.echo(why, err=True)
+        echo(why, err=True)
     if not any(process["alive"] for process in processes):
         which = f"of {config_file}" if config_file is not None else f"in {directory.absolute()}"
         raise CommandExit(f"no process of the cluster {which} answers", UNREACHABLE)
@@ -157,11 +163,16 @@ def _state(process: Mapping[str, Any]) -> str:
 
 
 def _role(process: Mapping[str, Any]) -> str | None:
-    """Describe the role of a process, or return None if it reports none."""
+    """Return the CSV field `role`, which for a witness or faculty includes its primary."""
     for key, words in (("role", ""), ("primary", "names "), ("follows", "follows ")):
         if process.get(key):
             return f"{words}{process[key]}"
     return None
+
+
+def _table_rows(processes: list[dict[str, Any]]) -> Iterator[Mapping[str, Any]]:
+    for process, row in zip(processes, _rows(processes), strict=True):
+        yield {**row, "role": process.get("role"), "primary": process.get("primary") or process.get("follows")}
 
 
 def _rows(processes: list[dict[str, Any]]) -> Iterator[Mapping[str, Any]]:

@@ -10,18 +10,19 @@ from contextlib import closing
 from functools import partial
 from itertools import chain, islice
 from pathlib import Path
-from typing import Any, TypeAlias, TypeVar
+from typing import TypeAlias, TypeVar
 
 import click
 
 from es.codec import Batch
 from ops.log import event_summaries
+from ops.log.event_table import follow_events, print_events
 from ops.log.follow import LogTailer
 from ops.log.reader import LOG_DIRECTORY, committed, opened
 from ops.log.subprocess_reader import all_from_child
 from ops.log.verify_command import checkpoint, verify
 from ops.terminal.exit_codes import USAGE, CommandExit
-from ops.terminal.output import CSV, JSON, TABLE, csv_text, json_encoder, output_option, print_rows, print_timed_table
+from ops.terminal.output import CSV, JSON, TABLE, csv_text, json_encoder, output_option, print_rows
 from ops.terminal.streams import rest
 from projections.rooms.history.export import EventExporter, Row
 
@@ -73,8 +74,11 @@ def tail(data_dir: Path, lines: int, follow: bool, output: str) -> None:
     """
     read = partial(_tail, data_dir, lines, follow)
     if output == TABLE:
-        for events in _while_stdout_open(all_from_child(data_dir, partial(read, event_summaries.with_calendars))):
-            _print_table(events)
+        chunks = _while_stdout_open(all_from_child(data_dir, partial(read, event_summaries.with_calendars)))
+        if follow:
+            follow_events(data_dir, chunks)
+        else:
+            print_events(data_dir, list(chain.from_iterable(chunks)))
     else:
         _print_text(data_dir, partial(read, _rows), output)
 
@@ -97,7 +101,8 @@ def show(data_dir: Path, seq: int, last_seq: int | None, output: str) -> None:
         raise click.UsageError(f"LAST_SEQ {end} is before SEQ {seq}")
     read = partial(_between, data_dir, seq, end)
     if output == TABLE:
-        _print_table(chain.from_iterable(all_from_child(data_dir, partial(read, event_summaries.with_calendars))))
+        chunks = all_from_child(data_dir, partial(read, event_summaries.with_calendars))
+        print_events(data_dir, list(chain.from_iterable(chunks)))
     else:
         _print_text(data_dir, partial(read, _rows), output)
 
@@ -180,10 +185,6 @@ def _events(
             exporter.skip(batch)
         else:
             yield from islice(convert(exporter, batch), max(0, first_seq - batch.first_seq), None)
-
-
-def _print_table(events: Iterable[dict[str, Any]]) -> None:
-    print_timed_table(map(event_summaries.row, events), event_summaries.COLUMNS)
 
 
 def _print_text(data_dir: Path, read: Callable[[], Iterator[Sequence[Row] | None]], output: str) -> None:

@@ -7,10 +7,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from es.codec import Batch
-from ops.terminal.output import in_a_row
+from ops.terminal.output import count, in_a_row, time_text
 from ops.terminal.time_zone import local
+from ops.text.room_ranges import shortened
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.meeting_times import hours_in_short, hours_of, weeks_of
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.export import EventExporter
@@ -29,8 +30,8 @@ def with_calendars(exporter: EventExporter, batch: Batch) -> Iterator[dict[str, 
 def row(event: Mapping[str, Any]) -> dict[str, Any]:
     """Return the table row for an event.
 
-    Room lists are reduced to counts; `log show` prints the details. Bodies of other applications' events are printed
-    unchanged.
+    A catalog is reduced to its number of rooms; `log show` prints the details. Bodies of other applications' events
+    are printed unchanged.
     """
     body, calendar = event["body"], event.get("calendar")
     return {
@@ -43,17 +44,48 @@ def row(event: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
+def brief_row(event: Mapping[str, Any], short_ids: Mapping[str, str]) -> dict[str, Any]:
+    """Return an event's row for a terminal, where a request is reduced to its id, course, times and rooms."""
+    cells = row(event) | {"time": time_text(event["ts"])}
+    body, calendar = event["body"], event.get("calendar")
+    if not isinstance(body, dict):
+        return cells
+    words = [short_ids[body["transaction_id"]]] if "transaction_id" in body else []
+    if "asked" in body:
+        words.append(_request(body))
+    else:
+        omitted = ("transaction_id", "term") if "changes" in body else ("transaction_id",)
+        words += _words({name: value for name, value in body.items() if name not in omitted}, calendar)
+    return cells | {"what": " ".join(words)}
+
+
+def _request(body: Mapping[str, Any]) -> str:
+    """Describe a Reserved or Denied event."""
+    parts = [f"{body['program']} {body.get('group') or ''}".rstrip()]
+    if body.get("hours"):
+        parts.append(hours_in_short(hours_of(body["hours"])))
+    if body.get("weeks"):
+        parts.append(f"weeks {','.join(body['weeks'])}")
+    rooms = shortened([room for name in ROOM_LISTS for room in body.get(name, ())])
+    requested = [count(number, kind.removesuffix("s")) for kind, number in body["asked"].items() if number]
+    if not rooms and body.get("hours") and requested == ["1 classroom"]:
+        return ", ".join(parts)  # a denied section, for which the number of rooms goes without saying
+    return f"{', '.join(parts)}: {rooms or 'requested ' + ' and '.join(requested)}"
+
+
 def _words(body: Mapping[str, Any], calendar: TermCalendar | None) -> list[str]:
     words = []
     for name, value in body.items():
         if value is None or value in ("", [], False):
             continue
-        if isinstance(value, list) and (name in ROOM_LISTS or name == "rooms"):
-            words.append(f"{len(value)} {name}")
+        if isinstance(value, list) and name == "rooms":
+            words.append(f"{len(value)} rooms")
+        elif isinstance(value, list) and name in ROOM_LISTS:
+            words.append(f"{name} {shortened(value)}")
         elif name == "deadline":
             words.append(f"until {local(value):%H:%M:%S}")
         elif name == "asked":
-            words.append("asked " + "+".join(str(count) for count in value.values()))
+            words.append("asked " + "+".join(str(number) for number in value.values()))
         elif name == "changes":
             words += (_change(one, calendar) for one in value)
         elif name == "at":

@@ -31,6 +31,7 @@ from ops.log.subprocess_reader import from_child
 from ops.terminal.options import ClusterOptions, Command, cluster_options
 from ops.terminal.output import time_text
 from ops.terminal.time_zone import zone_name
+from ops.terminal.wrapping import echo, terminal_width
 
 _Result = TypeVar("_Result")
 _Projection = TypeVar("_Projection", bound=Projection)
@@ -50,7 +51,11 @@ class LogSource(NamedTuple):
     def describe(self, seq: int, ts_us: int | None) -> str:
         """Return the line that tells users which log was read, and up to which event."""
         position = "before its first event" if ts_us is None else f"up to {position_text(seq, ts_us)}"
-        return f"from the log in {self.data_dir}, {position}{'; ' if self.note else ''}{self.note}"
+        place = self.data_dir
+        if terminal_width(err=True) is not None:
+            with suppress(ValueError, OSError):  # the log is outside the working directory
+                place = place.relative_to(Path.cwd())
+        return f"from the log in {place}, {position}{'; ' if self.note else ''}{self.note}"
 
 
 def position_text(seq: int, ts_us: int) -> str:
@@ -139,7 +144,7 @@ def from_longest_log(
         if not quiet:
             with opened(source.data_dir) as log:
                 last = log.batch_at(projection.seq)
-            click.echo(source.describe(projection.seq, None if last is None else last.ts_us), err=True)
+            echo(source.describe(projection.seq, None if last is None else last.ts_us), err=True)
         return result
 
     with longest_log(cluster) as source:

@@ -16,10 +16,12 @@ from ops.log.checkpoint_text import to_plain
 from ops.log.reader import LOG_DIRECTORY, config_beside, opened
 from ops.log.subprocess_reader import from_child
 from ops.log.verify import VerificationResult, verified
+from ops.terminal.abbreviations import short_hash
 from ops.terminal.exit_codes import INTEGRITY, OK, REFUSED, CommandExit
 from ops.terminal.options import FILE_THERE
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json, print_rows
 from ops.terminal.streams import telling
+from ops.terminal.wrapping import echo
 
 
 @click.command()
@@ -78,6 +80,8 @@ def checkpoint(data_dir: Path, output: str) -> None:
         raise CommandExit(f"the log in {data_dir} has no checkpoint signed by {signer}", REFUSED)
     newest = max(signed, key=lambda one: one.checkpoint.seq)
     plain = to_plain(newest, found.key_of(newest))
+    if output == TABLE:
+        plain |= {name: short_hash(plain[name]) for name in ("hash", "signature", "key") if plain[name]}
     print_rows([plain], tuple(plain), output)
 
 
@@ -131,14 +135,14 @@ def _print_verification(verification: VerificationResult) -> None:
     doubts = (*verification.snapshots, *verification.forged, *verification.unproven, *verification.damaged)
     verdict = "NOT AS SIGNED" if verification.findings else "NOT SHOWN" if doubts else "ok"
     click.echo(f"{verdict}: {report.events} events in {report.batches} batches up to seq {report.head.seq}, "
-               f"epoch {report.head.epoch}, hash {report.head.hash.hex()}")  # fmt: skip
+               f"epoch {report.head.epoch}, hash {short_hash(report.head.hash.hex())}")  # fmt: skip
     if verification.held:
         after = count(report.head.seq - verification.signed_seq, "event")
         held, places = count(verification.held, "checkpoint"), ", ".join(verification.places)
-        click.echo(f"signed up to seq {verification.signed_seq}, {after} after it; {held}: {places}")
+        echo(f"signed up to seq {verification.signed_seq}, {after} after it; {held}: {places}")
     for finding in verification.findings:
-        click.echo(f"finding: {finding}")
+        echo(f"finding: {finding}")
     for sentence in doubts:
-        click.echo(f"not shown: {sentence}")
+        echo(f"not shown: {sentence}")
     for note in verification.notes:
-        click.echo(f"note: {note}")
+        echo(f"note: {note}")

@@ -8,8 +8,11 @@ from typing import Any, Final
 
 from ops.rooms.options.allocation_filter import AllocationFilter
 from ops.rooms.services.placement_fields import filled, placement_fields, used_columns
+from ops.terminal.abbreviations import short_ids
+from ops.terminal.listing import print_listing
 from ops.terminal.output import JSON, TABLE, XLSX, print_rows, print_table, time_text
 from ops.terminal.time_zone import local
+from ops.terminal.wrapping import terminal_width
 from ops.text.placements import amendments_in_words, schedule_in_words
 from ops.text.room_ranges import shortened
 from ops.text.translations import texts_of
@@ -34,8 +37,21 @@ COLUMNS: Final = (*_OWNER, "confirmed", "corrected", "moved from", "classrooms",
 ENDING_COLUMNS: Final = ("state", "moved to", "ended", "by", "reason")
 CHANGE_COLUMNS: Final = ("change", *_OWNER, "before", "after", "changed", "by", "reason")
 OPTIONAL_COLUMNS: Final = frozenset(field.replace("_", " ") for field in OPTIONAL_FIELDS)
-LIST_COLUMNS: Final = ("hours", "weeks", "classrooms", "labs", "mobile", "before", "after", *APPENDED_FIELDS)
-"""Columns that are wrapped instead of truncated in a narrow terminal."""
+KEPT_COLUMNS: Final = (
+    "id", "change", "program", "group", "hours", "rooms", "mobile", "before", "after", "dates", "dates_before",
+    "dates_after", "amended",
+)  # fmt: skip
+"""Columns that stay in a terminal's table even if every row has the same value."""
+
+# The columns that a terminal shows only if they fit, most important first.
+_DETAILS: Final = ("confirmed", "corrected", "asked as", "also")
+_ENDED_DETAILS: Final = ("ended", "id", "faculty", "reason", "by", *_DETAILS)
+_ROOM_HISTORY_DETAILS: Final = (
+    "state", "moved to", "reason", "moved from", "id", "faculty", "by", "corrected", "asked as", "also"
+)  # fmt: skip
+_CHANGE_DETAILS: Final = ("changed", "reason", "faculty", "id", "by", "dates_before", "asked as", "also")
+
+ALL_WEEK: Final = "all week"
 
 _REQUIRED_FIELDS: Final = tuple(name for name in FIELDS if name not in OPTIONAL_FIELDS)
 _required_values: Final = attrgetter(*_REQUIRED_FIELDS)
@@ -49,7 +65,8 @@ def print_allocations(history: RequestHistory, selected: AllocationFilter, outpu
     appended = [_dated_fields(history, one, output, is_room_history) for one in allocations]
     if output == TABLE:
         columns = COLUMNS + ENDING_COLUMNS if selected.include_ended else COLUMNS
-        _print(map(_allocation_row, allocations), appended, columns, output)
+        details = _ROOM_HISTORY_DETAILS if is_room_history else _ENDED_DETAILS if selected.include_ended else _DETAILS
+        _print_table(history, map(_allocation_row, allocations), appended, columns, details)
     else:
         fields = [name for name in FIELDS if history.moves or history.versions or name not in CORRECTION_FIELDS]
         _print(map(_fields, allocations), appended, fields, output)
@@ -59,7 +76,7 @@ def print_changes(history: RequestHistory, changes: Sequence[AllocationChange], 
     """Print changes to allocations. JSON, CSV and XLSX have the allocation's fields followed by those of the change."""
     appended = [_dated_change_fields(history, change, output) for change in changes]
     if output == TABLE:
-        _print(map(_change_row, changes), appended, CHANGE_COLUMNS, output)
+        _print_table(history, map(_change_row, changes), appended, CHANGE_COLUMNS, _CHANGE_DETAILS)
     else:
         records = (_fields(one.allocation) | {name: getattr(one, name) for name in CHANGE_FIELDS} for one in changes)
         _print(records, appended, FIELDS + CHANGE_FIELDS, output)
@@ -82,13 +99,29 @@ def time_cell(ts_us: int | None) -> str | None:
 def _print(
     records: Iterable[dict[str, Any]], appended: Sequence[dict[str, Any]], columns: Sequence[str], output: str
 ) -> None:
-    rows, columns = map(or_, records, appended), [*columns, *used_columns(appended, APPENDED_FIELDS)]
-    if output != TABLE:
-        print_records(rows, columns, output)
+    print_records(map(or_, records, appended), [*columns, *used_columns(appended, APPENDED_FIELDS)], output)
+
+
+def _print_table(
+    history: RequestHistory, rows: Iterable[dict[str, Any]], appended: Sequence[dict[str, Any]],
+    columns: Sequence[str], details: Sequence[str],
+) -> None:  # fmt: skip
+    table = list(map(or_, rows, appended))
+    columns = [*columns, *used_columns(appended, APPENDED_FIELDS)]
+    columns = [name for name in columns if name not in OPTIONAL_COLUMNS or any(row[name] for row in table)]
+    if terminal_width() is None:
+        print_table(table, columns)
         return
-    table = list(rows)
-    shown = [name for name in columns if name not in OPTIONAL_COLUMNS or any(row[name] for row in table)]
-    print_table(table, shown)
+    ids = short_ids((row["transaction"] for row in table), history.transaction_ids())
+    for row in table:
+        row.update(id=ids[row["transaction"]], program=row["program name"], hours=row["hours"] or ALL_WEEK)
+    if "hours" not in columns:
+        columns.insert(columns.index("transaction"), "hours")
+    # The id comes first, as in `git log --oneline`, and the rooms directly follow the times.
+    position = columns.index("transaction")
+    columns[position : position + 1] = ("rooms", "mobile") if "classrooms" in columns else ()
+    columns = [name for name in dict.fromkeys(("id", *columns)) if name not in ("classrooms", "labs")]
+    print_listing(table, columns, keep=KEPT_COLUMNS, optional=details)
 
 
 def _dated_fields(history: RequestHistory, allocation: Allocation, output: str, is_one_room: bool) -> dict[str, Any]:
@@ -143,6 +176,7 @@ def _owner_cells(allocation: Allocation) -> dict[str, Any]:
         "term": allocation.term,
         "faculty": f"{allocation.faculty_id} {allocation.faculty}".rstrip(),
         "program": f"{allocation.program_id} {allocation.program}".rstrip(),
+        "program name": allocation.program,
         "asked as": allocation.asked_as,
         "group": allocation.group,
         "hours": hours_in_short(hours_of(allocation.hours)) if allocation.hours else None,
@@ -156,6 +190,7 @@ def _allocation_row(allocation: Allocation) -> dict[str, Any]:
         "confirmed": time_text(allocation.confirmed),
         "corrected": time_cell(allocation.corrected),
         "moved from": allocation.moved_from,
+        "rooms": shortened(allocation.classrooms + allocation.labs),
         "classrooms": shortened(allocation.classrooms),
         "labs": shortened(allocation.labs),
         "mobile": shortened(allocation.mobile),

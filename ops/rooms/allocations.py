@@ -46,7 +46,10 @@ def allocations(
     With --into, print a copy of a file that was imported with `request --file`, with the columns "Aulario room" and
     "Aulario note" added. --term defaults to the configured term, and --faculty is that of rows that name none.
 
-    The table shortens consecutive rooms to FIRST..LAST. JSON, CSV and XLSX list every room, the faculty and program
+    The table shows consecutive rooms as a range. In a terminal it has one line per allocation, with an abbreviated
+    transaction id; piped output has every column in full.
+
+    JSON, CSV and XLSX list every room, the faculty and program
     ids, and the event that the receipt names (epoch, seq, hash). Their times are µs since the Unix epoch, except in
     XLSX, where they are dates in the time zone named in the column title.
 
@@ -100,6 +103,7 @@ def list_terms(cluster: ClusterOptions, output: str) -> None:
       aulario term list --dir cluster
       aulario term list cluster/server-a -o json
     """
+
     def rows(history: RequestHistory) -> list[dict[str, Any]]:
         allocations = AllocationHistory(history)
         return [

@@ -11,9 +11,11 @@ import click
 from es.name_validation import plain
 from ops.log.most_recent_log import from_longest_log, log_options
 from ops.rooms.services.placement_fields import filled, placement_fields
+from ops.terminal.abbreviations import full_id
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json, print_table, printable, time_text
+from ops.terminal.wrapping import echo
 from ops.text.dates import limits_in_words, meetings_in_words
 from ops.text.meeting_times import when_in_words
 from ops.text.placements import closures_in_words, placements_in_words, schedule_in_words
@@ -62,8 +64,8 @@ class Explanations(NamedTuple):
 def explain(what: str, cluster: ClusterOptions, output: str) -> None:
     """Explain the result of a request: which rooms were free, who had the others, and what would help after a denial.
 
-    Identify the request by its transaction id, by a room that it has or had, or by its program. The newest requests
-    come first.
+    Identify the request by its transaction id (the first eight characters of a UUID suffice), by a room that it has or
+    had, or by its program. The newest requests come first.
 
     Like `aulario allocations`, this command reads a log.
 
@@ -83,15 +85,15 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
             print_json(_fields(one))
         return
     if found.about is not None:
-        click.echo(found.about)
+        echo(found.about)
     for index, one in enumerate(found.explained):
         if index or found.about is not None:
             click.echo()
-        click.echo("\n".join(_lines(one)))
+        echo("\n".join(_lines(one)))
         _print_shortfall(one)
     if found.more:
         left_out = count(found.more, "older request")
-        click.echo(f"\n{left_out} left out: `aulario allocations --all` has those that got rooms.")
+        echo(f"\n{left_out} left out: `aulario allocations --all` has those that got rooms.")
 
 
 def _find(history: RequestHistory, what: str) -> Explanations:
@@ -110,6 +112,8 @@ def _find(history: RequestHistory, what: str) -> Explanations:
             if plain(what) in (plain(one.program), plain(one.asked_as or ""))
             or is_listed_under(plain(what), [plain(name) for name in (one.fit.also if one.fit else ())])
         ]  # fmt: skip
+        # An abbreviation is tried last, so that a room or program with exactly this name wins.
+        stories = stories or sorted(requests.with_id(full_id(what, history.transaction_ids())), reverse=True)
         if not stories:
             raise CommandExit(f"no transaction, room or program is called {what!r}", USAGE)
     explained = [_explained(history, requests, one) for one in stories[:SHOWN_MAX]]
@@ -212,20 +216,21 @@ def _print_shortfall(explained: ExplainedRequest) -> None:
         for line, blocker in enumerate(blockers)
     ]
     if rows:
-        print_table(rows, ("room", "seats", "when", "taken by"), f"\n{say('shortfall.title')}:")
+        echo(f"\n{say('shortfall.title')}:")
+        print_table(rows, ("room", "seats", "when", "taken by"))
     if shortfall.more_blocked:
         click.echo(say("shortfall.more", count=shortfall.more_blocked))
     if shortfall.competitors:
-        click.echo(f"{say('request.others')}:")
+        echo(f"{say('request.others')}:")
     for other in explained.others:
         if other.number in shortfall.competitors:
             asked = rooms_in_words(say, other.asked_classrooms, other.asked_labs)
             when = f" {when_in_words(other.hours, say)}" if other.hours else ""
-            click.echo(f"  {time_text(other.decided.ts_us)}  {printable(other.called)}: {asked}{when}, {other.result}")
+            echo(f"  {time_text(other.decided.ts_us)}  {printable(other.called)}: {asked}{when}, {other.result}")
     if shortfall.remedies:
-        click.echo(f"\n{say('shortfall.remedies')}:")
+        echo(f"\n{say('shortfall.remedies')}:")
     for remedy in shortfall.remedies:
-        click.echo(f"  {printable(remedy_in_words(remedy, say))}")
+        echo(f"  {printable(remedy_in_words(remedy, say))}")
 
 
 def _fields(explained: ExplainedRequest) -> dict[str, Any]:

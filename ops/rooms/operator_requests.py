@@ -38,6 +38,7 @@ from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE
 from ops.terminal.options import commands_if_not_reached, require_name
 from ops.terminal.output import JSON, count, print_json, printable, receipt_line
 from ops.terminal.streams import telling
+from ops.terminal.wrapping import echo, terminal_width
 from projections.rooms.commands import NOT_FREE, RELEASED, UNAVAILABLE
 from projections.rooms.domain.limits import ID_MAX
 
@@ -102,10 +103,10 @@ def ask(
         if options.output == JSON:
             print_json({**_fields(request, answer, options.again), **details.fields, "elapsed_ms": elapsed_ms})
         else:
-            click.echo("\n".join((*_lines(request, answer, options, elapsed_ms), *details.lines)))
+            echo("\n".join((*_lines(request, answer, options, elapsed_ms, bool(details.lines)), *details.lines)))
     if isinstance(answer, TermClosedReply) and answer.term == config.term:
         effect = "requests that name no term default to it and will now be refused"
-        click.echo(f"note: {printable(answer.term)} is the configured term: {effect}", err=True)
+        echo(f"note: {printable(answer.term)} is the configured term: {effect}", err=True)
     if isinstance(request, OpenRequest) and isinstance(answer, Res) and answer.code == NOT_FREE:
         click.echo('note: if that room was only renamed in the file, add --renamed "OLD=NEW"', err=True)
     raise click.exceptions.Exit(exit_code)
@@ -152,8 +153,9 @@ def _fields(request: RegistrarRequest, answer: RegistrarAnswer, again: str) -> d
 
 
 def _lines(
-    request: RegistrarRequest, answer: RegistrarAnswer, options: ReplyOptions, elapsed_ms: float
-) -> Iterator[str]:
+    request: RegistrarRequest, answer: RegistrarAnswer, options: ReplyOptions, elapsed_ms: float,
+    has_details: bool = False,
+) -> Iterator[str]:  # fmt: skip
     if isinstance(answer, TermClosedReply):
         confirmed = f"{count(answer.classrooms, 'classroom')} and {count(answer.labs, 'lab')} that were confirmed"
         yield f"CLOSED in {elapsed_ms} ms: term {printable(answer.term)}"
@@ -165,6 +167,8 @@ def _lines(
         how = "needed no change" if answer.receipt is None else "was updated"
         yield f"DONE in {elapsed_ms} ms: term {printable(answer.term)} {how}"
         changes = () if isinstance(request, PlacementsRequest) else answer.changes  # those are listed with their dates
+        if has_details and terminal_width() is not None:
+            changes = ()  # the details list them by section; only a script needs the transaction ids as well
         for _, transaction_id, room, to in (change[:4] for change in changes):
             given = f"has {to} instead of {room}" if to else f"no longer has {room}"
             yield printable(f"transaction  {transaction_id} {given}")

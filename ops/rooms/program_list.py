@@ -9,16 +9,21 @@ from typing import Any, Final
 import click
 
 from ops.log.most_recent_log import from_longest_log, log_options
+from ops.rooms.allocation_output import ALL_WEEK
 from ops.rooms.options.default_term import default_term, require_term, term_option
 from ops.rooms.services.placement_fields import filled, used_columns
+from ops.terminal.listing import print_listing
 from ops.terminal.options import ClusterOptions
-from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows, print_table
+from ops.terminal.output import CSV, JSON, TABLE, XLSX, in_order, output_option, print_rows
+from ops.terminal.wrapping import terminal_width
 from ops.text.placements import placements_in_words
+from ops.text.room_ranges import shortened
 from ops.text.translations import texts_of
 from projections.rooms.domain.catalog import LAB
+from projections.rooms.domain.meeting_times import hours_in_short
 from projections.rooms.domain.name_matching import SimilarNameIndex
 from projections.rooms.history.store import DENIED, RESULTS, RequestHistory
-from projections.rooms.queries.placements import PlacementQuery
+from projections.rooms.queries.placements import PlacedSection, PlacementQuery
 from projections.rooms.queries.room_status import RoomStatusQuery
 
 _Program = tuple[int, int]
@@ -28,6 +33,9 @@ COLUMNS: Final = (
     "faculty", "program", "requests", "denied", "asked_classrooms", "asked_labs", "classrooms", "labs", "alike"
 )  # fmt: skip
 APPENDED_COLUMNS: Final = ("also", "dates")
+TERMINAL_COLUMNS: Final = (
+    "faculty", "program", "requests", "denied", "requested", "allocated", "hours", "rooms", "matches", "also", "dates"
+)  # fmt: skip
 
 
 @click.group()
@@ -48,9 +56,12 @@ def list_programs(cluster: ClusterOptions, term: str | None, output: str) -> Non
     """List every program with its number of requests and denials in a term, the total rooms it requested, and the rooms
     it has now.
 
-    The column "alike" lists programs of the same faculty whose names may be other spellings of this one. "also"
-    lists its cross-listed sections, and "dates" the sections whose rooms differ between meetings; each of those rooms
-    is counted.
+    A terminal also shows the meeting times and rooms. Its columns "requested" and "allocated" count classrooms and labs
+    together; piped output counts them separately.
+
+    The column "matches" ("alike" in JSON, CSV and XLSX) lists programs of the same faculty whose names may be other
+    spellings of this one. "also" lists its cross-listed sections, and "dates" the sections whose rooms differ between
+    meetings; each of those rooms is counted.
 
     Like `aulario allocations`, this command reads a log.
 
@@ -59,23 +70,51 @@ def list_programs(cluster: ClusterOptions, term: str | None, output: str) -> Non
       aulario program list --dir cluster
       aulario program list --term 2026-1 -o xlsx > programs.xlsx
     """
+    is_for_terminal = output == TABLE and terminal_width() is not None
 
     def programs(history: RequestHistory) -> Sequence[Mapping[str, Any]]:
         if term is not None:
             require_term(term, history.terms)
-        return _rows(history, default_term(cluster, history.terms) if term is None else term)
+        name = default_term(cluster, history.terms) if term is None else term
+        rows = _rows(history, name)
+        if not is_for_terminal:
+            return list(rows.values())
+        schedules = _schedule_cells(history, name) if name in history.terms else {}
+        return [{**row, **_totals(row), **schedules.get(program, {})} for program, row in rows.items()]
 
     rows = from_longest_log(cluster, RequestHistory(), programs)
     if output != JSON:
         rows = [{**row, "alike": ", ".join(row["alike"]) or None} for row in rows]
-    columns = [*COLUMNS, *used_columns(rows, APPENDED_COLUMNS)]
-    if output == TABLE:
-        print_table(rows, columns)
+    if is_for_terminal:
+        optional = "matches", "requested", "also", "dates"
+        print_listing(rows, TERMINAL_COLUMNS, keep=("program", "hours", "rooms", "matches"), optional=optional)
     else:
-        print_rows(rows, columns, output)
+        print_rows(rows, [*COLUMNS, *used_columns(rows, APPENDED_COLUMNS)], output, headings={"alike": "matches"})
 
 
-def _rows(history: RequestHistory, term: str) -> Sequence[Mapping[str, Any]]:
+def _totals(row: Mapping[str, Any]) -> dict[str, Any]:
+    return {
+        "requested": row["asked_classrooms"] + row["asked_labs"],
+        "allocated": row["classrooms"] + row["labs"],
+        "matches": ", ".join(row["alike"]),
+    }
+
+
+def _schedule_cells(history: RequestHistory, term: str) -> Mapping[_Program, Mapping[str, str | None]]:
+    """Return each program's meeting times and rooms. If its sections meet at different times, count the times."""
+    sections = defaultdict[_Program, list[PlacedSection]](list)
+    for section in PlacementQuery(history, term).sections:
+        sections[_program_of(history, history.row_of(section.request))].append(section)
+    cells = {}
+    for program, own in sections.items():
+        times = {hours_in_short(section.fit.times) or ALL_WEEK for section in own}
+        rooms = {room for section in own for room, _ in section.placements}
+        hours = times.pop() if len(times) == 1 else f"{len(times)} different times"
+        cells[program] = {"hours": hours, "rooms": shortened(sorted(rooms, key=in_order))}
+    return cells
+
+
+def _rows(history: RequestHistory, term: str) -> Mapping[_Program, Mapping[str, Any]]:
     counts: defaultdict[_Program, Counter[str]] = defaultdict(Counter)
     wishes = {number: wish for number, wish in enumerate(history.wishes.values) if wish.term == term}
     denied = RESULTS.index(DENIED)
@@ -93,14 +132,14 @@ def _rows(history: RequestHistory, term: str) -> Sequence[Mapping[str, Any]]:
     for (faculty_id, _), name in history.programs.items():
         names[faculty_id].add(name)
     appended = _appended_fields(history, term) if term in history.terms else {}
-    return [
-        {
+    return {
+        key: {
             "faculty": history.faculties[key[0]], "program": name,
             **{column: counts[key][column] for column in COLUMNS[2:-1]}, "alike": names[key[0]].alike(name),
             **appended.get(key, {}),
         }
         for key, name in sorted(history.programs.items())
-    ]  # fmt: skip
+    }  # fmt: skip
 
 
 def _appended_fields(history: RequestHistory, term: str) -> Mapping[_Program, Mapping[str, str]]:

@@ -14,7 +14,8 @@ from ops.rooms.services.server_requests import ask_primary, hold_request, known_
 from ops.rooms.services.submit import FOR_WHOLE_WEEK, lacks_hours
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions
-from ops.terminal.output import in_a_row, printable
+from ops.terminal.output import printable
+from ops.text.room_ranges import room_list
 from projections.rooms.commands import Answer, Proposal
 from projections.rooms.domain.limits import HOLD_MS_MAX
 from projections.rooms.history.store import RequestHistory
@@ -45,7 +46,7 @@ def reviewed(
         return proposal, elapsed_us
     for title, rooms in zip(("classrooms", "labs", "mobile labs"), proposal[1:4], strict=True):
         if rooms:
-            click.echo(f"{title:<12} {len(rooms)}: {in_a_row(rooms)}", err=True)
+            click.echo(f"{title:<12} {len(rooms)}: {room_list(rooms, err=True)}", err=True)
     if lacks_hours(asked.fit, proposal.fit):
         click.echo(FOR_WHOLE_WEEK, err=True)
     accept = is_yes(f"They are held for {HOLD_MS_MAX // 60_000} minutes. Take them?")

@@ -12,6 +12,7 @@ from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import CloseRequest, CorrectRequest, ReleaseRequest
 from ops.log.most_recent_log import from_longest_log
 from ops.rooms.operator_requests import FACULTY_ID, ReplyOptions, as_option, ask, check, keys_again
+from ops.terminal.abbreviations import full_id, may_be_abbreviated
 from ops.terminal.confirmation import confirmed, yes_option
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import (
@@ -22,6 +23,7 @@ from ops.terminal.options import (
     pasteable_option,
 )
 from ops.terminal.output import JSON, TABLE, count, output_option, printable
+from ops.terminal.wrapping import echo
 from projections.rooms.commands import Change
 from projections.rooms.history.store import RequestHistory
 
@@ -48,6 +50,8 @@ def release(
 ) -> None:
     """Release the rooms of a confirmed TRANSACTION, making them available immediately.
 
+    On a machine with a server's log, the first eight characters of a UUID suffice, as `aulario allocations` shows them.
+
     An operator may release any transaction; a faculty only its own. Repeating the command has no further effect, and
     the transaction's original result does not change.
 
@@ -57,10 +61,11 @@ def release(
     \b
     Examples:
       aulario release 362546fd-a4c2-4dc8-89f4-c8e34292d80a --faculty 1 --reason "the roof leaks" --dir cluster
-      aulario release 362546fd-a4c2-4dc8-89f4-c8e34292d80a --faculty 1 --reason "course canceled" --as faculty:1
+      aulario release 362546fd --faculty 1 --reason "course canceled" --as faculty:1
       aulario release 362546fd-a4c2-4dc8-89f4-c8e34292d80a --faculty 1 --room B-201 --reason "group canceled"
     """
     config, where = cluster.configuration(), cluster.where
+    transaction = _expanded(transaction, faculty_id, cluster)
     whole = ReleaseRequest(transaction, faculty_id, reason)
     request: ReleaseRequest | CorrectRequest = whole
     again = _retry_command(whole, where, speaker)
@@ -71,6 +76,23 @@ def release(
         again = f"{again} {pasteable_option('--room', room)} {pasteable_option('--term', request.term)}"
     check(request, speaker)
     ask(config, request, speaker, ReplyOptions(again, where, output))
+
+
+def _expanded(transaction: str, faculty_id: int, cluster: ClusterOptions) -> str:
+    """Expand an abbreviated transaction id with the log on this machine. Raise CommandExit if it is ambiguous."""
+    if not may_be_abbreviated(transaction):
+        return transaction
+
+    def similar_ids(history: RequestHistory) -> list[str]:
+        return [one for one in history.transaction_ids(faculty_id) if one.lower().startswith(transaction.lower())]
+
+    try:
+        known_ids = from_longest_log(cluster, RequestHistory(), similar_ids, quiet=True)
+    except (CommandExit, LogError, PermissionError):
+        # It may be a complete id that a client chose, and releasing by a complete id needs no log.
+        echo(f"note: cannot read a log on this machine, so {transaction} is taken as the complete id", err=True)
+        return transaction
+    return full_id(transaction, known_ids)
 
 
 def _term_of(release: ReleaseRequest, cluster: ClusterOptions) -> str | None:

@@ -20,10 +20,12 @@ from ops.log.reader import batches_until, end_of_reading, opened
 from ops.log.subprocess_reader import all_from_child
 from ops.rooms.allocation_output import print_allocations, print_changes
 from ops.rooms.options.allocation_filter import AllocationFilter, filter_options
+from ops.terminal.abbreviations import short_hash
 from ops.terminal.exit_codes import INTEGRITY, USAGE, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option
 from ops.terminal.progress import progress
+from ops.terminal.wrapping import echo
 from projections.rooms.events import NAME as ROOMS
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.replay import VerifiedReplay
@@ -74,10 +76,10 @@ def replay(
         """Replay and print in the child process, which saves sending the whole history to its parent."""
         history, digest, since_seq, uncommitted = yield from _replay(source, at, since)
         selected.check(history)
-        click.echo(source.describe(history.seq, history.ts_us(history.seq) if history.seq else None), err=True)
+        echo(source.describe(history.seq, history.ts_us(history.seq) if history.seq else None), err=True)
         if uncommitted:
             click.echo(f"{count(uncommitted, 'later event')} left out: stored, but not known to be committed", err=True)
-        click.echo(f"hash chain and rules verified; state digest {digest.hex()}", err=True)
+        click.echo(f"hash chain and rules verified; state digest {short_hash(digest.hex(), err=True)}", err=True)
         if since_seq is None:
             print_allocations(history, selected, output)
         else:

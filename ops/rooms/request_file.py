@@ -46,9 +46,12 @@ from ops.rooms.services.submit import FOR_WHOLE_WEEK, NOT_LOOKED_AT, ignored_not
 from ops.rooms.services.term_for_import import term_details
 from ops.terminal.confirmation import confirmed
 from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
-from ops.terminal.output import JSON, count, in_a_row, print_table, printable
+from ops.terminal.listing import print_listing
+from ops.terminal.output import JSON, count, print_table, printable
+from ops.terminal.wrapping import echo
 from ops.text.changed_rows import difference_in_words
 from ops.text.import_plans import section_name
+from ops.text.room_ranges import room_list
 from ops.text.translations import texts_of
 from projections.rooms.commands import ACCEPTED
 from projections.rooms.domain.meeting_times import hours_in_short, week_texts
@@ -60,10 +63,10 @@ from projections.rooms.planning.preview import ImportedRequest, ImportOptions, L
 
 COLUMNS: Final = (
     "line", "faculty", "program", "group", "classrooms", "labs", "seats", "hours", "weeks", "needs", "wishes",
-    "has", "gets", "dates", "also",
+    "current", "room", "dates", "also",
 )  # fmt: skip
 
-_SAME_FOR_ALL: Final = ("classrooms", "labs", "has")
+_SAME_FOR_ALL: Final = ("classrooms", "labs", "current")
 """Columns omitted from the preview of a section file in which every row requests exactly one classroom."""
 
 _SAY: Final = texts_of(LANGUAGE)
@@ -129,7 +132,7 @@ def request_all(
     )
     if found.left_out:
         rows = count(len(found.left_out), "row")
-        click.echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
+        echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
     raise click.exceptions.Exit(exit_code or (REFUSED if found.left_out else OK))
 
 
@@ -148,7 +151,7 @@ def _asks_to_replace(preview: ListPreview, *, yes: bool) -> bool:
     """
     for row in preview.changed:
         name, had = section_name(row.wish.program, row.wish.fit), difference_in_words(row, preview.calendar, _SAY)
-        click.echo(printable(f"line {row.wish.line}: {name} has {had}"), err=True)
+        echo(printable(f"line {row.wish.line}: {name} has {had}"), err=True)
     sections = f"{count(len(preview.changed), 'section')} of changed rows already had rooms"
     if yes or not sys.stdin.isatty():
         raise CommandExit(f"{sections}: pass --replace to change the requests, or --add to make new ones", REFUSED)
@@ -171,11 +174,11 @@ def _dry_run(
             )  # fmt: skip
 
     try:
-        return from_longest_log(sender.cluster, Fold([rooms_of(sender.config)]), preview)
+        return from_longest_log(sender.cluster, Fold([rooms_of(sender.config)]), preview, quiet=True)
     except CommandExit as stopped:
         if options.again or options.ignore_order or options.move:
             raise
-        click.echo(f"cannot preview the results, so rows are decided in file order: {stopped}", err=True)
+        echo(f"cannot preview the results, so rows are decided in file order: {stopped}", err=True)
         return None
 
 
@@ -206,14 +209,14 @@ def _send_all(
         print_mismatches(sent.others, causes)
         differing += len(sent.others)
         if sent.moves_refused is not None:
-            click.echo(f"could not change existing allocations: {printable(sent.moves_refused)}", err=True)
+            echo(f"could not change existing allocations: {printable(sent.moves_refused)}", err=True)
         replaces = bool(preview and preview.changed)
         options = prepare_replan(sent, causes, attempt, replaces=replaces, is_unattended=yes)
         if options is None or not _continues(sent, sender, options, yes=yes):
             break
     print_results(sent, sent.wishes, output, time.monotonic() - began_s)
     if differing:
-        click.echo(f"{count(differing, 'request')} did not get the previewed result", err=True)
+        echo(f"{count(differing, 'request')} did not get the previewed result", err=True)
     return _exit_status(sent)
 
 
@@ -233,8 +236,9 @@ def _continues(sent: BulkSubmission, sender: ImportTarget, options: ImportOption
         return False
     for wish, result, *_ in preview.rows:
         if wish.transaction_id in left and rooms_now(result) != (before := rooms_now(sent.shown[wish.transaction_id])):
-            change = f"now gets {in_a_row(rooms_now(result)) or 'nothing'} instead of {in_a_row(before) or 'nothing'}"
-            click.echo(printable(f"line {wish.line}: {section_name(wish.program, wish.fit)} {change}"), err=True)
+            new, old = (room_list(rooms, err=True) or "nothing" for rooms in (rooms_now(result), before))
+            change = f"now gets {new} instead of {old}"
+            echo(printable(f"line {wish.line}: {section_name(wish.program, wish.fit)} {change}"), err=True)
     with redirect_stdout(sys.stderr):
         print_moves(preview)
     asked = f"Rooms have changed since the list was shown. Send the other {count(len(left), 'request')}, too?"
@@ -248,9 +252,9 @@ def _exit_status(sent: BulkSubmission) -> int:
     """Return the exit status, after printing a note on ignored requirements and on unanswered requests."""
     results = [(wish, sent.results.get(wish.transaction_id)) for wish in sent.wishes]
     if sent.takes_whole_week:
-        click.echo(FOR_WHOLE_WEEK, err=True)
+        echo(FOR_WHOLE_WEEK, err=True)
     elif any(res and res.status == ACCEPTED and ignored_note(wish.fit, res.fit) for wish, res in results):
-        click.echo(NOT_LOOKED_AT, err=True)
+        echo(NOT_LOOKED_AT, err=True)
     if unanswered := len(sent.left):
         click.echo(f"{count(unanswered, 'request')} without an answer: run the same command again; no row is booked "
                    "twice", err=True)  # fmt: skip
@@ -263,32 +267,33 @@ def _exit_status(sent: BulkSubmission) -> int:
 
 def _print_preview(file: Path, found: RequestImport, preview: ListPreview | None, faculties: Mapping[int, str]) -> None:
     trials = None if preview is None else preview.rows
-    click.echo(f"{file}: {count(len(found.requests), 'request')}")
+    echo(f"{file}: {count(len(found.requests), 'request')}")
     if preview is not None and found.has_hours:
         print_plan(preview)
     print_cross_listings(found)
     print_columns(found.columns)
     if found.left_out:
-        click.echo(f"{count(len(found.left_out), 'row')} left out:")
+        echo(f"{count(len(found.left_out), 'row')} left out:")
         print_table(list(map(_left_out, found.left_out)), ("line", "program", "group", "hours", "why"))
     rows = [_row(wish, faculties, preview and preview.calendar) for wish in found.requests]
     if trials is not None:
         rows = [
-            {**row, "has": trial.had, "gets": _gets(trial)}
+            {**row, "current": trial.had, "room": _previewed_result(trial)}
             for row, trial in zip(rows, trials, strict=True)
             if (trial.has_room and not trial.is_refused) or not found.has_hours
         ]
     passed = _SAME_FOR_ALL if found.has_hours and {wish[4:6] for wish in found.requests} <= {(1, 0)} else ()
     shown = [column for column in COLUMNS if column not in passed and any(row.get(column) is not None for row in rows)]
     if rows:
-        print_table(rows, shown)
+        kept = "line", "program", "group", "classrooms", "labs", "seats", "hours", "room", "dates"
+        print_listing(rows, shown, keep=kept, optional=("needs", "wishes", "current", "also"))
     notes = Diagnostics(found.notes)
     for trial in trials or ():
         notes.extend(Diagnostic("gone", (label,), (trial.wish.line,)) for label in trial.gone)
         notes.extend([Diagnostic("other_features", (), (trial.wish.line,))] if trial.has_other_features else ())
     print_remarks(notes.all(), found.problems)
     for program, alike in {trial.wish.program: trial.alike for trial in trials or () if trial.alike}.items():
-        click.echo(f"note     {printable(program)} may be the same program as {printable(', '.join(alike))}")
+        echo(f"note     {printable(program)} may be the same program as {printable(', '.join(alike))}")
 
 
 def _left_out(row: SkippedRow) -> Mapping[str, Any]:
@@ -309,5 +314,5 @@ def _row(wish: ImportedRequest, faculties: Mapping[int, str], calendar: TermCale
     }  # fmt: skip
 
 
-def _gets(trial: PreviewRow) -> str:
+def _previewed_result(trial: PreviewRow) -> str:
     return f"{'before: ' if trial.is_known else ''}{outcome_of(trial.result)}"

@@ -13,13 +13,14 @@ from ops.log.most_recent_log import from_longest_log, log_options
 from ops.rooms.options.booking_times import times_typed
 from ops.rooms.options.default_term import config_of_log, default_term, require_term, term_option
 from ops.rooms.services.placement_fields import filled, used_columns
+from ops.terminal.listing import print_listing
 from ops.terminal.options import NAME, ClusterOptions
-from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows, print_table
+from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
 from ops.text.dates import limits_in_words, weekly_hours
 from ops.text.placements import closure_in_words
 from ops.text.translations import texts_of
 from projections.rooms.domain.catalog import SEATS_MAX, Room
-from projections.rooms.domain.meeting_times import Hours, hour_texts
+from projections.rooms.domain.meeting_times import Hours, hour_texts, hours_in_short, hours_of
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.request_schedules import Booking, bookings_of, limited_closures, weekly_order
@@ -112,7 +113,10 @@ def list_rooms(
     ]  # fmt: skip
     columns = [*(column for column in COLUMNS if column not in hidden), *used_columns(rows, APPENDED_COLUMNS)]
     if output == TABLE:
-        print_table(rows, columns)
+        for row, fields in zip(rows, chosen, strict=True):
+            row["hours"] = hours_in_short(hours_of(fields["hours"]))
+        optional = "faculty", "labels", "kept_for", "kind", "building", "also"
+        print_listing(rows, columns, keep=("id", "program", "group", "hours", "dates", "closed"), optional=optional)
     else:
         print_rows(rows, columns, output)
 

@@ -28,9 +28,11 @@ from ops.rooms.services.timetable import (
     unplaced_notes,
 )
 from ops.terminal.exit_codes import USAGE, CommandExit
+from ops.terminal.listing import print_listing
 from ops.terminal.options import DATE, NAME, ClusterOptions, Command
-from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows, print_table, printable
+from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows, printable
 from ops.terminal.time_zone import warn_if_zone_is_unknown
+from ops.terminal.wrapping import echo
 from ops.text.translations import texts_of
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.history.store import RequestHistory
@@ -106,11 +108,13 @@ def _print_week(rows: Sequence[Mapping[str, Any]], notes: Sequence[str], output:
     if output == TABLE:
         empty = [column for column in ("group", "weeks") if not any(row[column] for row in rows)]
         shown = [column for column in columns if column not in empty]
-        print_table(({**row, "day": row["day"] or "all week"} for row in rows), shown)
+        rows = [{**row, "day": row["day"] or "all week"} for row in rows]
+        kept = "day", "start", "end", "room", "program", "group", "dates"
+        print_listing(rows, shown, keep=kept, optional=("seats", "faculty", "building", "also"))
     else:
         print_rows(rows, columns, output)
     for note in notes:
-        click.echo(printable(note), err=output != TABLE)
+        echo(printable(note), err=output != TABLE)
 
 
 def _calendar(

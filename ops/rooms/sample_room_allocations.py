@@ -12,7 +12,8 @@ from nodes.rooms.wire.schema import TermChangeReply
 from ops.log.committed_history import read_after
 from ops.rooms.operator_requests import ReplyDetails
 from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option
-from ops.terminal.output import in_a_row, printable
+from ops.terminal.output import printable
+from ops.text.room_ranges import room_list
 from projections.rooms.decisions.open_term import SAMPLES_REPLACED
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogReader
@@ -37,7 +38,7 @@ def released_samples(cluster: ClusterOptions, reply: TermChangeReply) -> ReplyDe
 def describe(story: RequestLifecycle) -> str:
     """Return an allocation's program, rooms and transaction on one line."""
     transaction = f"transaction {story.transaction_id} of faculty {story.faculty_id}"
-    return printable(f"{story.called}: {in_a_row(story.rooms)} ({transaction})")
+    return printable(f"{story.called}: {room_list(story.rooms)} ({transaction})")
 
 
 def _fields(story: RequestLifecycle) -> dict[str, Any]:

@@ -12,6 +12,7 @@ import click
 
 from es.durable_files import DISK_REFUSES
 from es.errors import EsError
+from ops.terminal.wrapping import echo
 
 OK = 0
 REFUSED = 1
@@ -119,7 +120,7 @@ def _exit_code_of(command: Callable[[], object]) -> int:
         if known is None:
             raise
         sentence, exit_code = known
-        click.echo(f"Error: {sentence}", err=True)
+        echo(f"Error: {sentence}", err=True)
         return exit_code
 
 

@@ -3,9 +3,9 @@
 Space is saved in this order:
 
 1. Empty columns are dropped. A value or a date that is the same in every row moves to a heading above the table.
-2. Optional columns are hidden.
+2. Optional columns are truncated or hidden.
 3. An unusually long cell takes the padding of the other cells in its row.
-4. A row that still does not fit is truncated, starting with its optional cells.
+4. A row that still does not fit is truncated.
 
 A note below the table reports hidden columns and truncated rows. A pipe gets every column in full.
 """
@@ -21,21 +21,21 @@ from ops.terminal.grid import GAP, line_width, print_header, print_records, writ
 from ops.terminal.output import EMPTY_CELL, cell_text, count, print_table
 from ops.terminal.wrapping import echo, terminal_width, truncated, width_of
 
-TYPICAL_SHARE: Final = 0.9
-"""The share of a column's cells that must fit into its width. The other cells may push their neighbors aside."""
+OPTIONAL_WIDTH_MIN: Final = 20
+"""An optional column is hidden rather than truncated to less than this width."""
 COLUMN_WIDTH_MIN: Final = 8
 
 _TIMESTAMP: Final = re.compile(r"\d{4}-\d\d-\d\d \d\d:[\d:.]+")
-_DATE_CHARS: Final = len("2026-08-03")
 
 
 class _Column:
     def __init__(self, name: str, cells: list[str]) -> None:
         self.name = name
         self.cells = cells
+        self.is_clipped = False
+        """Whether a cell that is wider than the column is truncated, instead of pushing its neighbors aside."""
         self._widths = sorted(map(width_of, cells)) or [0]
         self.width = max(width_of(name), self._widths[-1])
-        self.typical_width = max(width_of(name), self._widths[int(TYPICAL_SHARE * len(self._widths))])
         self.minimum_width = max(width_of(name), min(self.width, COLUMN_WIDTH_MIN))
 
     def cells_at_full_width(self) -> int:
@@ -54,23 +54,15 @@ def print_listing(
     if width is None:
         print_table(rows, columns)
         return
-    rows = list(rows)
-    heading, varying = _split_heading(rows, columns, keep)
+    heading, varying = _split_heading(list(rows), columns, keep)
     shown = _columns_that_fit(varying, optional, width)
-    names = [column.name for column in shown]
-    cells = list(zip(*(column.cells for column in shown), strict=True))
     if heading:
         echo(", ".join(heading))
+    truncated_rows = 0
     if line_width([column.minimum_width for column in shown]) > width:
-        print_records(names, cells)
-        truncated_rows = 0
+        print_records([column.name for column in shown], list(zip(*(column.cells for column in shown), strict=True)))
     else:
-        expendable = [names.index(name) for name in reversed(optional) if name in names]
-        fitted = [fit_row(row, width, expendable) for row in cells]
-        truncated_rows = sum(row != original for row, original in zip(fitted, cells, strict=True))
-        widths = _narrowed(shown, width)
-        print_header([aligned_row(names, widths, width)], line_width(widths))
-        write_lines(aligned_row(row, widths, width) for row in fitted)
+        truncated_rows = _print_lines(shown, width)
     _print_omissions([column.name for column in varying if column not in shown], truncated_rows)
 
 
@@ -80,7 +72,7 @@ def _split_heading(
     """Return the phrases of the heading, and the columns that remain in the table."""
     if not rows:
         return [], [_Column(name, []) for name in names if name in keep]
-    heading, columns = [], []
+    heading, varying = [], {}
     for name in names:
         cells = [cell_text(row.get(name)) or EMPTY_CELL for row in rows]
         values = set(cells)
@@ -88,52 +80,56 @@ def _split_heading(
             continue
         if len(values) == 1 and name not in keep:
             heading.append(f"{name} {cells[0]}")
-            continue
-        if date := _common_date(values - {EMPTY_CELL}):
-            heading.append(f"{name} on {date}")
-            cells = [cell.removeprefix(f"{date} ") for cell in cells]
-        columns.append(_Column(name, cells))
-    return heading, columns
-
-
-def _common_date(values: Collection[str]) -> str | None:
-    """Return the date if all values are timestamps of the same day."""
-    if not all(map(_TIMESTAMP.fullmatch, values)):
-        return None
-    dates = {value[:_DATE_CHARS] for value in values}
-    return dates.pop() if len(dates) == 1 else None
+        else:
+            varying[name] = cells
+    timestamps = [name for name, cells in varying.items() if all(map(_TIMESTAMP.fullmatch, set(cells) - {EMPTY_CELL}))]
+    dates = {cell.split()[0] for name in timestamps for cell in varying[name]} - {EMPTY_CELL}
+    if len(dates) == 1:
+        heading.append(f"date {dates.pop()}")
+        for name in timestamps:
+            varying[name] = [cell.split()[-1] for cell in varying[name]]
+    return heading, [_Column(name, cells) for name, cells in varying.items()]
 
 
 def _columns_that_fit(columns: Sequence[_Column], optional: Sequence[str], width: int) -> list[_Column]:
+    """Return the required columns and the optional ones that fit. The last to fit may be narrowed."""
     by_name = {column.name: column for column in columns}
     chosen = [column for column in columns if column.name not in optional]
-    for name in optional:
-        if name in by_name and line_width([one.typical_width for one in (*chosen, by_name[name])]) <= width:
-            chosen.append(by_name[name])
+    for column in (by_name[name] for name in optional if name in by_name):
+        available = width - line_width([one.width for one in chosen]) - GAP
+        if available >= min(column.width, OPTIONAL_WIDTH_MIN):
+            column.width = min(column.width, available)
+            column.is_clipped = True
+            chosen.append(column)
     return [column for column in columns if column in chosen]
 
 
-def _narrowed(columns: Sequence[_Column], width: int) -> list[int]:
-    """Narrow the columns until they fit, so that as few cells as possible overflow. Return their widths."""
+def _print_lines(columns: Sequence[_Column], width: int) -> int:
+    """Print the header and the rows. Return the number of truncated rows."""
+    # Narrow the columns in which the fewest cells then overflow, so that most rows stay aligned.
     while line_width([column.width for column in columns]) > width:
         shrinkable = [column for column in columns if column.width > column.minimum_width]
         min(shrinkable, key=lambda column: (column.cells_at_full_width(), -column.width)).width -= 1
-    return [column.width for column in columns]
+    widths = [column.width for column in columns]
+    print_header([aligned_row([column.name for column in columns], widths, width)], line_width(widths))
+    lines, truncated_rows = [], 0
+    for row in zip(*(column.cells for column in columns), strict=True):
+        clipped = [
+            truncated(cell, column.width) if column.is_clipped else cell
+            for cell, column in zip(row, columns, strict=True)
+        ]
+        fitted = fit_row(clipped, width)
+        truncated_rows += fitted != row
+        lines.append(aligned_row(fitted, widths, width))
+    write_lines(lines)
+    return truncated_rows
 
 
-def fit_row(row: Sequence[str], width: int, expendable: Iterable[int] = ()) -> Sequence[str]:
-    """Truncate a row that is wider than `width`: first the cells at the `expendable` indexes, then the longest."""
+def fit_row(row: Sequence[str], width: int) -> tuple[str, ...]:
+    """Truncate the longest cells of a row until it fits into `width` columns."""
     widths = list(map(width_of, row))
-    excess = line_width(widths) - width
-    if excess <= 0:
-        return row
-    for index in expendable:
-        removed = min(excess, widths[index] - 1)
-        widths[index] -= removed
-        excess -= removed
-    while excess > 0 and max(widths) > 1:
+    while line_width(widths) > width and max(widths) > 1:
         widths[widths.index(max(widths))] -= 1
-        excess -= 1
     return tuple(map(truncated, row, widths))
 
 

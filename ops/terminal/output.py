@@ -18,7 +18,7 @@ import click
 from es.name_validation import without_joiners
 from ops.terminal.abbreviations import short_hash
 from ops.terminal.grid import print_unlimited, print_wrapped
-from ops.terminal.time_zone import local, zone_name
+from ops.terminal.time_zone import local
 from ops.terminal.wrapping import echo, terminal_width
 
 if TYPE_CHECKING:
@@ -50,8 +50,13 @@ def print_json(value: object) -> None:
     click.echo(json_encoder()(value))
 
 
-def print_rows(rows: Iterable[Mapping[str, Any]], columns: Sequence[str], output: str) -> None:
-    """Print rows as a table, CSV or XLSX with a header, or as one JSON object per line."""
+def print_rows(
+    rows: Iterable[Mapping[str, Any]], columns: Sequence[str], output: str, headings: Mapping[str, str] | None = None
+) -> None:
+    """Print rows as a table, CSV or XLSX with a header, or as one JSON object per line.
+
+    `headings` renames columns in the table only, since programs depend on the field names of the other formats.
+    """
     if output == JSON:
         encode = json_encoder()
         sys.stdout.writelines(f"{encode(row)}\n" for row in rows)
@@ -60,6 +65,9 @@ def print_rows(rows: Iterable[Mapping[str, Any]], columns: Sequence[str], output
         write_csv(sys.stdout, columns, ([row.get(column) for column in columns] for row in rows))
     elif output == XLSX:
         _print_workbook(columns, rows)
+    elif headings:
+        renamed = ({headings.get(name, name): value for name, value in row.items()} for row in rows)
+        print_table(renamed, [headings.get(name, name) for name in columns])
     else:
         print_table(rows, columns)
 
@@ -104,13 +112,6 @@ def print_table(rows: Iterable[Mapping[str, Any]], columns: Sequence[str], title
     print_wrapped(columns, cells, width)
     if title is not None:
         click.echo()  # a titled table is one section of a longer output
-
-
-def print_timed_table(rows: Iterable[Mapping[str, Any]], columns: Sequence[str]) -> None:
-    """Print a table, adding the time zone to the header of its `time` column."""
-    zoned = f"time ({zone_name()})"
-    shown = [zoned if column == "time" else column for column in columns]
-    print_table(({**row, zoned: row["time"]} for row in rows), shown)
 
 
 def printable(text: str) -> str:

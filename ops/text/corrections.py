@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from ops.text.dates import requested_in_words
 from ops.text.placements import with_dates
-from ops.text.room_ranges import TO, shortened
+from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.dated_times import DatedTimes
@@ -25,7 +25,7 @@ def needs_in_words(fit: Requirements, calendar: TermCalendar | None, say: Transl
 
 def rooms_of_section(section: PlacedSection, say: Translations) -> str:
     """List a section's rooms, with dates for those that it has only some of the time."""
-    whole = shortened([room for room, when in section.placements if when.is_whole], TO)
+    whole = shortened([room for room, when in section.placements if when.is_whole])
     partial = [with_dates(room, when, say) for room, when in section.placements if not when.is_whole and when.times]
     return "; ".join(filter(None, (whole, *partial))) or say("effects.no_room")
 
@@ -53,7 +53,7 @@ def effects_in_words(section: PreviewedSection, say: Translations) -> Iterator[s
     else:
         yield from (say("effects.leaves", room=move.room) for move in section.moves if not move.to)
     if section.over_capacity:
-        yield say("effects.too_small", rooms=shortened(section.over_capacity, TO))
+        yield say("effects.too_small", rooms=shortened(section.over_capacity))
 
 
 def closures_in_words(command: CorrectPlacements, calendar: TermCalendar | None, say: Translations) -> Iterator[str]:
@@ -66,5 +66,5 @@ def closures_in_words(command: CorrectPlacements, calendar: TermCalendar | None,
     for (room, closes), during in times.items():
         groups.setdefault((closes, during), []).append(room)
     for (closes, during), rooms in groups.items():
-        text = say("effects.closed" if closes else "effects.open", rooms=shortened(rooms, TO), count=len(rooms))
+        text = say("effects.closed" if closes else "effects.open", rooms=shortened(rooms), count=len(rooms))
         yield with_dates(text, DatedTimes(during, (), calendar), say)

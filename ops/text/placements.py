@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
 from ops.text.dates import dates_in_words, limits_in_words, meetings_in_words, requested_in_words
-from ops.text.room_ranges import TO, shortened
+from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
 from projections.rooms.domain.requirements import Requirements
@@ -69,7 +69,7 @@ def closures_in_words(closures: Iterable[RoomClosure], say: Translations) -> lis
     for closure in closures:
         groups[closure._replace(room="", seq=0)].append(closure.room)
     return [
-        say("placements.rooms_closed", count=len(rooms), rooms=shortened(rooms, TO), when=closure_in_words(one, say))
+        say("placements.rooms_closed", count=len(rooms), rooms=shortened(rooms), when=closure_in_words(one, say))
         for one, rooms in groups.items()
     ]
 
@@ -82,4 +82,4 @@ def closure_updates_in_words(updates: Iterable[ClosureUpdate], say: Translations
             groups[closes, when].append(room)
     for (closes, when), rooms in groups.items():
         key = "placements.rooms_closed" if closes else "placements.rooms_reopened"
-        yield say(key, count=len(rooms), rooms=shortened(rooms, TO), when=dates_in_words(when, say))
+        yield say(key, count=len(rooms), rooms=shortened(rooms), when=dates_in_words(when, say))

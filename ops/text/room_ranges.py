@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from ops.terminal.output import in_a_row
+from ops.terminal.wrapping import terminal_width
 
 RANGE_MIN: Final = 3
 """The minimum number of consecutive rooms that is abbreviated to a range."""
@@ -13,16 +14,21 @@ RANGE_MIN: Final = 3
 TO: Final = "\N{EN DASH}"
 
 
-def shortened(rooms: Sequence[str], to: str = "..") -> str | None:
-    """Join room ids, abbreviating consecutively numbered rooms to `FIRST..LAST`. Return None if there are none."""
-    return in_a_row(rooms if len(rooms) < RANGE_MIN else _ranges(rooms, to)) or None
+def shortened(rooms: Sequence[str]) -> str | None:
+    """Join room ids, abbreviating consecutively numbered rooms to a range. Return None if there are none."""
+    return in_a_row(rooms if len(rooms) < RANGE_MIN else _ranges(rooms)) or None
 
 
-def _ranges(rooms: Sequence[str], to: str) -> Iterator[str]:
+def room_list(rooms: Sequence[str], *, err: bool = False) -> str:
+    """Join room ids for stdout (with `err`, stderr): as ranges in a terminal, and in full for a pipe."""
+    return in_a_row(rooms) if terminal_width(err=err) is None else shortened(rooms) or ""
+
+
+def _ranges(rooms: Sequence[str]) -> Iterator[str]:
     run: list[str] = []
     for room in (*rooms, None):
         if run and room != _next(run[-1]):
-            yield from run if len(run) < RANGE_MIN else (f"{run[0]}{to}{run[-1]}",)
+            yield from run if len(run) < RANGE_MIN else (f"{run[0]}{TO}{run[-1]}",)
             run = []
         if room is not None:
             run.append(room)

@@ -63,12 +63,12 @@ def _blocked_row(
         for when, count in Counter(dates).items()
     ]
     seats = TO.join(str(seats) for seats in sorted({min(group.seats), max(group.seats)})) if all(group.seats) else ""
-    return BlockedRow(shortened(group.rooms, TO) or "", seats, blockers or closed)
+    return BlockedRow(shortened(group.rooms) or "", seats, blockers or closed)
 
 
 def remedy_in_words(remedy: Remedy, say: Translations) -> str:
     """Describe a remedy as one sentence."""
     return say(
-        f"shortfall.{remedy.kind}", count=len(remedy.rooms), rooms=shortened(remedy.rooms, TO), seats=remedy.seats,
+        f"shortfall.{remedy.kind}", count=len(remedy.rooms), rooms=shortened(remedy.rooms), seats=remedy.seats,
         hours=days_in_words(remedy.hours, say), feature=remedy.feature, other=remedy.other, to=remedy.to,
     )  # fmt: skip

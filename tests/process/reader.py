@@ -16,15 +16,18 @@ from ops.cluster.directory import config_in_force
 from ops.cluster.status_polling import fetch_status, observe, unreadiness
 from ops.lab.scratch_directory import free_base_port
 from tests.process.running_cluster import WITHIN_S, environ, wait_for, without_events
+from tests.pseudo_terminal import pseudo_terminal
 
 HOME: Final = "/srv/aulario"
 """Where the reader of a page is."""
+
+TERMINAL_WIDTH: Final = 100
 
 STAY: Final = ("up", "server", "witness", "faculty")
 """Verbs of commands that go on until they are told to end."""
 
 IDS: Final = re.compile(
-    r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|\b[0-9a-f]{16}\b"
+    r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|\b[0-9a-f]{16}\b|(?m:^[0-9a-f]{8}(?=  ))"
     r"|(?<=seq )\d+|(?<=/entrar#)[\w-]+|(?<=cluster aulario-)[0-9a-f]{8}"
 )
 """What is drawn anew each time, and named by later commands."""
@@ -49,7 +52,8 @@ def shown_in(text: str) -> Iterator[Shown]:
 class Reader:
     """Runs commands as they stand on a page. Only the ports are others: `aulario` gets free ones."""
 
-    def __init__(self, home: Path) -> None:
+    def __init__(self, home: Path, *, in_terminal: bool = False) -> None:
+        self._in_terminal = in_terminal
         self.home = home
         self._staying: list[subprocess.Popen[bytes]] = []
         self._terminals = 0
@@ -86,12 +90,17 @@ class Reader:
             assert self._staying.pop().wait(WITHIN_S) == 0
 
     def _finish(self, command: str) -> str:
-        done = subprocess.run(
-            ["bash", "-c", command], cwd=self.home, env=self.environ, timeout=WITHIN_S, check=False,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-        )  # fmt: skip
-        assert done.returncode == 0, f"{command} ended with {done.returncode}: {done.stdout}"
-        return done.stdout
+        run = partial(subprocess.run, ["bash", "-c", command], cwd=self.home, timeout=WITHIN_S, check=False, text=True)
+        if self._in_terminal:
+            with pseudo_terminal(TERMINAL_WIDTH) as (terminal, lines):
+                variables = self.environ | {"COLUMNS": str(TERMINAL_WIDTH)}
+                done = run(env=variables, stdin=subprocess.DEVNULL, stdout=terminal, stderr=terminal)
+            output = "".join(f"{line}\n" for line in lines)
+        else:
+            done = run(env=self.environ, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+            output = done.stdout
+        assert done.returncode == 0, f"{command} ended with {done.returncode}: {output}"
+        return output
 
     def _leave(self, command: str, output: str) -> str:
         """Start it, and wait until it says what the page shows, or that it has started."""
@@ -134,6 +143,6 @@ def alike(text: str) -> str:
     the lines about state digests, which appear only after some seconds."""
     text = re.sub(r"(?m)^state digests? .*\n?", "", text)
     text = re.sub(r"\s+\n", "\n", f"\n{text}")
-    text = re.sub(r"\b[0-9a-f]{64}\b", "HASH", IDS.sub("ID", text))
+    text = re.sub(r"\b[0-9a-f]{64}\b|(?<=hash |gest )[0-9a-f]{12}\b", "HASH", IDS.sub("ID", text))
     text = re.sub(r"\b(\d+ \w+?)s?\b", r"\1", text)
     return re.sub(r" +|─+", " ", re.sub(r"\d+(\.\d+)?", "0", text))

@@ -18,7 +18,7 @@ UP = Shown("aulario up", "ready: …\nterm: …\nrooms: …\n")
 @pytest.mark.parametrize("page", PAGES)
 def test_what_a_page_shows_is_what_a_reader_sees(page: str, tmp_path: Path) -> None:
     shown = list(shown_in((REPOSITORY / page).read_text(encoding="utf-8")))
-    reader = Reader(tmp_path / "home")
+    reader = Reader(tmp_path / "home", in_terminal=True)
     reader.environ["AULARIO_TERM"] = "2026-2"  # the default follows the date
     try:
         if not any(one.command.startswith((UP.command, "aulario init")) for one in shown):
@@ -38,7 +38,7 @@ def test_the_audit_page_finds_the_previous_occupant_of_a_room(tmp_path: Path) ->
     first, *rest = shown_in((REPOSITORY / "docs/audit.md").read_text(encoding="utf-8"))
     last_tuesday = "2026-12-22 14:30"
     assert any(last_tuesday in one.command for one in rest)
-    reader = Reader(tmp_path / "home")
+    reader = Reader(tmp_path / "home", in_terminal=True)
     try:
         reader.type(UP)
         reader.wait_ready()

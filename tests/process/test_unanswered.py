@@ -16,7 +16,7 @@ ASKED = "request", "Filosofía", 7, 2, "--faculty", 1
 
 
 def test_while_the_witness_is_dead_too_who_asks_hears_that_no_server_may_lead(tmp_path: Path) -> None:
-    why = "the witness does not answer, and no server may lead until it is back"
+    why = "the witness is unreachable, so no server can become primary; restart the witness"
     with cluster(tmp_path / "c", "--faculties", 1, settings=SETTINGS) as running:
         passive = running.passive()
         running.kill(running.status()["witness"]["pid"])

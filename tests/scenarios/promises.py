@@ -24,13 +24,13 @@ PROMISES: dict[str, tuple[str, ...]] = {
     "witness_dies": (
         r"^w crashed", r"^client x: .* \(2 copies\)", r"^> crash a", r"^> run 2000\n> ",
         r"^client y: b says NOT_ACTIVE",
-        r"^b waits: the witness does not answer, and no server may lead", r"^w restarted",
+        r"^b waits: the witness is unreachable, so no server", r"^w restarted",
         r"^w refuses b .*: prevote while the primary lives",
         B_IS_PRIMARY, r"^client y: b says the total is 6",
     ),
     "primary_and_backup_cut_apart": (
         A_CONTINUES_ALONE, r"^client x: .* \(1 copy\)", r"^client total: b says NOT_ACTIVE, ask a",
-        r"^b waits: only what is in sync may lead",
+        r"^b waits: only a server that is in sync can become primary",
         r"^w register 5: primary a, in sync a, b", r"^client total: a says the total is 5 \(2 copies\)",
     ),
     "backup_refused_by_prevote": (
@@ -93,12 +93,12 @@ PROMISES: dict[str, tuple[str, ...]] = {
     ),
     "primary_and_witness_die": (
         r"^a crashed", r"^w crashed", r"^> run 2000\n> ", r"^client total: b says NOT_ACTIVE",
-        r"^b waits: the witness does not answer, and no server may lead",
+        r"^b waits: the witness is unreachable, so no server",
         r"^w restarted", B_IS_PRIMARY, r"^client total: b says the total is 5",
     ),
     "backup_and_witness_die": (
         r"^b crashed", r"^w crashed", r"^> credit x 5 at a\n> run 2000\n> ",
-        r"^a waits: what is asked waits for a copy on b, and the witness", r"^w restarted", A_CONTINUES_ALONE,
+        r"^a waits: requests cannot commit: server b and the witness", r"^w restarted", A_CONTINUES_ALONE,
         r"^client x: .* the total is 6 \(1 copy\)",
     ),
     "backup_and_witness_die_backup_returns": (
@@ -118,13 +118,13 @@ PROMISES: dict[str, tuple[str, ...]] = {
     "backup_dies_then_primary": (
         r"^client x: .* \(1 copy\)", r"^a crashed", r"^b restarted\n> run 3000\n> ",
         r"^client total: b says NOT_ACTIVE",
-        r"^b waits: only what is in sync may lead, and that is a", r"^a restarted",
+        r"^b waits: only a server that is in sync can become primary; restart a", r"^a restarted",
         r"^a opening -> leading in epoch 5",
         r"^client total: a says the total is 5",
     ),
     "primary_wiped_returns_first": (
         r"^a wiped", r"^a restarted\n> run 2000\n> ", r"^client total: a says NOT_ACTIVE",
-        r"^a waits: .* may not lead",
+        r"^a waits: .* data directory was recreated",
         B_IS_PRIMARY, r"^w register 5: primary b, in sync a, b", r"^client total: b says the total is 5 \(2 copies\)",
     ),
     "primary_disk_fails": (

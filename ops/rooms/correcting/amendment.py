@@ -14,6 +14,7 @@ from ops.rooms.operator_requests import OPERATOR
 from ops.rooms.options.booking_times import date_times_typed
 from ops.rooms.options.meeting_times import hours_typed, weeks_typed
 from ops.rooms.services.term_dates import calendar_of
+from ops.terminal.abbreviations import full_id
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option
 from ops.terminal.output import printable
@@ -44,14 +45,14 @@ def amend(
     reason = "new meeting times" if seats is None else "new enrollment" if len(options) == 1 else "request amended"
 
     def build(history: RequestHistory) -> CorrectionDraft:
-        story = _confirmed_request(history, changed, faculty_id, term)
+        story = _confirmed_request(history, full_id(changed, history.transaction_ids(faculty_id)), faculty_id, term)
         amendment = Amendment(story.faculty_id, story.transaction_id, seats, *_times(history, story, when, new_weeks))
         command = CorrectPlacements(
             transaction_id or str(uuid4()), story.term, str(sender.speaker), reason, amendments=(amendment,)
         )
         again = pasteable_command(
-            "request", (), pasteable_option("--change", changed), *options, f"--faculty {story.faculty_id}",
-            pasteable_option("--term", story.term), *retry_options(command, sender),
+            "request", (), pasteable_option("--change", story.transaction_id), *options,
+            f"--faculty {story.faculty_id}", pasteable_option("--term", story.term), *retry_options(command, sender),
         )  # fmt: skip
         return CorrectionDraft.of(history, command, again)
 

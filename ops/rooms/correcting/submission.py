@@ -19,6 +19,7 @@ from ops.rooms.services.corrections import conflicts
 from ops.terminal.exit_codes import OK, REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions, pasteable_option
 from ops.terminal.output import JSON, print_json, printable
+from ops.terminal.wrapping import echo
 from ops.text.corrections import closures_in_words, effects_in_words, needs_in_words, state_in_words
 from ops.text.dates import dates_in_words
 from ops.text.translations import texts_of
@@ -67,7 +68,7 @@ def read_draft(
     cluster: ClusterOptions, build: Callable[[RequestHistory], CorrectionDraft], *, is_retry: bool
 ) -> CorrectionDraft:
     """Call `build` with the newest local log. Raise CommandExit if it finds a problem, unless this is a retry."""
-    draft = from_longest_log(cluster, RequestHistory(), build)
+    draft = from_longest_log(cluster, RequestHistory(), build, quiet=True)
     if draft.problem and not is_retry:
         raise CommandExit(printable(draft.problem), REFUSED)
     return draft
@@ -106,7 +107,7 @@ def _preview(draft: CorrectionDraft, sender: SubmissionOptions) -> NoReturn:
     if sender.output == JSON:
         print_json({"semester": draft.command.term, "dry_run": True, **details.fields})
     else:
-        click.echo("\n".join(("DRY RUN: nothing was changed", *details.lines)))
+        echo("\n".join(("DRY RUN: nothing was changed", *details.lines)))
     raise click.exceptions.Exit(OK)
 
 

@@ -22,6 +22,7 @@ from ops.cluster.sample_faculties import faculty_names
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import columns_option, configuration, sheet_option
 from ops.terminal.output import count, print_table, printable
+from ops.terminal.wrapping import echo, terminal_width
 from projections.rooms.domain.catalog import CLASSROOM, KINDS, LAB, Room
 
 Command = TypeVar("Command", bound=Callable[..., Any])
@@ -115,7 +116,7 @@ def print_warnings(notes: Iterable[Diagnostic]) -> None:
     for note in notes:
         if note.code in WARNINGS:
             remedy = f"; {_REMEDIES[note.code]}" if note.code in _REMEDIES else ""
-            click.echo(f"warning  {printable(str(note))}{remedy}", err=True)
+            echo(f"warning  {printable(str(note))}{remedy}", err=True)
 
 
 def _help(invalid: InvalidImportFile) -> str:
@@ -137,7 +138,7 @@ def _help(invalid: InvalidImportFile) -> str:
 
 def print_rooms(path: Path, found: RoomImport) -> None:
     """Print how a room file was interpreted: its columns, totals per building and diagnostics."""
-    click.echo(f"{path}: {count(len(found.rooms), 'room')}")
+    echo(f"{path}: {count(len(found.rooms), 'room')}")
     print_columns(found.columns)
     print_table(_buildings(found.rooms), ("building", CLASSROOM + "s", LAB + "s", "joined", "seats"))
     print_remarks(found.notes, found.problems)
@@ -145,18 +146,23 @@ def print_rooms(path: Path, found: RoomImport) -> None:
 
 def print_columns(columns: Sequence[Column]) -> None:
     """Print the field that each column was mapped to."""
-    rows = [
-        {"column": title or str(number), "holds": label or holds.removeprefix(IGNORED)}
+    meanings = [
+        (title or str(number), label or holds.removeprefix(IGNORED))
         for number, (title, holds, label) in enumerate(columns, 1)
     ]
-    print_table(rows, ("column", "holds"))
+    if terminal_width() is None:
+        print_table([{"column": title, "meaning": meaning} for title, meaning in meanings], ("column", "meaning"))
+        return
+    echo(printable("columns  " + ", ".join(f"{title} = {meaning}" for title, meaning in meanings if meaning)))
+    if ignored := [title for title, meaning in meanings if not meaning]:
+        echo(printable(f"ignored  {', '.join(ignored)}"))
 
 
 def print_remarks(notes: Iterable[Diagnostic], problems: Iterable[Diagnostic]) -> None:
     """Print import notes and errors, one per line."""
     for title, remarks in (("note", notes), ("PROBLEM", problems)):
         for remark in remarks:
-            click.echo(f"{title:<8} {printable(str(remark))}")
+            echo(f"{title:<8} {printable(str(remark))}")
 
 
 def remarks_fields(remarks: Iterable[Diagnostic]) -> list[dict[str, Any]]:

@@ -115,7 +115,8 @@ def _print_pending(rows: list[Mapping[str, Any]], limit: int | None, say: Transl
         of_kind = list(group)
         columns = ("room", "detail") if kind == CLOSED_ROOM else ("section", "seats", "detail")
         title = f"\n{len(of_kind)} {say(f'today.kinds.{kind}', count=len(of_kind))}"
-        print_table(of_kind[:limit], columns, title)
+        click.echo(title)
+        print_table(of_kind[:limit], columns)
         if limit is not None and len(of_kind) > limit:
             click.echo(f"  and {len(of_kind) - limit} more; use --all to list them")
 

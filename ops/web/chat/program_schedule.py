@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 from ops.terminal.time_zone import local
 from ops.text.meeting_times import times_in_words, weeks_in_words
-from ops.text.room_ranges import TO, shortened
+from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
@@ -178,6 +178,6 @@ def rooms_named(rooms: Sequence[Room]) -> str:
     in_buildings = sorted(rooms, key=lambda room: (in_order(room.building), in_order(room.id)))
     for building, members in groupby(in_buildings, lambda room: room.building):
         ids = [room.id for room in members]
-        text = shortened(ids, TO) or ""
+        text = shortened(ids) or ""
         named.append(text if all(building in room_id for room_id in ids) else f"{text} ({building})")
     return ", ".join(named)

@@ -500,6 +500,12 @@ class RequestHistory:
         """Return a request's transaction id as the client spelled it."""
         return self._texts.get(row) or transaction_id_of(bytes(self._keys[KEY_BYTES * row : KEY_BYTES * (row + 1)]))
 
+    def transaction_ids(self, faculty_id: int | None = None) -> Iterator[str]:
+        """Yield the transaction id of every request, or of one faculty's requests."""
+        for row in range(len(self.decided)):
+            if faculty_id is None or self.asker_of(row).faculty_id == faculty_id:
+                yield self.transaction_id(row)
+
     def chosen(self, row: int) -> RoomSelection:
         """Return the rooms proposed to the request at index `row`, as indexes into its term's list of rooms.
 

@@ -13,6 +13,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from ops.cli import VERBS, main
+from tests.pseudo_terminal import pseudo_terminal
 from tests.waiting import WITHIN_S
 
 REPOSITORY = Path(__file__).parents[3]
@@ -59,9 +60,21 @@ def aulario(
     )
 
 
-def _forked(
-    words: list[str], environ: dict[str, str], cwd: Path, within_s: float
-) -> subprocess.CompletedProcess[str]:
+def aulario_in_terminal(*arguments: object, cwd: Path = REPOSITORY, exit_status: int = 0) -> list[str]:
+    """Run the command in a terminal of 100 columns, and return the lines of its stdout and stderr."""
+    with pseudo_terminal(100) as (descriptor, lines):
+        variables = {name: value for name, value in os.environ.items() if not name.startswith("AULARIO_")}
+        streams = [Path(os.ttyname(descriptor))] * 2
+        process = _forks.Process(target=_run, args=([*map(str, arguments)], variables, cwd, streams))
+        process.start()
+        process.join(WITHIN_S)
+        process.kill()
+        process.join()
+    assert process.exitcode == exit_status, lines
+    return lines
+
+
+def _forked(words: list[str], environ: dict[str, str], cwd: Path, within_s: float) -> subprocess.CompletedProcess[str]:
     with TemporaryDirectory() as directory:
         said = [Path(directory) / name for name in ("stdout", "stderr")]
         process = _forks.Process(target=_run, args=(words, environ, cwd, said))

@@ -27,8 +27,8 @@ def replica(register: Register | None) -> Replica:
 @pytest.mark.parametrize(
     ("in_sync", "expected_text"),
     [
-        (members(A), "that is a: bring it back"),
-        (members(A, Member("b", "b0")), "made anew"),
+        (members(A), "can become primary; restart a"),
+        (members(A, Member("b", "b0")), "data directory was recreated"),
         (members(A, B), "the witness has not agreed"),
     ],
 )
@@ -49,7 +49,7 @@ def test_silent_witness_is_reported_as_the_reason_for_no_primary(register: Regis
     while silent_us <= Timing().grace_us:
         silent_us += Timing().beacon_us
         node.tick(ClockReading(silent_us, silent_us))
-    assert node.waits_for(LATER) == "the witness does not answer, and no server may lead until it is back"
+    assert node.waits_for(LATER) == "the witness is unreachable, so no server can become primary; restart the witness"
 
 
 def test_backup_reports_no_reason_while_it_receives_beacons() -> None:

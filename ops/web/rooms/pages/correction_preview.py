@@ -27,7 +27,7 @@ from ops.text.corrections import closures_in_words, needs_in_words, rooms_of_sec
 from ops.text.dates import dates_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import with_dates
-from ops.text.room_ranges import TO, shortened
+from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
@@ -238,7 +238,7 @@ def _rows(pending: PendingCorrection, say: Translations) -> Iterator[AffectedSec
         lacks = "" if section.unplaced is None else dates_in_words(section.unplaced, say)
         if section.unplaced is not None and not lacks:
             lacks = hours_in_words(section.fit.times, say) or say("reason.all_week")
-        small = shortened(section.over_capacity, TO)
+        small = shortened(section.over_capacity)
         yield AffectedSectionRow(
             before.request, section.name, needs_in_words(section.fit, pending.affected.calendar, say),
             had if section.fit == before.fit else state_in_words(before, say),

@@ -53,7 +53,7 @@ from ops.text.import_plans import (
 )
 from ops.text.meeting_times import hours_in_words, unbroken
 from ops.text.requests import asked_in_words
-from ops.text.room_ranges import TO, shortened
+from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import form_of
@@ -136,7 +136,7 @@ def section_row(
     gets = why = instead = None
     if result is not None and result.status == ACCEPTED:
         given = rooms_now(result)
-        gets, wished = shortened(given, TO) or say("wishes.nothing"), [room for room in fit.wishes if room in rooms]
+        gets, wished = shortened(given) or say("wishes.nothing"), [room for room in fit.wishes if room in rooms]
         if wished:
             instead = "" if set(wished) & set(given) else ", ".join(wished)
     elif result is not None and result.status == DENIED:
@@ -458,7 +458,7 @@ def _rows(
         story = None if number is None else follower.requests.story(number)
         gets = why = None
         if result is not None and result.status == ACCEPTED:
-            gets = shortened(story.rooms if story else rooms_now(result), TO)
+            gets = shortened(story.rooms if story else rooms_now(result))
         elif result is not None:
             why = (
                 localization.in_words(result.reason, say) if result.code == NO_SUCH_ROOM else say("wishes.nothing_left")

@@ -17,7 +17,7 @@ from ops.terminal.output import XLSX
 from ops.text.dates import dates_in_words, range_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import amendments_in_words, closure_updates_in_words, move_in_words
-from ops.text.room_ranges import TO, shortened
+from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
@@ -158,7 +158,7 @@ async def _map_at_event(seq: int, follower: LogFollower, plans: RoomMapBuilder, 
     if story is not None and story.hours and event.type != DENIED:
         rooms = [one.room for one in schedule_of(follower.chronicle, story.number, seq).placements]
         changed |= set(rooms)
-        sentences = [say("log.by_hour", rooms=shortened(rooms, TO))]
+        sentences = [say("log.by_hour", rooms=shortened(rooms))]
     return RoomsAtEvent(described, digest, term, drawn(plan, say), changed, sentences, bool(moves))
 
 

@@ -19,7 +19,7 @@ from ops.text.dates import meetings_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import placements_in_words
 from ops.text.requests import in_words, reason_in_words, rooms_in_words, steps
-from ops.text.room_ranges import TO, shortened
+from ops.text.room_ranges import shortened
 from ops.text.shortfalls import blocked_rows, remedy_in_words
 from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import may_change, operator_of, speaker_for
@@ -101,7 +101,8 @@ def routes(follower: LogFollower, plans: RoomMapBuilder) -> Sequence[BaseRoute]:
         results = [wanted["resultado"]] if wanted["resultado"] in RESULTS else None
         stories = search(results=results, before=int(before) if _is_number(before) else None)
         own = {
-            faculty_id for faculty_id in faculties
+            faculty_id
+            for faculty_id in faculties
             if person is not None and person.may_be(principals.faculty(faculty_id))
         }
         held = [] if before or results else search(results=[HELD])
@@ -135,7 +136,7 @@ def routes(follower: LogFollower, plans: RoomMapBuilder) -> Sequence[BaseRoute]:
             steps=list(steps(history, story, say)),
             buildings=() if story.result == RELEASED else list(_by_building(follower, story)), others=others,
             why=in_words(reason, say.language, lists_rooms=False, calendar=schedule.when.calendar),
-            given=shortened(given, TO),
+            given=shortened(given),
             blocked=blocked_rows(history, story, shortfall.blocked, say), more_blocked=shortfall.more_blocked,
             remedies=[remedy_in_words(remedy, say) for remedy in shortfall.remedies],
             why_ended=reason_in_words(story.ended, say) if story.ended else "",
@@ -177,7 +178,7 @@ def _is_number(text: str) -> bool:
 def _row(history: RequestHistory, story: RequestLifecycle, say: Translations) -> RequestListRow:
     asked, schedule = rooms_in_words(say, story.asked_classrooms, story.asked_labs), schedule_of(history, story.number)
     result, when = say(f"request.results.{story.result}"), meetings_in_words(schedule.when, say)
-    rooms = _split_rooms(story, schedule, say) or [shortened(story.rooms, TO) or say("placements.no_room")]
+    rooms = _split_rooms(story, schedule, say) or [shortened(story.rooms) or say("placements.no_room")]
     return RequestListRow(story, asked, result, MARKS.get(story.result, "free"), when, rooms * (story.result in MARKS))
 
 
@@ -214,7 +215,7 @@ def _by_building(follower: LogFollower, story: RequestLifecycle) -> Iterator[Roo
         here = [room.id for room in group]
         names = [room.removeprefix(f"{building}-") for room in here if room not in mobile]
         mobiles = [room.removeprefix(f"{building}-") for room in here if room in mobile]
-        yield RoomsInBuilding(building, shortened(names, TO), shortened(mobiles, TO), len(here))
+        yield RoomsInBuilding(building, shortened(names), shortened(mobiles), len(here))
 
 
 def _arrows(story: RequestLifecycle, say: Translations) -> Iterator[SequenceArrow]:

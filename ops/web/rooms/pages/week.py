@@ -30,7 +30,7 @@ from ops.rooms.services.timetable import (
 )
 from ops.terminal.time_zone import local
 from ops.text.meeting_times import duration_in_words
-from ops.text.room_ranges import TO, shortened
+from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from ops.text.translations import day as day_of
 from ops.web.rooms.actions.commands import corrections_of
@@ -201,7 +201,7 @@ def _sheet(
     minutes = SLOT_MINUTES * len({
         (meeting.day, minute) for meeting in usual for minute in range(meeting.start, meeting.end, SLOT_MINUTES)
     })  # fmt: skip
-    return WeekTimetable(name, columns, len(groups), minutes, shortened(all_week_names, TO) or "", len(rooms), cell)
+    return WeekTimetable(name, columns, len(groups), minutes, shortened(all_week_names) or "", len(rooms), cell)
 
 
 def _room_column(

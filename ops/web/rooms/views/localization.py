@@ -24,7 +24,7 @@ from ops.text.dates import meetings_in_words
 from ops.text.import_plans import section_name
 from ops.text.meeting_times import hours_in_words, listed
 from ops.text.requests import rooms_in_words
-from ops.text.room_ranges import TO, shortened
+from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues, Result
@@ -168,7 +168,7 @@ def mismatches_in_words(sending: BulkSubmission, history: RequestHistory, say: T
 
 
 def _rooms(result: Result | Res, say: Translations) -> str:
-    return shortened(rooms_now(result), TO) or say("wishes.nothing")
+    return shortened(rooms_now(result)) or say("wishes.nothing")
 
 
 def _translate_diagnostic(remark: Diagnostic, say: Translations) -> str:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from ops.cluster.status import _role
+from ops.cluster.status import _role, _table_rows
 from tests.unit.log.test_directory_lock import held
 from tests.unit.ops.command import aulario
 
@@ -22,8 +22,14 @@ from tests.unit.ops.command import aulario
         ({"role": None, "active": None}, None),
     ],
 )
-def test_a_role_is_said_in_words_that_tell_whose_it_is(told: dict[str, object], shown: str | None) -> None:
+def test_csv_role_names_the_primary_of_a_witness_or_faculty(told: dict[str, object], shown: str | None) -> None:
     assert _role(told) == shown
+
+
+@pytest.mark.parametrize("field", ["primary", "follows"])
+def test_table_has_the_primary_in_its_own_column(field: str) -> None:
+    [row] = _table_rows([{"kind": "witness", "name": "witness", "alive": True, field: "a"}])
+    assert (row["role"], row["primary"]) == (None, "a")
 
 
 def test_who_holds_its_data_and_does_not_answer_is_silent_whoever_started_it(history: Path) -> None:

@@ -97,7 +97,7 @@ def test_allocations_as_csv_and_as_a_table_say_the_same(cluster: Path) -> None:
     assert row["labs"].split() == line["labs"] and row["seq"] == str(line["seq"])
     table = aulario("allocations", "--dir", cluster, "--all").stdout
     assert "the roof leaks" in table
-    assert "B01-C01..B01-C07" in table
+    assert "B01-C01\N{EN DASH}B01-C07" in table
 
 
 def test_a_program_that_asked_under_another_name_is_shown_with_both(cluster: Path, tmp_path: Path) -> None:
@@ -122,7 +122,7 @@ def test_a_program_that_asked_under_another_name_is_shown_with_both(cluster: Pat
 def test_rooms_in_a_row_are_shortened() -> None:
     assert shortened([]) is None
     assert shortened(["A9", "A10", "A11", "B1", "B2", "Aula", "Aula", "C08", "C09", "C10", "C12"]) == (
-        "A9..A11 B1 B2 Aula Aula C08..C10 C12"
+        "A9\N{EN DASH}A11 B1 B2 Aula Aula C08\N{EN DASH}C10 C12"
     )
 
 
@@ -138,7 +138,7 @@ def test_rooms_with_blanks_in_their_names_can_be_told_apart(tmp_path: Path) -> N
     [row] = csv.DictReader(aulario("allocations", tmp_path, "-o", "csv").stdout.splitlines())
     assert row["classrooms"] == "Lab; Lab 1; Lab 3; Room 1"
     assert "  Lab; Lab 1; Lab 3; Room 1  " in aulario("allocations", tmp_path).stdout
-    assert "Lab; Lab 1..Lab 3; Room 1" in aulario("explain", "t1", tmp_path).stdout
+    assert "Lab; Lab 1\N{EN DASH}Lab 3; Room 1" in aulario("explain", "t1", tmp_path).stdout
     assert "Lab 2 given back" in aulario("log", "tail", tmp_path).stdout
 
 
@@ -306,9 +306,7 @@ def asked(cluster: Path, *command: object) -> Iterator[subprocess.Popen[str]]:
     host, port = config_in_force(cluster).server("a").requests.removeprefix("tcp://").split(":")
     arguments = [sys.executable, "-m", "ops.cli", *map(str, command), "--dir", str(cluster)]
     with tcp.create_server((host, int(port))) as server:
-        process = subprocess.Popen(
-            arguments, cwd=REPOSITORY, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
-        )
+        process = subprocess.Popen(arguments, cwd=REPOSITORY, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         try:
             connection, _ = server.accept()
             with connection:
@@ -323,9 +321,7 @@ def asked(cluster: Path, *command: object) -> Iterator[subprocess.Popen[str]]:
     "command", [("release", "t3", "--faculty", "1", "--reason", "it's over"), ("term", "close", "2026-1")],
     ids=["release", "close"],
 )  # fmt: skip
-def test_an_interrupted_command_prints_how_to_repeat_it(
-    cluster: Path, command: tuple[str, ...], number: int
-) -> None:
+def test_an_interrupted_command_prints_how_to_repeat_it(cluster: Path, command: tuple[str, ...], number: int) -> None:
     with asked(cluster, *command, "--as", "faculty:1") as process:
         process.send_signal(number)
         out, err = process.communicate(timeout=WITHIN_S)
@@ -385,8 +381,7 @@ def test_who_closes_the_term_of_the_configuration_is_told_so(tmp_path: Path) -> 
     [told] = json_lines(done.stdout)
     assert (done.returncode, told["tipo"], told["semester"]) == (0, "CER", own)
     assert done.stderr.splitlines()[-1] == (
-        f"note: {own} is the configured term: "
-        "requests that name no term default to it and will now be refused"
+        f"note: {own} is the configured term: requests that name no term default to it and will now be refused"
     )
     done = closed_by_a_server(tmp_path, f"{own}-other")
     assert (done.returncode, "note" in done.stderr) == (0, False), done.stderr

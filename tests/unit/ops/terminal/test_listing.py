@@ -22,7 +22,7 @@ def listing(rows, width=100, keep=("course", "room"), optional=()):
 
 def test_common_values_and_dates_move_to_the_heading_and_empty_columns_are_dropped():
     assert listing([ALGEBRA, BIOLOGY]) == [
-        "term 2026-2, at on 2026-08-03",
+        "term 2026-2, date 2026-08-03",
         "course   room  at",
         "Algebra  A-1   14:30:00",
         "Biology  A-1   15:00:00",
@@ -51,12 +51,11 @@ def test_long_cell_uses_the_padding_of_its_row():
     assert [line.split() for line in listing(rows, 40)[1:]] == [list(row.values()) for row in rows]
 
 
-def test_overlong_row_loses_optional_cells_first_and_is_reported():
-    rows = [{"course": f"Art {number}", "room": "A-1", "by": f"operator:{number}"} for number in range(20)]
-    rows.append({"course": "c" * 50, "room": "A-2", "by": "operator:ana"})
-    *_, ordinary, overlong, note = listing(rows, 60, optional=("by",))
-    assert ordinary.split() == ["Art", "19", "A-1", "operator:19"]
-    assert overlong.split() == ["c" * 50, "A-2", "op…"]
+def test_optional_column_is_truncated_before_a_required_one_and_is_reported():
+    rows = [{"course": "c" * 30, "reason": "leak"}, {"course": "Art", "reason": "r" * 50}]
+    _, first, second, note = listing(rows, 60, optional=("reason",))
+    assert first.split() == ["c" * 30, "leak"]
+    assert second.split() == ["Art", "r" * 27 + "…"]
     assert note.startswith("(1 row truncated;")
 
 

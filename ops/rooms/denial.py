@@ -1,0 +1,53 @@
+"""Give the numbers behind a denied request, and the command that explains it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+
+from es.errors import LogError
+from nodes.rooms.wire.schema import ProgramRequest, Res
+from ops.log.most_recent_log import from_longest_log
+from ops.terminal.abbreviations import short_ids
+from ops.terminal.exit_codes import CommandExit
+from ops.terminal.options import ClusterOptions, pasteable_command
+from ops.terminal.output import count, printable
+from ops.terminal.wrapping import terminal_width
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.explanations import ResultExplanation, reason_of
+from projections.rooms.queries.requests import RequestQuery
+
+
+def explain_denial(cluster: ClusterOptions, faculty_id: int, request: ProgramRequest, denial: Res) -> Sequence[str]:
+    """Return the lines that follow a denial. The free rooms are counted only if a log on this machine has the event."""
+    transaction_id = denial.transaction_id
+    denied_seq = None if denial.receipt is None else denial.receipt.seq
+    requested = f"requested    {_rooms(request.classrooms, request.labs, request.labs > 0)}"
+
+    def read(history: RequestHistory) -> tuple[ResultExplanation, str] | None:
+        for lifecycle in RequestQuery(history).with_id(transaction_id):
+            if (lifecycle.faculty_id, lifecycle.number) == (faculty_id, denied_seq):
+                abbreviations = short_ids([transaction_id], history.transaction_ids())
+                return reason_of(history, lifecycle.number), abbreviations[transaction_id]
+        return None
+
+    found = None
+    with suppress(CommandExit, LogError, OSError):  # the result must be printed even without a readable log
+        found = from_longest_log(cluster, RequestHistory(), read, quiet=True)
+    if found is None:
+        command = pasteable_command("explain", [transaction_id])
+        return requested, printable(f"details      on a server, run: {command}")
+    reason, short_id = found
+    # A retry gets the original result whatever its arguments, so the requested numbers come from the log too.
+    has_labs = reason.asked_labs > 0
+    suitable = "" if reason.fit is None else " that meet the requirements"
+    command = pasteable_command("explain", [transaction_id if terminal_width() is None else short_id], cluster.where)
+    return (
+        f"requested    {_rooms(reason.asked_classrooms, reason.asked_labs, has_labs)}",
+        f"free         {_rooms(reason.free_classrooms, reason.free_labs, has_labs)}{suitable}",
+        printable(f"details      {command}"),
+    )
+
+
+def _rooms(classrooms: int, labs: int, shows_labs: bool) -> str:
+    return count(classrooms, "classroom") + (f" and {count(labs, 'lab')}" if shows_labs else "")

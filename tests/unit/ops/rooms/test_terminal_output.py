@@ -1,0 +1,86 @@
+"""The commands that read a log, in a terminal of 100 columns."""
+
+from __future__ import annotations
+
+import re
+import shutil
+
+import pytest
+
+from es.log.base import LogWrite
+from es.log.lmdb_log import LmdbLog
+from ops.lab.scratch_directory import free_base_port
+from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.machine import RoomsMachine
+from tests.unit.ops.command import aulario, aulario_in_terminal
+from tests.unit.rooms.driver import Driver
+
+ALGEBRA = "362546fd-a4c2-4dc8-89f4-c8e34292d80a"
+DENIED = "362546fd-a4ff-4dc8-89f4-c8e34292d80a"
+SYSTEMS = "74978b80-1c03-5261-874b-4fe6d9bd3aed"
+ALGEBRA_LINE = r"Algebra\b.*MO WE 08:00-10:00.* B01-C01\b"
+SYSTEMS_LINE = "Ingeniería de Sistemas.* B01-C02\N{EN DASH}B01-C08 B01-L01 B01-L02"
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    """A stopped cluster with a course, a whole-week allocation, and a denial whose id resembles the course's."""
+    directory = tmp_path_factory.mktemp("terminal") / "cluster"
+    assert aulario("init", "--dir", directory).returncode == 0
+    driver = Driver(RoomsMachine(default_catalog()))
+    driver.begin_epoch()
+    requirements = Requirements(30, hours=hours_of(["MO 08:00-10:00", "WE 08:00-10:00"]))
+    driver.allocate(ALGEBRA, 1, 0, fit=requirements, program="Algebra", program_id=1)
+    driver.allocate(SYSTEMS, 7, 2, program="Ingeniería de Sistemas", program_id=2)
+    driver.reserve(DENIED, 900, 0, program="Medicina", program_id=3)
+    log = LmdbLog.open(directory / "server-a")
+    log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    log.close()
+    return directory
+
+
+@pytest.mark.parametrize("command", [
+    "allocations", "replay", "replay --all", "replay --since 0 --all", "program list --term 2025-2",
+    "log tail cluster/server-a -n 20",
+])  # fmt: skip
+def test_each_row_takes_one_line_with_its_course_times_and_rooms(cluster, command):
+    lines = aulario_in_terminal(*command.split(), cwd=cluster.parent)
+    assert max(map(len, lines)) <= 100
+    for pattern in (ALGEBRA_LINE, SYSTEMS_LINE):
+        assert sum(bool(re.search(pattern, line)) for line in lines) == 1, lines
+    assert not re.search(r"[0-9a-f-]{20}", "\n".join(lines))
+
+
+@pytest.mark.parametrize("command", ["allocations", "log tail cluster/server-a -n 20"])
+def test_abbreviation_is_unique_in_the_log_and_a_pipe_gets_the_full_id(cluster, command):
+    words = " ".join(aulario_in_terminal(*command.split(), cwd=cluster.parent)).split()
+    assert {"362546fd-a4c", "74978b80"} <= set(words)
+    assert {ALGEBRA, SYSTEMS} <= set(aulario(*command.split(), cwd=cluster.parent).stdout.split())
+
+
+def test_explain_accepts_an_abbreviation_and_prints_the_full_id(cluster):
+    lines = aulario_in_terminal("explain", "362546fd-a4f", "--dir", cluster)
+    assert f"transaction  {DENIED}" in lines
+    assert max(map(len, lines)) <= 100
+
+
+@pytest.mark.parametrize("command", [
+    "explain 362546fd", "release 362546fd --faculty 1 --reason leak", "request --change 362546fd --seats 35"
+])  # fmt: skip
+def test_ambiguous_abbreviation_is_refused_with_the_candidates(cluster, command):
+    refused = aulario(*command.split(), "--dir", cluster)
+    assert refused.returncode == 2
+    assert refused.stderr.split()[-2:] == [ALGEBRA, DENIED]
+
+
+@pytest.mark.parametrize(("typed", "has_note"), [(SYSTEMS, False), ("74978b80", True)])
+def test_release_without_a_log_sends_the_id_as_typed(tmp_path, typed, has_note):
+    assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
+    shutil.rmtree(tmp_path / "server-a")
+    shutil.rmtree(tmp_path / "server-b")
+    impatient = {"AULARIO_TIMING_ANSWER_MS": "1200"}
+    sent = aulario("release", typed, "--faculty", 1, "--reason", "leak", "--dir", tmp_path, environ=impatient)
+    assert f"transaction  {typed} of faculty 1" in sent.stdout
+    assert ("is taken as the complete id" in sent.stderr) == has_note
