@@ -40,7 +40,8 @@ def pseudo_terminal(width: int = 100) -> Iterator[tuple[int, list[str]]]:
         thread.join(WITHIN_S)
         os.close(reader)
     *complete, _ = ESCAPE_SEQUENCE.sub("", received.decode()).split("\r\n")
-    lines += [line.rpartition("\r")[2] for line in complete]  # a progress line is overwritten after a carriage return
+    # A progress line is overwritten after a carriage return.
+    lines += [line.rstrip("\r").rpartition("\r")[2] for line in complete]
 
 
 @contextmanager

@@ -47,7 +47,7 @@ KEPT_COLUMNS: Final = (
 _DETAILS: Final = ("confirmed", "corrected", "asked as", "also")
 _ENDED_DETAILS: Final = ("ended", "id", "faculty", "reason", "by", *_DETAILS)
 _ROOM_HISTORY_DETAILS: Final = (
-    "state", "moved to", "reason", "moved from", "id", "faculty", "by", "corrected", "asked as", "also"
+    "state", "moved to", "reason", "by", "moved from", "id", "faculty", "corrected", "asked as", "also"
 )  # fmt: skip
 _CHANGE_DETAILS: Final = ("changed", "reason", "faculty", "id", "by", "dates_before", "asked as", "also")
 

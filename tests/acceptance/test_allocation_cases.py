@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 import time
+from collections import Counter
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +16,7 @@ import pytest
 from tests.process.running_cluster import REPOSITORY, RunningCluster, aulario, metrics, wait_for
 from tests.process.verdict import Journal, events_of, export, is_written
 from tests.process.wire_client import ENCODINGS, JSON, Clients, ack, new_id, sol
+from tests.unit.ops.command import aulario_in_terminal, json_lines
 
 CLUSTER = ("--faculties", 4, "--profile", "slow")
 PATTERNS = ("async", "lbb")
@@ -114,6 +116,33 @@ def test_cp01_request_command_exits_0_if_accepted_and_1_if_denied(
     command = ("request", "--dir", running.directory, "--faculty", running.faculty(pattern)["id"], "--term", term)
     assert aulario(*command, "Biología", 7, 2, "-o", "json").returncode == 0
     assert aulario(*command, "Biología", 1000, 0, "-o", "json").returncode == 1
+
+
+def test_denial_gives_its_numbers_and_the_command_that_explains_it(running: RunningCluster, term: str) -> None:
+    where = "--dir", running.directory
+    command = ("request", *where, "--faculty", 1, "--term", term)
+    assert aulario(*command, "Biología", 7, 2).returncode == 0
+    lines = aulario_in_terminal(*command, "Medicina", 1000, 1, exit_status=1)
+    free_rooms = json_lines(aulario("room", "list", *where, "--term", term, "--free", "-o", "json").stdout)
+    free = Counter(room["kind"] for room in free_rooms)
+    assert lines[3:5] == [
+        "requested    1000 classrooms and 1 lab",
+        f"free         {free['classroom']} classrooms and {free['lab']} labs",
+    ]
+    _, program, *arguments = " ".join(lines[5:]).split()
+    assert (program, arguments[0], len(arguments[1])) == ("aulario", "explain", 8)
+    assert lines[1] in aulario(*arguments).stdout
+
+
+def test_abbreviated_id_changes_and_releases_an_allocation(running: RunningCluster, term: str) -> None:
+    where = "--dir", running.directory
+    sent = aulario("request", *where, "--faculty", 1, "--term", term, "Álgebra", 1, 0, "--seats", 20, "-o", "json")
+    [short_id, *_] = aulario_in_terminal("allocations", *where, "--term", term)[-1].split()
+    assert short_id == json_lines(sent.stdout)[0]["transaction_id"][:8]
+    assert aulario("request", *where, "--change", short_id, "--seats", 25).returncode == 0
+    assert aulario("release", short_id, *where, "--faculty", 1, "--reason", "canceled").returncode == 0
+    steps = json_lines(aulario("replay", *where, "--term", term, "--since", 0, "--all", "-o", "json").stdout)
+    assert [step["change"] for step in steps] == ["added", "amended", "released"]
 
 
 def test_cp02_concurrent_requests_of_both_patterns_get_distinct_rooms(
