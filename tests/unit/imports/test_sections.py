@@ -154,7 +154,7 @@ def test_weeks_column_limits_the_request_to_those_weeks() -> None:
     assert hours_and_weeks(number_of_weeks) == [("MO 08:00-10:00", "")]
     invalid_weeks = read("Programa;Grupo;Horario;Semanas\nFísica;01;Lu 8-10;1-7\nArte;01;Lu 8-10;impares\n")
     assert (
-        str(invalid_weeks.left_out[0].reason[0])
+        str(invalid_weeks.left_out[0].why[0])
         == "line 3: invalid term weeks impares: expected a form such as 1-7 or 1,3,5"
     )
 

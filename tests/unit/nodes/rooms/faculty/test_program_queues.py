@@ -175,7 +175,7 @@ def test_a_bug_drops_one_request_and_frees_its_place(monkeypatch) -> None:
     )  # fmt: skip
     decode = wire.decode_program_request
     monkeypatch.setattr(wire, "decode_program_request", lambda data: 1 / 0 if data == b"bad" else decode(data))
-    programs.come("ana", b"bad")
+    programs.enqueue("ana", b"bad")
     programs.ask("ana", "good")
-    programs.turns()
+    programs.run_turns()
     assert (programs.submitted, errors) == (["good"], [ZeroDivisionError])

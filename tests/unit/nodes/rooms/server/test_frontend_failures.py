@@ -1,4 +1,4 @@
-"""The rooms server answers FAILED when its state machine has a bug, and survives a bug in its front end."""
+"""The rooms server answers FAILED when its state machine has a bug, and survives a bug in its frontend end."""
 
 from __future__ import annotations
 
@@ -46,18 +46,18 @@ def test_a_bug_in_the_front_end_drops_only_that_request_of_an_array(monkeypatch,
 
     monkeypatch.setattr(module, function, buggy)
     errors = []
-    front = SimulatedFrontend(on_failure=lambda error, _now: errors.append(repr(error)))
-    front.say(msgpack(*(SOL._replace(transaction_id=name) for name in ("first", "bad", "last"))), faculty_id=3)
-    answered = [reply.transaction_id for _, replies in front.hear() for reply in replies]
-    assert (answered, errors) == (["first", "last"], ["KeyError('bug')"])
-    assert front.core.queues.bytes == 0
+    frontend = SimulatedFrontend(on_failure=lambda error, _now: errors.append(repr(error)))
+    frontend.send(msgpack(*(SOL._replace(transaction_id=name) for name in ("first", "bad", "last"))), faculty_id=3)
+    answered_ids = [reply.transaction_id for _, replies in frontend.replies() for reply in replies]
+    assert (answered_ids, errors) == (["first", "last"], ["KeyError('bug')"])
+    assert frontend.core.queues.bytes == 0
 
 
 def test_a_payload_that_breaks_the_parser_does_not_block_the_queue(monkeypatch):
     parse = wire.parse
     monkeypatch.setattr(wire, "parse", lambda payload, *more: 1 / 0 if payload == b"bad" else parse(payload, *more))
     errors = []
-    front = SimulatedFrontend(on_failure=lambda error, _now: errors.append(type(error)))
-    front.say(b"bad", msgpack(SOL))
-    [(_, [proposal])] = front.hear()
+    frontend = SimulatedFrontend(on_failure=lambda error, _now: errors.append(type(error)))
+    frontend.send(b"bad", msgpack(SOL))
+    [(_, [proposal])] = frontend.replies()
     assert (proposal.transaction_id, errors) == (SOL.transaction_id, [ZeroDivisionError])
