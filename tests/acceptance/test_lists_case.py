@@ -49,8 +49,8 @@ def test_interrupted_import_can_be_rerun_without_duplicate_allocations(
     command = ("request", "--file", path, "--term", term, "--yes", "-o", "json")
 
     def count_allocations() -> int:
-        done = aulario("allocations", "--dir", running.directory, "--term", term, "-o", "json")
-        return len(done.stdout.splitlines())
+        process = aulario("allocations", "--dir", running.directory, "--term", term, "-o", "json")
+        return len(process.stdout.splitlines())
 
     # The first run cannot reach faculty 2, so it cannot finish before it is killed, however fast the machine is.
     with socket.socket() as unused_socket:

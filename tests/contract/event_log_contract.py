@@ -130,7 +130,7 @@ class EventLogContract(ABC):
         assert log.commit_seq() == 6
         assert self.reopen(log).commit_seq() == 6
 
-    def test_records_are_replaced_whole_and_one_by_one(self, log: EventLog) -> None:
+    def test_overwriting_a_record_leaves_other_records_unchanged(self, log: EventLog) -> None:
         log.write(LogWrite(records=[("promised", b"long value"), ("register", b"r1")]))
         log.write(LogWrite(records=[("promised", b"")]))
         for current_log in self.before_and_after_a_restart(log):
@@ -186,7 +186,7 @@ class EventLogContract(ABC):
         log.write(LogWrite(truncate_after=0))
         assert log.bytes_used() == 0
 
-    def test_a_reader_beside_the_writer_sees_whole_writes_only(self, log: EventLog) -> None:
+    def test_concurrent_reader_sees_only_complete_writes(self, log: EventLog) -> None:
         batches = chain(1_200)
         writes_done = threading.Event()
 

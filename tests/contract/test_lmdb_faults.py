@@ -149,7 +149,7 @@ def test_the_map_may_grow_while_a_reader_opens_the_log(path: Path) -> None:
         ) == ("open\n", "600\n")  # fmt: skip
 
 
-def test_a_full_map_grows_under_readers(tmp_path: Path) -> None:
+def test_full_lmdb_map_grows_while_an_iteration_is_open(tmp_path: Path) -> None:
     batches = chain(200, body_bytes=4_000)
     with closing(LmdbLog.create(tmp_path / "log", IDENTITY)) as log:
         iteration = log.batches()
@@ -164,7 +164,7 @@ def test_a_full_map_grows_under_readers(tmp_path: Path) -> None:
         assert list(log.batches()) == batches
 
 
-def test_the_map_does_not_move_under_a_read_transaction(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_lmdb_map_is_not_resized_during_a_read_transaction(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     reading, grown = threading.Event(), threading.Event()
 
     def decode_slowly(data: bytes) -> Batch:
@@ -234,7 +234,7 @@ def small_disk(tmp_path: Path) -> Iterator[Path]:
     subprocess.run(["umount", str(disk)], check=True)
 
 
-def test_a_full_disk_refuses_the_write_and_keeps_the_rest(small_disk: Path) -> None:
+def test_write_to_a_full_disk_fails_and_keeps_earlier_batches(small_disk: Path) -> None:
     batches = chain(2_000, body_bytes=1_000)
     with closing(LmdbLog.create(small_disk / "log", IDENTITY)) as log:
         writes = (log.write(LogWrite([batch])) for batch in batches)
@@ -250,7 +250,7 @@ def test_a_full_disk_refuses_the_write_and_keeps_the_rest(small_disk: Path) -> N
         assert list(log.batches()) == batches[: durable_head.seq // 3]
 
 
-def test_a_file_that_may_not_grow_refuses_the_write_and_keeps_the_rest(
+def test_write_beyond_the_file_size_limit_fails_and_keeps_earlier_batches(
     path: Path, writer: Callable[..., "subprocess.Popen[str]"]
 ) -> None:
     *durable_seqs, failed, next_line = output_lines(writer(file_bytes_max=200_000))

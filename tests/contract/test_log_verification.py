@@ -125,7 +125,7 @@ def test_a_damaged_batch_is_never_served(path: Path) -> None:
     )
 
 
-def test_a_flipped_bit_in_a_record_is_found(path: Path) -> None:
+def test_verification_detects_a_flipped_bit_in_a_record(path: Path) -> None:
     flip_in(path, b"record/promised", len("record/promised") + 32)
     with pytest.raises(LogDamaged, match="record/promised does not match its hash"):
         verify_in_child(path)
@@ -151,14 +151,14 @@ def test_random_bit_flip_is_detected_or_harmless(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("kept_fraction", [0.0, 0.3, 0.9])
-def test_a_truncated_file_is_found(path: Path, kept_fraction: float) -> None:
+def test_verification_detects_a_truncated_file(path: Path, kept_fraction: float) -> None:
     used_bytes = (path / DATA_FILE).read_bytes().rstrip(b"\0")  # the rest is preallocated space
     os.truncate(path / DATA_FILE, int(len(used_bytes) * kept_fraction))
     with pytest.raises(LogDamaged):
         verify_in_child(path)
 
 
-def test_a_zeroed_page_is_found(path: Path) -> None:
+def test_verification_detects_a_zeroed_page(path: Path) -> None:
     original_bytes = (path / DATA_FILE).read_bytes()
     detected_count = 0
     for offset in range(0, len(original_bytes), PAGE_BYTES):
@@ -242,7 +242,7 @@ def test_log_without_a_write_counter_verifies(path: Path) -> None:
     assert verify_in_child(path).head == head_of(BATCHES[-1])
 
 
-def test_a_missing_batch_is_found(path: Path) -> None:
+def test_verification_detects_a_missing_batch(path: Path) -> None:
     edit(path, lambda txn, batches: txn.delete((81).to_bytes(8, "big"), db=batches))
     damage = verify(path).damage
     assert damage is not None and damage.seq == 81 and "seq 85 follows seq 80" in damage.what
@@ -269,7 +269,7 @@ def test_a_log_that_lost_its_last_batch_is_not_opened(path: Path) -> None:
         LmdbLog.open(path)
 
 
-def test_a_commit_point_past_the_head_is_found(path: Path) -> None:
+def test_verification_detects_a_commit_point_past_the_head(path: Path) -> None:
     forge(path, b"commit_seq", b"161")
     with pytest.raises(LogDamaged, match="commit point 161 is past its head 160"):
         verify_in_child(path)
@@ -331,7 +331,7 @@ def test_batch_stored_under_the_wrong_seq_is_detected(path: Path) -> None:
         verify_in_child(path)
 
 
-def test_a_batch_that_is_not_canonical_is_found(tmp_path: Path) -> None:
+def test_verification_detects_a_non_canonical_batch(tmp_path: Path) -> None:
     first = chain(1)[0]
     padded_bytes = msgpack.packb([1, 1, 1, bytes(32), 5, list(first.entries)], use_single_float=True).replace(
         b"\x05\x93", b"\xcd\x00\x05\x93", 1

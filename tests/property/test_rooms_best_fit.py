@@ -29,7 +29,7 @@ COUNTS = st.tuples(st.integers(0, 4), st.integers(0, 2)).filter(any)
 
 def wishes_met(room: Room, requirements: Requirements) -> int:
     features = {spelling(label) for label in (room.id, room.building, *room.labels)}
-    return sum(spelling(wish) in features for wish in requirements.wishes)
+    return sum(spelling(preference) in features for preference in requirements.wishes)
 
 
 def rank(catalog: Catalog, requirements: Requirements, positions: tuple[int, ...], labs: tuple[int, ...]) -> Any:

@@ -75,7 +75,7 @@ TestSessionsAgree = SessionsAgree.TestCase
 TestSessionsAgree.settings = settings(max_examples=60, stateful_step_count=40, deadline=None)
 
 
-def test_a_scope_opens_once() -> None:
+def test_opening_a_session_scope_twice_fails() -> None:
     table = SessionTable()
     table.open_scope(1)
     with pytest.raises(AssertionError, match="open already"):

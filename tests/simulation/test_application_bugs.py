@@ -60,13 +60,13 @@ class ToPlainOmits(BuggyLedger):
         (ToPlainOmits, "I8: the state of b differs from a replay"),
     ],
 )
-def test_the_simulator_reports_the_bug(machine, message):
+def test_simulator_reports_each_kind_of_application_bug(machine, message):
     with pytest.raises(InvariantViolation, match=message):
         run(1, lambda: [machine()], LedgerLoad(1))
 
 
 @pytest.mark.parametrize("amount", [None, 1.5], ids=["decide raises", "float"])
-def test_servers_with_an_external_log_contain_failures(amount):
+def test_application_failure_does_not_stop_a_primary_with_an_external_log(amount):
     load, failures = Load(1), []
     cluster = EngineCluster(1, load, CALM)
     cluster._duties[ApplicationFailed] = lambda _node, failure: failures.append(failure.step)

@@ -14,7 +14,7 @@ def batch(*, first_seq: int = 5, prev_hash: bytes = HEAD.hash, epoch: int = 2, t
     return encode_batch(epoch, first_seq, prev_hash, ts_us, [ENTRY])
 
 
-def test_a_batch_of_the_same_epoch_and_time_may_follow() -> None:
+def test_next_batch_may_have_the_same_epoch_and_timestamp() -> None:
     assert broken_link(HEAD, batch()) is None
     assert extend(HEAD, [batch()]) == head_of(batch()) == LogHead(5, 2, batch().hash, 1_000)
 

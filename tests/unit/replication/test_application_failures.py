@@ -212,7 +212,7 @@ def test_unusual_events_are_accepted_and_applied_as_a_backup_reads_them(body, st
 
 
 @pytest.mark.parametrize("events", [[note("x" * 600_000)], [note()] * 3_000], ids=["bytes", "entries"])
-def test_a_decision_that_needs_an_empty_batch_is_busy_and_then_succeeds(events):
+def test_decision_too_large_for_the_open_batch_is_busy_and_succeeds_on_retry(events):
     driver = primary()
     assert submit(driver, "first", accept(*events)) is None
     assert submit(driver, "second", accept(*events)) == BUSY
@@ -223,7 +223,7 @@ def test_a_decision_that_needs_an_empty_batch_is_busy_and_then_succeeds(events):
     assert not failures(driver)
 
 
-def test_retries_cause_one_rebuild_in_ten_seconds():
+def test_failing_retries_rebuild_the_state_at_most_once_in_ten_seconds():
     driver, rebuilt = primary(), []
     for _ in range(3):
         for _ in range(2):
@@ -277,7 +277,7 @@ def test_timer_events_that_do_not_fit_one_batch_are_spread_over_several():
 
 
 @pytest.mark.parametrize(("deadline", "count"), [(lambda: min([]), 1), (lambda: "soon", 1), (lambda: math.inf, 0)])
-def test_an_invalid_deadline_is_contained(deadline, count):
+def test_invalid_next_deadline_does_not_stop_the_primary(deadline, count):
     driver = primary()
     notes_of(driver).next_deadline = deadline
     assert driver.replica.deadline(driver.now) > driver.now_us
@@ -288,7 +288,7 @@ def test_an_invalid_deadline_is_contained(deadline, count):
     assert len(failures(driver)) == count
 
 
-def test_a_failing_extend_is_undone():
+def test_state_is_rebuilt_when_extend_raises():
     class BrokenExtend(Notes):
         def extend(self, by_us):
             self.bodies.append((0, "half extended"))

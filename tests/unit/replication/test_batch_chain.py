@@ -142,12 +142,12 @@ def test_only_durable_and_committed_batches_are_released_from_memory() -> None:
     assert list(chain.after(0)) == BATCHES
 
 
-def test_a_slice_is_bounded_in_batches() -> None:
+def test_fetch_slice_is_limited_in_batches() -> None:
     batches = grow(FETCH_BATCHES_MAX + 10, events=1)
     assert durable(batches).slice_after(5) == tuple(batch.data for batch in batches[5 : 5 + FETCH_BATCHES_MAX])
 
 
-def test_a_slice_is_bounded_in_bytes_but_never_empty(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fetch_slice_is_limited_in_bytes_but_never_empty(monkeypatch: pytest.MonkeyPatch) -> None:
     batches = grow(5, events=1, size=1_000)
     size = len(batches[0].data)
     chain = durable(batches)

@@ -99,7 +99,7 @@ def test_transition_table_covers_every_role_and_only_halted_is_final() -> None:
 
 
 @pytest.mark.parametrize("role", BY_ROLE)
-def test_each_role_is_reached(role: Role) -> None:
+def test_each_replica_role_is_reachable(role: Role) -> None:
     assert BY_ROLE[role]().replica.role is role
 
 

@@ -114,7 +114,7 @@ def test_r17_later_epoch_of_another_cluster_is_ignored() -> None:
     assert witness.step(Heartbeat("another", 8, A), LATER_US) == []
 
 
-def test_an_empty_witness_grants_nothing() -> None:
+def test_witness_without_a_register_grants_nothing() -> None:
     witness = Witness(None, TIMING, 0, NAMES)
     for message in (Heartbeat("c", 7, A), prevote(), swap()):
         assert witness.step(message, LATER_US) == []

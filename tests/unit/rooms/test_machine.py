@@ -520,7 +520,7 @@ def test_a16_second_confirmation_of_a_transaction_stops_the_machine(driver: Driv
         ({"term": "\udfff"}, "semester"), ({"faculty": "x" * 201}, "facultad"), ({"program": "\ud912"}, "programa"),
     ],
 )  # fmt: skip
-def test_a20_a_field_outside_its_limits_is_named_and_writes_nothing(
+def test_a20_out_of_range_field_is_rejected_by_name_without_an_event(
     driver: Driver, fields: dict[str, object], field: str
 ) -> None:
     result = driver.do(request("t1", 7, 2)._replace(**fields))  # type: ignore[arg-type]

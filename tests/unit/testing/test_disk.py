@@ -19,14 +19,14 @@ SECOND = batch(head_of(FIRST))
 THIRD = batch(head_of(SECOND))
 
 
-def disk_after_false_fsync(kept: int) -> SimulatedDisk:
-    """Return a disk that fsynced FIRST, falsely reported SECOND and THIRD, and kept `kept` of them at a power loss."""
+def disk_after_false_fsync(kept_writes: int) -> SimulatedDisk:
+    """Return a disk that fsynced FIRST, faked the fsync of SECOND and THIRD, and then lost power."""
     disk = SimulatedDisk("test", "b")
     disk.write(LogWrite((FIRST,)), now_us=0)
     disk.lie(LIES_UNTIL_US)
     disk.write(LogWrite((SECOND,)), now_us=1)
     disk.write(LogWrite((THIRD,)), now_us=2)
-    disk.lose_power(kept)
+    disk.lose_power(kept_writes)
     return disk
 
 
@@ -35,25 +35,25 @@ def held(disk: SimulatedDisk) -> list[bool]:
 
 
 def test_power_loss_that_keeps_all_writes_loses_no_batch() -> None:
-    disk = disk_after_false_fsync(kept=2)
+    disk = disk_after_false_fsync(kept_writes=2)
     assert (disk.forgot, disk.log.holds(THIRD), held(disk)) == (False, True, [True, True, True])
 
 
 def test_lost_batch_still_counts_as_reported_durable() -> None:
-    disk = disk_after_false_fsync(kept=1)
+    disk = disk_after_false_fsync(kept_writes=1)
     assert (disk.forgot, disk.log.holds(SECOND), disk.log.holds(THIRD)) == (True, True, False)
     assert held(disk) == [True, True, True]
 
 
 def test_lost_batch_still_counts_as_reported_durable_after_disk_replacement() -> None:
     """The batch's acknowledgement may still be in flight when the disk is replaced."""
-    disk = disk_after_false_fsync(kept=0)
+    disk = disk_after_false_fsync(kept_writes=0)
     disk.replace()
     assert (disk.forgot, held(disk)) == (False, [True, True, True])
 
 
 def test_batch_that_was_never_written_does_not_count_as_reported_durable() -> None:
-    disk = disk_after_false_fsync(kept=1)
+    disk = disk_after_false_fsync(kept_writes=1)
     other_batch, fourth = batch(head_of(SECOND), "other"), batch(head_of(THIRD))
     assert [disk.held(checked_batch, True) for checked_batch in (other_batch, fourth)] == [False, False]
     disk.write(LogWrite((other_batch,)), now_us=2 * LIES_UNTIL_US)
@@ -75,7 +75,7 @@ def test_disk_is_unhealthy_while_it_hangs_or_is_about_to_fail() -> None:
 
 def test_reported_batches_are_remembered_across_several_replacements() -> None:
     """A primary whose own disk hangs may process an old acknowledgement after any number of replacements."""
-    disk = disk_after_false_fsync(kept=1)
+    disk = disk_after_false_fsync(kept_writes=1)
     disk.replace()
     disk.replace()
     assert held(disk) == [True, True, True]

@@ -57,7 +57,7 @@ def test_move_changes_the_current_rooms_but_not_the_original_result(driver: Driv
     assert check_rooms(driver.batches) == []
 
 
-def test_two_crossed_changes_are_a_swap(driver: Driver) -> None:
+def test_two_opposite_moves_swap_the_rooms(driver: Driver) -> None:
     driver.do(correct(("t1", "A1", "B1"), ("t2", "B1", "A1")))
     assert (rooms(driver, "t1"), rooms(driver, "t2")) == (("A2", "B1"), ("A1", "B2"))
     assert check_rooms(driver.batches) == []

@@ -120,7 +120,7 @@ def test_added_row_whose_id_belongs_to_an_amended_request_gets_a_new_request():
         assert registrar.rooms() == ["Art A 30 TU 08 computers", "Art A 30 MO 08 computers"]
 
 
-def test_a_section_that_outgrows_every_free_room_keeps_its_own():
+def test_section_too_large_for_every_free_room_keeps_its_current_room():
     registrar = Registrar()
     registrar.send("Art,A,40,Mo 8-10,\nLaw,A,80,Mo 8-10,\nBio,A,20,Mo 8-10,")
     preview = registrar.send("New,A,40,Mo 8-10,\nArt,A,41,Mo 8-10,\nLaw,A,81,Mo 8-10,\nBio,A,21,Mo 8-10,")
@@ -246,7 +246,7 @@ def test_cross_listed_sections_are_recognized(rows, combined):
     )
 
 
-def test_an_enrollment_below_the_sum_is_explained():
+def test_combined_enrollment_capped_by_the_previous_room_is_explained():
     imported = Registrar().read(LISTED + "Art,A,25,Mo 8-10,plain,\nLaw,B,20,Mo 8-10,plain,")
     [text] = [cross_listing_in_words(group, TEXTS) for group in imported.combinable]
     assert text == "Art A (25) + Law B (20): 40 students, limited by their previous room"

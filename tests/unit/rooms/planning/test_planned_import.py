@@ -101,7 +101,7 @@ def test_a_later_request_for_several_rooms_does_not_take_the_room_of_an_earlier_
     assert (rooms_in(preview), preview.is_plan_dropped) == (["computers", "plain large"], True)
 
 
-def test_the_count_leaves_out_released_rooms_and_refused_requests(capsys):
+def test_assigned_count_excludes_released_rooms_and_refused_requests(capsys):
     driver, requests = campus(), [section(2, 20), section(3, 20)]
     send(driver, requests[0])
     driver.do(Release(requests[0].transaction_id, 1, "operator:ana", "canceled"))

@@ -52,7 +52,7 @@ def test_row_order_is_kept_unless_it_is_ignored():
 
 
 @pytest.mark.parametrize(("ignore_order", "left_out"), [(False, 2), (True, 1)])
-def test_the_last_room_goes_to_the_earlier_row_or_to_the_larger_section(ignore_order, left_out):
+def test_contested_room_goes_to_the_earlier_row_or_the_larger_section(ignore_order, left_out):
     sections = [section(30, EARLY), section(10, EARLY, needs=("pc",)), section(20, EARLY, needs=("pc",))]
     plan = plan_for([room("A1", 30, "pc"), room("A2", 40)], sections, ignore_order=ignore_order)
     assert plan.full_slots == [FullSlot(hours_of([EARLY]), ("A1",), [1, 2], 0, 10, ["pc"])]

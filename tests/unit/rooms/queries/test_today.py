@@ -77,7 +77,7 @@ def test_free_room_grid_equals_a_count_from_the_replies(seed):
             assert hour in grid.hours or not used
 
 
-def test_the_grid_follows_a_move_for_some_dates():
+def test_free_room_grid_reflects_a_temporary_move():
     campus = Campus(40, 40, 40)
     campus.book("Algebra", *MO_WE)
     campus.close("A-1", TWO_WEEKS)
