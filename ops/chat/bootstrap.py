@@ -16,7 +16,7 @@ from nodes.config.file import render
 from nodes.keys.key_management import make_keys, make_missing, not_let_in, rotate_keys
 from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import has_secret
-from ops.cluster.directory import config_in_force, config_path, is_cluster, write_whole
+from ops.config.directory import config_in_force, config_path, is_cluster, write_whole
 from ops.terminal.time_zone import show_times_in
 from projections.chat.group_membership import EXISTS, CreateGroup, CreateUser, Join
 

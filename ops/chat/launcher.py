@@ -14,10 +14,10 @@ from nodes.config.file import load
 from nodes.keys.key_management import make_missing, not_let_in
 from ops.chat.bootstrap import GUESTS, ChatLocation, ensure_config, found, groups_of
 from ops.chat.sign_in_links import link_of
-from ops.cluster.application_lookup import principals_of
-from ops.cluster.directory import config_path
 from ops.cluster.launcher import RunningCluster
 from ops.cluster.supervisor import READY_POLL_S, Supervisor
+from ops.config.application_lookup import principals_of
+from ops.config.directory import config_path
 from ops.terminal.exit_codes import CommandExit
 
 T = TypeVar("T")

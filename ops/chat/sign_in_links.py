@@ -7,13 +7,15 @@ from urllib.parse import quote
 from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import load_secret
 from ops.chat.bootstrap import ChatLocation
-from ops.cluster.directory import config_in_force
-from ops.web.command import page_url
-from ops.web.sign_in_codes import new_code
+from ops.cluster.sign_in_codes import new_code
+from ops.config.directory import config_in_force
+from ops.config.web_address import page_url
 
 
 def link_of(place: ChatLocation, person: Principal) -> str:
-    """Return a single-use link that signs in as `person` and never expires. Raises ConfigError, KeysError or OSError.
+    """Return a single-use link that signs in as `person` and never expires.
+
+    Raises ConfigError, KeysError or OSError.
     """
     load_secret(place.config.keys, person)  # raises if there is no such person
     code = new_code(place.campus, str(person), expires=False)

@@ -14,8 +14,9 @@ import click
 from es.limits import MEMBERS_MAX
 from nodes.config.cluster import BOTH, PATTERNS, SERVERS_MIN, ClusterConfig, ConfigError
 from nodes.config.file import profile_note, render, sets_nothing
-from ops.cluster.application_lookup import principals_of, roles_of
-from ops.cluster.directory import (
+from ops.cluster.status_polling import process_names
+from ops.config.application_lookup import principals_of, roles_of
+from ops.config.directory import (
     alone_in,
     config_in_force,
     config_path,
@@ -24,7 +25,6 @@ from ops.cluster.directory import (
     running_config,
     write_whole,
 )
-from ops.cluster.status_polling import process_names
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import config_option, configuration, directory_option
 from ops.terminal.output import CSV, JSON, TABLE, count, output_option, print_json, print_rows

@@ -26,8 +26,8 @@ from nodes.config.jetstream import JetStreamConfig
 from nodes.process.parent_death import die_with_parent
 from nodes.replication.datadir import is_engines
 from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, head_path, read
-from ops.cluster.directory import config_in_force, is_on_trial, trial_engine, write_whole
 from ops.cluster.status_polling import observe
+from ops.config.directory import config_in_force, is_on_trial, trial_engine, write_whole
 from ops.log.reader import committed, logs_here, logs_that_ran, opened, place_of
 from ops.log.subprocess_reader import from_child
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, CommandExit

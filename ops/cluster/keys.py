@@ -27,7 +27,7 @@ from nodes.keys.public_keys import (
 )
 from nodes.keys.secret_keys import stored_secrets
 from nodes.rooms.principals import principal
-from ops.cluster.application_lookup import kinds_of
+from ops.config.application_lookup import kinds_of
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import FILE_THERE, config_option, configuration, directory_option, where_of
 from ops.terminal.output import CSV, JSON, TABLE, in_order, output_option, print_rows

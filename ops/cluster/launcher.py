@@ -20,8 +20,10 @@ from nodes.rooms.clients.interrupts import interrupt_on_signals as interrupt_on_
 from nodes.rooms.clients.interrupts import undisturbed as undisturbed
 from nodes.rooms.permissions import PROGRAMS
 from nodes.transport.connection_limits import LEAST_PART, OWN_DESCRIPTORS, wanted_limits
-from ops.cluster.application_lookup import import_processes, processes_of
-from ops.cluster.directory import (
+from ops.cluster.status_polling import fetch_status, label, not_ours, observe, process_names, unreadiness
+from ops.cluster.supervisor import ERROR_PREFIX, SENTENCE_BYTES_MAX, LaunchOptions, Supervisor, Surround, plainly, spawn
+from ops.config.application_lookup import import_processes, processes_of
+from ops.config.directory import (
     is_on_trial,
     log_directory,
     run_directory,
@@ -29,8 +31,6 @@ from ops.cluster.directory import (
     write_processes,
     write_running_config,
 )
-from ops.cluster.status_polling import fetch_status, label, not_ours, observe, process_names, unreadiness
-from ops.cluster.supervisor import ERROR_PREFIX, SENTENCE_BYTES_MAX, LaunchOptions, Supervisor, Surround, plainly, spawn
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 

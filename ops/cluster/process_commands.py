@@ -12,7 +12,7 @@ import click
 from nodes.config.cluster import CHAT, PATTERNS, ClusterConfig
 from nodes.config.file import profile_note
 from nodes.process import logs
-from ops.cluster.directory import config_path, running_config
+from ops.config.directory import config_path, running_config
 from ops.terminal.options import configuration, process_options
 
 

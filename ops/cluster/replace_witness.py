@@ -13,8 +13,8 @@ from nodes.keys.principals import WITNESS
 from nodes.keys.public_keys import PublicKeys
 from nodes.keys.secret_keys import stored_secrets
 from nodes.rooms import principals
-from ops.cluster.application_lookup import kinds_of
-from ops.cluster.directory import config_path, next_config
+from ops.config.application_lookup import kinds_of
+from ops.config.directory import config_path, next_config
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import directory_option
 

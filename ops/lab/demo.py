@@ -19,8 +19,8 @@ import click
 from nodes.config.cluster import BOTH
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.concurrent_requests import RequestToSend
-from ops.cluster.directory import is_cluster, prepare
 from ops.cluster.launcher import interrupt_on_signals, running_cluster
+from ops.config.directory import is_cluster, prepare
 from ops.lab.consistency_check import at_rest, until
 from ops.lab.reference_load import draw_load
 from ops.lab.report.load_driver import LoadDriver, first_result_after_failover, opened_stage

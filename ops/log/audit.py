@@ -19,7 +19,7 @@ from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
 from es.replication.log_invariants import BrokenRule, LogInvariantChecker
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
-from ops.cluster.local_servers import is_here, log_elsewhere
+from ops.config.local_servers import is_here, log_elsewhere
 from ops.log.backup_directory import check_marker
 from ops.log.reader import (
     LOG_DIRECTORY,

@@ -14,7 +14,7 @@ from click.core import ParameterSource
 from es.errors import LogError
 from es.log.snapshot import Projection
 from nodes.config.cluster import ConfigError
-from ops.cluster.directory import config_in_force
+from ops.config.directory import config_in_force
 from ops.log.log_point import LogPoint
 from ops.log.reader import (
     LOG_DIRECTORY,

@@ -20,8 +20,8 @@ from es.log.lmdb_log import DATA_FILE, LmdbLog
 from es.log.snapshot import Projection, SnapshotUnusable, restore
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
-from ops.cluster.directory import config_in_force, config_path
-from ops.cluster.local_servers import log_elsewhere
+from ops.config.directory import config_in_force, config_path
+from ops.config.local_servers import log_elsewhere
 from ops.log.backup_directory import LOG, backup_containing, check_marker, is_backup
 from ops.log.log_point import LogPoint
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit

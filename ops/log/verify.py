@@ -17,16 +17,14 @@ from es.log.snapshot import SnapshotUnusable, is_replayed
 from es.log.verify import VerificationReport, verify_in_child
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.replication.snapshots.files import SnapshotFiles
-from ops.cluster.application_lookup import projections_of
+from ops.config.application_lookup import projections_of
 from ops.log.backup_directory import check_marker
 from ops.log.checkpoint_evidence import CheckpointEvidence
 from ops.log.checkpoint_text import is_forged
 from ops.log.reader import opened, server_of
 from ops.terminal.output import count
 
-_ONLY_CHAINED = (
-    "no signed checkpoint covers this log: only its hash chain was checked, which anyone can recompute"
-)
+_ONLY_CHAINED = "no signed checkpoint covers this log: only its hash chain was checked, which anyone can recompute"
 Held = Mapping[SignedCheckpoint, Sequence[str]]
 
 
@@ -208,9 +206,7 @@ def _describe_divergence(agreed: Sequence[int], seq: int) -> str:
             f"up to seq {agreed_seq} the log is what was signed, so two histories were signed that differ at "
             f"seq {seq} or before"
         )
-    return (
-        f"up to seq {agreed_seq} it is what was signed, so it was altered between seq {agreed_seq + 1} and seq {seq}"
-    )
+    return f"up to seq {agreed_seq} it is what was signed, so it was altered between seq {agreed_seq + 1} and seq {seq}"
 
 
 def _missing(log: EventLog, checkpoint: Checkpoint) -> str | None:

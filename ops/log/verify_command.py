@@ -9,7 +9,6 @@ from typing import Any
 import click
 
 from nodes.keys.public_keys import PublicKeys
-from ops.cluster.public_key_argument import PUBLIC_KEY_FILE
 from ops.log.backup_directory import backup_containing
 from ops.log.checkpoint_evidence import evidence
 from ops.log.checkpoint_text import to_plain
@@ -20,6 +19,7 @@ from ops.terminal.abbreviations import short_hash
 from ops.terminal.exit_codes import INTEGRITY, OK, REFUSED, CommandExit
 from ops.terminal.options import FILE_THERE
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json, print_rows
+from ops.terminal.public_key_argument import PUBLIC_KEY_FILE
 from ops.terminal.streams import telling
 from ops.terminal.wrapping import echo
 

@@ -16,8 +16,8 @@ from click.core import ParameterSource
 from es.name_validation import TEXT_CHARS_MAX, composed, name_fault
 from nodes.config.cluster import ClusterConfig
 from nodes.config.file import load
-from ops.cluster.directory import config_in_force
-from ops.cluster.sample_faculties import faculty_names
+from ops.config.directory import config_in_force
+from ops.config.sample_faculties import faculty_names
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit, ending
 from ops.terminal.time_zone import show_times_in
 

@@ -5,15 +5,14 @@ It is the configured `time_zone`, or else this machine's zone. JSON and CSV alwa
 
 from __future__ import annotations
 
-import os
 import time
 from datetime import UTC, datetime
-from typing import Final
-from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+from zoneinfo import ZoneInfo
 
 import click
 
-_LOCALTIME_PATH: Final = "/etc/localtime"
+from ops.config.machine_zone import machine_uses_utc, machine_zone_name
+
 _configured: ZoneInfo | None = None
 
 
@@ -44,20 +43,12 @@ def zone_name() -> str:
     """Return the display zone's name, such as `America/Bogota`, or `-05` if the machine has no named zone."""
     if _configured is not None:
         return _configured.key
-    return _machine_zone_name().removeprefix("Etc/") or "/".join(dict.fromkeys(time.tzname))
-
-
-def machine_zone() -> str | None:
-    """Return the IANA name of this machine's zone, or None if it has none or uses UTC, as most servers do anywhere."""
-    try:
-        return None if _machine_uses_utc() else ZoneInfo(_machine_zone_name()).key
-    except (ValueError, OSError, ZoneInfoNotFoundError):
-        return None
+    return machine_zone_name().removeprefix("Etc/") or "/".join(dict.fromkeys(time.tzname))
 
 
 def is_zone_unknown() -> bool:
     """Return whether times are in UTC only because no zone is configured."""
-    return _configured is None and _machine_uses_utc()
+    return _configured is None and machine_uses_utc()
 
 
 def warn_if_zone_is_unknown() -> None:
@@ -67,11 +58,3 @@ def warn_if_zone_is_unknown() -> None:
             'set it at the top of aulario.toml, such as time_zone = "America/Bogota", and restart the cluster',
             err=True,
         )
-
-
-def _machine_zone_name() -> str:
-    return os.environ.get("TZ", "").removeprefix(":") or os.path.realpath(_LOCALTIME_PATH).partition("/zoneinfo/")[2]
-
-
-def _machine_uses_utc() -> bool:
-    return set(time.tzname) == {"UTC"}

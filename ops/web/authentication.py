@@ -31,8 +31,8 @@ from nodes.keys.principals import principal
 from nodes.keys.public_keys import KeysError, allowed_directory, allowed_files, file_name, owner_of
 from nodes.keys.secret_keys import load_secret, secret_directory
 from nodes.rooms.principals import EVERY_PROGRAM, KINDS, Principal, faculty, program
+from ops.cluster.sign_in_codes import link_command, take, web_directory
 from ops.terminal.options import pasteable_command, pasteable_option
-from ops.web.sign_in_codes import link_command, take, web_directory
 
 _KEY: Final = "session_key"
 _NAMED_KINDS: Final = {**KINDS, **{kind: MESSENGER_KINDS[kind] for kind in PERSONS}}
@@ -173,8 +173,7 @@ def _key_owners(names: Iterable[str]) -> Iterable[Principal]:
 
 
 def signer_of(directory: Path, purpose: str = "itsdangerous") -> URLSafeTimedSerializer:
-    """Return the cookie signer of a cluster. Cookies signed for one `purpose` are invalid for others. Raises OSError.
-    """
+    """Return a cluster's cookie signer. Cookies signed for one `purpose` are valid for no other. Raises OSError."""
     return URLSafeTimedSerializer(_session_key(web_directory(directory) / "key.toml"), salt=purpose)
 
 

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 from urllib.parse import quote, unquote
 
 from nodes.keys.key_file import flush_directory, make_directory, malformed, read, store, strings_in
-from ops.web.sign_in_codes import web_directory
+from ops.cluster.sign_in_codes import web_directory
 
 FEED_PATH: Final = "/calendario/"
 _CODE_BYTES: Final = 16

@@ -8,35 +8,23 @@ from pathlib import Path
 
 import click
 
-from nodes.config.cluster import BASE_PORTS, CURVE, HOST, ClusterConfig
+from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.keys.secret_keys import load_secret
-from ops.cluster.directory import config_in_force
 from ops.cluster.keys import named_principal
 from ops.cluster.listen_address import IpAddress, host_and_port, is_exposed, listen_option, listening
+from ops.cluster.sign_in_codes import link_command, new_code
+from ops.config.directory import config_in_force
+from ops.config.web_address import listen_port, page_url
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions, configuration, directory_option, parent_option
 from ops.terminal.output import JSON, TABLE, output_option, print_rows, printable
 from ops.terminal.time_zone import local, warn_if_zone_is_unknown
 from ops.web.api.token_command import token
 from ops.web.calendar_feeds import create_feed, list_feeds, revoke_feed
-from ops.web.sign_in_codes import link_command, new_code
-
-PORT = 9680
-"""Default web port. A cluster with a base port uses the second-to-last port of its range instead."""
 
 NICENESS = 10
 """Nice value of the web server, which gives the cluster's processes priority over it."""
-
-
-def listen_port(config: ClusterConfig) -> int:
-    """Return the port of a cluster's web interface."""
-    return PORT if config.base_port is None else config.base_port + BASE_PORTS - 2
-
-
-def page_url(config: ClusterConfig) -> str:
-    """Return the base URL of a cluster's web interface."""
-    return f"http://{HOST}:{listen_port(config)}"
 
 
 def new_link(directory: Path, config: ClusterConfig, alone: str = "") -> str:

@@ -15,9 +15,9 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from es.durable_files import naming
 from nodes.config.cluster import CHAT, ClusterConfig
-from ops.cluster.directory import is_cluster
 from ops.cluster.faculties.watcher import FacultyWatcher
 from ops.cluster.launcher import interrupt_on_signals
+from ops.config.directory import is_cluster
 from ops.web.api import app as api
 from ops.web.authentication import UserSessions
 from ops.web.live_updates import LiveUpdateHub

@@ -20,8 +20,8 @@ from nodes.chat.principals import MANAGER
 from nodes.chat.quorum_client import STORES, QuorumClient
 from nodes.chat.rpc_client import RequestFailed
 from nodes.config.cluster import BASE_PORTS
-from ops.cluster.directory import prepare
 from ops.cluster.status_polling import fetch_status
+from ops.config.directory import prepare
 from ops.lab.scratch_directory import free_base_port
 from projections.chat.group_membership import CreateGroup, Join, Leave
 from tests.process.running_chat import Guest, Party, RunningChat, party, running_chat, until

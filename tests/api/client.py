@@ -14,9 +14,9 @@ from uuid import uuid4
 from nodes.keys.principals import principal
 from nodes.rooms.principals import KINDS
 from ops.cluster.status_polling import fetch_status
+from ops.config.web_address import listen_port, page_url
 from ops.web.api.tokens import TokenStore
 from ops.web.authentication import UserSessions
-from ops.web.command import listen_port, page_url
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, cluster, wait_for
 
 

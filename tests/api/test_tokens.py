@@ -6,8 +6,8 @@ import stat
 from hashlib import sha256
 from urllib.parse import urlencode
 
+from ops.cluster.sign_in_codes import new_code
 from ops.terminal.exit_codes import USAGE
-from ops.web.sign_in_codes import new_code
 from tests.process.running_cluster import aulario
 
 PAGE = "/sistema/programas"

@@ -19,9 +19,9 @@ import click
 from nodes.config.cluster import PROFILES, SERVERS_MIN, ClusterConfig, FacultyName, one_host
 from nodes.rooms import principals
 from nodes.rooms.key_provisioning import ensure_keys
-from ops.cluster.directory import config_in_force, run_directory
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.supervisor import Surround, plainly
+from ops.config.directory import config_in_force, run_directory
 from ops.lab.scratch_directory import free_base_port
 from tests.bench import load, paced_load
 

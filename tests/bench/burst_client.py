@@ -18,7 +18,7 @@ from nodes.rooms import principals
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
-from ops.cluster.directory import config_in_force
+from ops.config.directory import config_in_force
 
 
 def main(directory: Path, programs: int) -> None:

@@ -27,12 +27,13 @@ from urllib.parse import urlsplit
 import click
 
 from nodes.config.cluster import ClusterConfig
-from ops.cluster.directory import config_path, next_config
 from ops.cluster.status_polling import fetch_status
+from ops.config.directory import config_path, next_config
+from ops.config.web_address import page_url
 from ops.lab.consistency_check import until
 from ops.lab.report.resource_usage import processor_s
 from ops.lab.scratch_directory import free_base_port
-from ops.web.command import new_link, page_url
+from ops.web.command import new_link
 from tests.bench.large_term import SECTIONS_PER_ROOM, fill_term, room_id, rooms_csv, sections_csv
 from tests.bench.page_reader import Figures, Settings, pages_open, signed_in
 

@@ -25,7 +25,7 @@ from es.replication import events as kernel
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.replication.datadir import FIRST_EPOCH
 from nodes.rooms.catalog_file import rooms_of
-from ops.cluster.directory import next_config
+from ops.config.directory import next_config
 from projections.rooms.commands import Answer, CloseTerm, Command, Proposal, Release, Reserve
 from projections.rooms.events import OPERATOR_ACTOR, faculty_actor
 from projections.rooms.machine import RoomsMachine

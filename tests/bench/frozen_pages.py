@@ -19,10 +19,10 @@ from ops.chat.administration import add_people
 from ops.chat.bootstrap import place_of
 from ops.chat.sign_in_links import link_of
 from ops.cluster.status_polling import fetch_status
+from ops.config.web_address import page_url
 from ops.lab.consistency_check import until
 from ops.lab.scratch_directory import scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
-from ops.web.command import page_url
 from tests.bench.message_pages import GROUP
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, cluster, wait_for
 from tests.web.site import chromium

@@ -14,7 +14,7 @@ from typing import Final
 
 import click
 
-from ops.cluster.directory import read_processes
+from ops.config.directory import read_processes
 from ops.lab.scratch_directory import free_base_port
 from tests.bench.bench_cluster import up
 from tests.bench.open_pages import own_mb

@@ -18,9 +18,9 @@ import click
 from nodes.config.cluster import BOTH
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import WINDOW, SustainedLoad
-from ops.cluster.directory import prepare
 from ops.cluster.launcher import RunningCluster, interrupt_on_signals, running_cluster
 from ops.cluster.status_polling import observe
+from ops.config.directory import prepare
 from ops.lab.consistency_check import drain, judge, until
 from ops.lab.drills.fault_trial import await_ready, rush
 from ops.lab.scratch_directory import free_base_port, scratch_directory

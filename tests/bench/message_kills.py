@@ -30,9 +30,9 @@ from nodes.config.cluster import ClusterConfig
 from nodes.config.file import render
 from nodes.keys.principals import Principal
 from ops.chat.bootstrap import OPERATOR, add_person, new_config
-from ops.cluster.directory import config_path
 from ops.cluster.launcher import interrupt_on_signals
 from ops.cluster.status_polling import observe, unreadiness
+from ops.config.directory import config_path
 from ops.lab.consistency_check import until
 from ops.lab.scratch_directory import free_base_port, scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows

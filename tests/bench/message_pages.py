@@ -20,11 +20,11 @@ from nodes.keys.principals import Principal
 from ops.chat.administration import add_people
 from ops.chat.bootstrap import place_of
 from ops.cluster.status_polling import fetch_status
+from ops.config.web_address import page_url
 from ops.lab.report.resource_usage import processor_s
 from ops.lab.scratch_directory import scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from ops.web.chat.authentication import ChatUserSessions
-from ops.web.command import page_url
 from tests.bench.load import percentile
 from tests.bench.open_pages import own_mb
 from tests.process.running_cluster import RunningCluster, cluster, wait_for

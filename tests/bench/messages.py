@@ -25,9 +25,9 @@ from nodes.config.cluster import HOST, ClusterConfig
 from nodes.config.file import render
 from nodes.keys.principals import Principal
 from ops.chat.bootstrap import OPERATOR, add_person, new_config
-from ops.cluster.directory import config_path, prepare
 from ops.cluster.launcher import interrupt_on_signals, running_cluster
 from ops.cluster.status_polling import fetch_status
+from ops.config.directory import config_path, prepare
 from ops.lab.scratch_directory import free_base_port, scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from projections.chat.group_membership import CreateGroup

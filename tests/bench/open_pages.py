@@ -24,10 +24,11 @@ from nodes.config.cluster import DEFAULT_SECURITY
 from nodes.rooms import principals
 from nodes.transport.authorization import REQUESTS
 from ops.cluster.status_polling import fetch_status
+from ops.config.web_address import page_url
 from ops.lab.consistency_check import until
 from ops.lab.report.resource_usage import children_of, processor_s
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
-from ops.web.command import new_link, page_url
+from ops.web.command import new_link
 from tests.bench.bench_cluster import BenchCluster, bench_cluster, run_client, run_load
 from tests.bench.idle_group import Enter, idle_group
 from tests.bench.paced_load import Settings as Paced

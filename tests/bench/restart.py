@@ -21,7 +21,7 @@ from typing import Final
 
 import click
 
-from ops.cluster.directory import read_processes, run_directory
+from ops.config.directory import read_processes, run_directory
 from ops.lab.report.resource_usage import children_of, processor_s
 from ops.lab.scratch_directory import free_base_port
 from tests.bench import load

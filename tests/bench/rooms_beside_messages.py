@@ -27,9 +27,9 @@ from nodes.keys.principals import Principal
 from nodes.rooms import principals
 from nodes.transport.authorization import REQUESTS
 from ops.chat.bootstrap import OPERATOR, add_person
-from ops.cluster.directory import config_in_force, config_path
 from ops.cluster.launcher import interrupt_on_signals
 from ops.cluster.status_polling import observe, processes_in, unreadiness
+from ops.config.directory import config_in_force, config_path
 from ops.lab.consistency_check import until
 from ops.lab.scratch_directory import free_base_port, scratch_directory
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
@@ -56,9 +56,10 @@ def rooms_beside_messages(per_second: float, seconds: float, rounds: int, output
     interrupt_on_signals()
     took_ms: dict[str, list[float]] = defaultdict(list)
     messages: dict[str, int] = defaultdict(int)
-    with scratch_directory("campus") as scratch, up(
-        scratch.path / "campus", "--chat", "--no-web", "--base-port", str(free_base_port(2 * BASE_PORTS))
-    ) as rooms:
+    with (
+        scratch_directory("campus") as scratch,
+        up(scratch.path / "campus", "--chat", "--no-web", "--base-port", str(free_base_port(2 * BASE_PORTS))) as rooms,
+    ):
         directory, own = scratch.path / "campus", str(principals.faculty(1))
         chat = config_in_force(directory / CHAT)
         door = Target(str(config_path(directory)), str(directory), REQUESTS, rooms.preferred, own)

@@ -28,7 +28,7 @@ import click
 
 from es.limits import MEMBERS_MAX
 from nodes.config.cluster import BOTH, DEFAULT_SECURITY, PATTERNS, SECURITY, SERVERS_MIN
-from ops.cluster.directory import read_processes
+from ops.config.directory import read_processes
 from ops.lab.report.resource_usage import children_of, processor_s
 from tests.bench.bench_cluster import PER_TERM, baseline_cluster, bench_cluster, run_client
 from tests.bench.load import Settings

@@ -17,9 +17,9 @@ from pathlib import Path
 
 from nodes.config.cluster import BOTH
 from nodes.rooms.clients.sustained_load import SustainedLoad
-from ops.cluster.directory import log_directory, prepare
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.supervisor import ERROR_PREFIX
+from ops.config.directory import log_directory, prepare
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from ops.lab.consistency_check import judge, until
 from ops.lab.drills.fault_trial import await_ready

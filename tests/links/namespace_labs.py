@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from nodes.config.cluster import BOTH, NONE, NONE_EXPOSED, ClusterConfig
-from ops.cluster.directory import prepare
 from ops.cluster.supervisor import LaunchOptions
+from ops.config.directory import prepare
 from ops.lab.check_results import UnsupportedHost
 from ops.lab.drills.environments import ENDPOINTS, DrillEnvironment, Link, host_of
 from tests.links import network

@@ -22,10 +22,10 @@ from nodes.config.jetstream import JetStreamConfig
 from nodes.jetstream.stream import LogStream
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
-from ops.cluster.directory import prepare
 from ops.cluster.jetstream_setup import fill_stream, program_path
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.status_polling import label, observe
+from ops.config.directory import prepare
 from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from ops.lab.consistency_check import drain, judge, until
 from ops.lab.drills.fault_trial import await_ready, longest_gap_us

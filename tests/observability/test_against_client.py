@@ -29,9 +29,9 @@ from nodes.rooms.clients.program_client import AdaptiveTimeout, ask
 from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context
-from ops.cluster.directory import read_processes
 from ops.cluster.prometheus.command import is_ready
 from ops.cluster.status_polling import fetch_status
+from ops.config.directory import read_processes
 from tests.observability.dashboard import DAY_S, RANGES_S, color, find_panel, query, stat
 from tests.observability.queries import numbers
 from tests.process.running_cluster import aulario, cluster, wait_for

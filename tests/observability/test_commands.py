@@ -14,8 +14,8 @@ from click.testing import CliRunner
 
 from ops.chat.bootstrap import ensure_config
 from ops.cli import cli
-from ops.cluster.directory import prepare
 from ops.cluster.prometheus.command import INTERVAL_S, grafana_command, listen_port
+from ops.config.directory import prepare
 from ops.lab.scratch_directory import free_base_port
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from tests.observability.queries import BOARDS, GRAFANA

@@ -14,9 +14,9 @@ from prometheus_client import CollectorRegistry, Gauge, generate_latest
 from nodes.config.cluster import http_address
 from nodes.process.exporter import HttpExporter
 from ops.chat.bootstrap import ensure_config
-from ops.cluster.directory import config_in_force, prepare
 from ops.cluster.prometheus import gateway as gateway_module
 from ops.cluster.prometheus.gateway import MetricsGateway
+from ops.config.directory import config_in_force, prepare
 from ops.lab.scratch_directory import free_base_port
 from tests.waiting import WITHIN_S
 

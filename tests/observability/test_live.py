@@ -21,7 +21,7 @@ from nodes.rooms import principals
 from nodes.rooms.clients.concurrent_requests import run_crowd
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context
-from ops.cluster.directory import read_processes
+from ops.config.directory import read_processes
 from ops.lab.reference_load import draw_load
 from tests.observability.dashboard import RANGES_S, query
 from tests.observability.queries import (

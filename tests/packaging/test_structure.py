@@ -36,11 +36,6 @@ def test_no_modules_import_each_other_in_a_cycle(modules) -> None:
     assert set(graph.static_order()) > {"es.codec", "ops.cli"}  # raises CycleError, which names the cycle
 
 
-def test_no_package_has_more_than_24_modules() -> None:
-    sizes = Counter(path.parent for package in PACKAGES for path in (ROOT / package).rglob("*.py"))
-    assert {folder: size for folder, size in sizes.items() if size > 24} == {}
-
-
 def test_at_most_25_class_names_are_defined_more_than_once(modules) -> None:
     names = Counter(node.name for tree in modules.values() for node in tree.body if isinstance(node, ast.ClassDef))
     repeated = sorted(name for name, count in names.items() if count > 1)

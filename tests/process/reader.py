@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.directory import config_in_force
 from ops.cluster.status_polling import fetch_status, observe, unreadiness
+from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import free_base_port
 from tests.process.running_cluster import WITHIN_S, environ, wait_for, without_events
 from tests.pseudo_terminal import pseudo_terminal

@@ -15,7 +15,7 @@ from nodes.chat.rpc_client import RequestFailed, RpcClient, Sockets, open_socket
 from nodes.config.file import render
 from nodes.keys.principals import Principal
 from ops.chat.bootstrap import OPERATOR, add_person, new_config
-from ops.cluster.directory import config_path
+from ops.config.directory import config_path
 from projections.chat.group_membership import CreateGroup, Join
 from tests.process.running_cluster import WITHIN_S, RunningCluster, wait_for
 

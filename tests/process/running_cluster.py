@@ -21,8 +21,8 @@ import pytest
 
 from nodes.config.cluster import BASE_PORTS, ClusterConfig
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.directory import config_in_force
 from ops.cluster.status_polling import fetch_status, observe, unreadiness
+from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import free_base_port
 from tests.unit.ops.command import REPOSITORY
 from tests.unit.ops.command import aulario as aulario

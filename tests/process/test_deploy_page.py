@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from ops.cluster.directory import config_in_force
 from ops.cluster.status_polling import observe, unreadiness
+from ops.config.directory import config_in_force
 from tests.process.reader import Reader, Shown, shown_in
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, aulario, environ, spawn, wait_for
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import shutil
 import signal
 
-from ops.cluster.directory import read_processes
 from ops.cluster.jetstream_setup import SERVE
+from ops.config.directory import read_processes
 from tests.process.running_cluster import RunningCluster, aulario, metrics, wait_for
 from tests.process.verdict import Journal
 from tests.process.wire_client import Clients, ack, sol

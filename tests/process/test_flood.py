@@ -11,7 +11,7 @@ import pytest
 from nodes.rooms import principals
 from nodes.rooms.key_provisioning import ensure_keys
 from nodes.transport import authorization
-from ops.cluster.directory import run_directory
+from ops.config.directory import run_directory
 from tests.bench.flooding_client import GARBAGE, REQUESTS, Settings, flooding
 from tests.bench.target import Target
 from tests.process.running_cluster import RunningCluster, metrics, wait_for

@@ -22,7 +22,7 @@ SESSIONS = re.findall(r"^```\n(\$ .*?)^```$", PAGE, re.DOTALL | re.MULTILINE)
 
 ONCE_IN_SYNC = """python -c '
 from pathlib import Path
-from ops.cluster.directory import config_in_force
+from ops.config.directory import config_in_force
 from ops.cluster.status_polling import fetch_status
 from tests.process.running_cluster import wait_for
 http = config_in_force(Path("cluster")).servers[0].http

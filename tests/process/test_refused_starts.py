@@ -16,7 +16,7 @@ from es.log.base import NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.faculty.program_registry import FILE_NAME
-from ops.cluster.directory import config_in_force
+from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import free_base_port
 from tests.crash.disks import unmount
 from tests.process.running_cluster import RunningCluster, aulario, cluster, spawn, wait_for

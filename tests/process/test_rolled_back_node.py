@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from nodes.replication.signed_checkpoints.files import HEADS_BYTES_MAX, head_path, read
-from ops.cluster.directory import config_in_force
+from ops.config.directory import config_in_force
 from ops.log.reader import opened
 from tests.process.running_cluster import RunningCluster, aulario, spawn, wait_for
 

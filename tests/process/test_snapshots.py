@@ -19,8 +19,8 @@ from es.log.lmdb_log import DATA_FILE, LmdbLog
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.snapshots.files import DIRECTORY, SnapshotFiles
 from nodes.replication.snapshots.writer_process import SnapshotJob
-from ops.cluster.application_lookup import projections_of
-from ops.cluster.directory import config_in_force
+from ops.config.application_lookup import projections_of
+from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import free_base_port
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine

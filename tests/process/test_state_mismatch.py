@@ -19,10 +19,10 @@ from es.replication.fold import Fold
 from nodes.config.cluster import PROFILES
 from nodes.replication.digests.manager import MISMATCH, MISMATCH_RESOLVED
 from nodes.rooms.catalog_file import rooms_of
-from ops.cluster.directory import log_directory, next_config
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.prometheus.command import is_ready, observed_url
 from ops.cluster.supervisor import PLAIN, LaunchOptions
+from ops.config.directory import log_directory, next_config
 from ops.lab.scratch_directory import free_base_port
 from tests.observability.queries import ask
 from tests.process.running_cluster import aulario, metrics, spawn, wait_for

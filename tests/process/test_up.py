@@ -20,8 +20,8 @@ from typing import IO, Any
 from urllib.request import urlopen
 
 from nodes.config.cluster import BASE_PORTS
-from ops.cluster.directory import prepare, read_processes
 from ops.cluster.status_polling import fetch_status, unreadiness
+from ops.config.directory import prepare, read_processes
 from ops.lab.scratch_directory import free_base_port
 from tests.process.running_cluster import wait_for, without_events
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines

@@ -17,8 +17,8 @@ import time
 import pytest
 
 from nodes.config.cluster import BASE_PORTS, PROFILES
-from ops.cluster.directory import read_processes
 from ops.cluster.status_polling import fetch_status
+from ops.config.directory import read_processes
 from ops.lab.scratch_directory import free_base_port
 from tests.process.test_up import up
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines

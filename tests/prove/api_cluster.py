@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from ops.cluster.status_polling import fetch_status
+from ops.config.web_address import page_url
 from ops.lab.check_results import UnsupportedHost
 from ops.lab.scratch_directory import scratch_directory
-from ops.web.command import page_url
 from tests.process.running_cluster import RunningCluster, aulario, cluster, wait_for
 
 _PRINCIPALS = ("operator:local", "faculty:1", "faculty:2", "program:1/*", "program:2/*")

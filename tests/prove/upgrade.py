@@ -22,11 +22,11 @@ from nodes.config.cluster import ClusterConfig
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.sustained_load import SustainedLoad
 from ops.cluster.digest_status import agreement
-from ops.cluster.directory import config_in_force, log_directory
 from ops.cluster.launcher import process_command
 from ops.cluster.prometheus.command import is_ready, observed_url
 from ops.cluster.status_polling import label, observe, process_names, unreadiness
 from ops.cluster.supervisor import PLAIN, LaunchOptions, Supervisor
+from ops.config.directory import config_in_force, log_directory
 from ops.lab.check_results import CheckFailure, RunSeriesSummary, UnsupportedHost
 from ops.lab.consistency_check import drain, judge
 from ops.lab.drills.fault_trial import longest_gap_us

@@ -10,7 +10,7 @@ import pytest
 from nodes.keys.public_keys import remove_allowed
 from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.principals import principal
-from ops.cluster.directory import log_directory, prepare
+from ops.config.directory import log_directory, prepare
 from tests.process.fixtures import clients, journal, term
 from tests.process.running_cluster import RunningCluster, cluster, wait_for
 from tests.process.verdict import Journal, check

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 import zmq
 
 from es.replication.messages import Fetch, Heartbeat, Member, Message, pack
-from ops.cluster.directory import log_directory
+from ops.config.directory import log_directory
 from tests.process.running_cluster import RunningCluster, metrics
 from tests.process.wire_client import JSON, MSGPACK, dump, new_id, sol
 

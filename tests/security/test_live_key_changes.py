@@ -11,7 +11,7 @@ from contextlib import contextmanager
 import pytest
 import zmq
 
-from ops.cluster.directory import read_processes
+from ops.config.directory import read_processes
 from tests.process.running_cluster import RunningCluster, aulario, wait_for
 from tests.process.verdict import Journal, askers_after
 from tests.process.wire_client import Clients, ack, sol

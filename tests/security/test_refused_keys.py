@@ -13,7 +13,7 @@ from nodes.keys.secret_keys import secret_path
 from nodes.replication.datadir import initialise
 from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.principals import Principal, principal
-from ops.cluster.directory import config_in_force, prepare
+from ops.config.directory import config_in_force, prepare
 from ops.lab.scratch_directory import free_base_port
 from tests.process.running_cluster import aulario
 from tests.security.secret_texts import contains_secret, secret_texts

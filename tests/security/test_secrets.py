@@ -13,8 +13,8 @@ from stat import S_IMODE, S_ISSOCK
 import pytest
 
 from nodes.config.cluster import http_address
-from ops.cluster.directory import read_processes
 from ops.cluster.status_polling import process_names
+from ops.config.directory import read_processes
 from tests.process.running_cluster import RunningCluster, aulario, wait_for
 from tests.process.wire_client import ack, sol, wire_clients
 from tests.process.wire_keys import WireKeys

@@ -15,9 +15,9 @@ from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
-from ops.cluster.directory import prepare
 from ops.cluster.launcher import running_cluster
 from ops.cluster.status_polling import observe
+from ops.config.directory import prepare
 from ops.lab.drills.environments import Link
 from ops.lab.drills.tcp_relay import Direction, TcpRelay
 from ops.lab.drills.tcp_relay_environment import TcpRelayEnvironment

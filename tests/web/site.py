@@ -14,9 +14,10 @@ from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import Browser, BrowserContext, ConsoleMessage, Page, sync_playwright
 from playwright.sync_api import TimeoutError as TimedOut
 
-from ops.cluster.directory import config_in_force
 from ops.cluster.status_polling import fetch_status
-from ops.web.command import new_link, page_url
+from ops.config.directory import config_in_force
+from ops.config.web_address import page_url
+from ops.web.command import new_link
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, spawn, wait_for
 
 LANGUAGES: Final = {"es": "es-CO", "en": "en-GB"}

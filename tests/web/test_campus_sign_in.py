@@ -16,11 +16,11 @@ from playwright.sync_api import Browser, Error, Page, expect
 from nodes.keys.principals import Principal
 from nodes.rooms.principals import faculty
 from ops.chat.bootstrap import ensure_config, let_in
-from ops.cluster.directory import config_in_force
+from ops.cluster.sign_in_codes import new_code
+from ops.config.directory import config_in_force
+from ops.config.web_address import page_url
 from ops.lab.scratch_directory import free_base_port
 from ops.web.authentication import UserSessions
-from ops.web.command import page_url
-from ops.web.sign_in_codes import new_code
 from tests.process.running_cluster import aulario
 from tests.web.nginx import HOST, NOBODYS_GROUP, Addresses, nginx
 from tests.web.site import chromium, pages_of

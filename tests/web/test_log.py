@@ -12,7 +12,7 @@ from playwright.sync_api import Browser, Page, expect
 
 from es.codec import Batch
 from es.log.lmdb_log import LmdbLog
-from ops.cluster.directory import config_in_force
+from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import free_base_port
 from ops.log.reader import committed, opened
 from ops.web.command import new_link

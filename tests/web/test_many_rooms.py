@@ -11,7 +11,7 @@ from playwright.sync_api import Browser, Page, expect
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
-from ops.cluster.directory import config_in_force
+from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import free_base_port
 from ops.web.command import new_link
 from projections.rooms.domain.catalog import parse_rooms

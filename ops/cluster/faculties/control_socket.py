@@ -18,8 +18,8 @@ from typing import Any, Final
 
 from es.durable_files import naming
 from es.errors import EsError
-from ops.cluster.directory import run_directory
 from ops.cluster.faculties.planning import FacultiesNotAdded
+from ops.config.directory import run_directory
 
 MESSAGE_BYTES_MAX: Final = 1 << 18
 REQUEST_TIMEOUT_S: Final = 2.0

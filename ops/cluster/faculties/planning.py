@@ -22,8 +22,8 @@ from nodes.config.cluster import (
 )
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.rooms.key_provisioning import key_files
-from ops.cluster.directory import additional_faculty
 from ops.cluster.launcher import faculties_per_process
+from ops.config.directory import additional_faculty
 
 NEW_FACULTIES_MAX: Final = 60
 """The most faculties that can be added at once. A column with more names probably lists teachers or courses."""

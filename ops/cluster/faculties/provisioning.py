@@ -18,12 +18,12 @@ from nodes.keys.key_management import make_missing, not_let_in
 from nodes.rooms import principals
 from nodes.rooms.faculty import program_registry
 from nodes.rooms.key_provisioning import delete_keys, key_files
-from ops.cluster.directory import config_in_force, config_path, next_config, write_running_config
 from ops.cluster.faculties.planning import FacultiesNotAdded, FacultyPlan, check_host, plan_faculties
 from ops.cluster.launcher import faculty_processes, undisturbed
 from ops.cluster.prometheus.command import INTERVAL_S, PROGRAM, write_configuration
 from ops.cluster.status_polling import fetch_status
 from ops.cluster.supervisor import READY_POLL_S, Supervisor
+from ops.config.directory import config_in_force, config_path, next_config, write_running_config
 
 START_TIMEOUT_S: Final = 30.0
 

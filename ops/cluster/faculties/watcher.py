@@ -6,7 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from nodes.config.cluster import ClusterConfig, ConfigError
-from ops.cluster.directory import running_config, running_config_path
+from ops.config.directory import running_config, running_config_path
 
 
 class FacultyWatcher:

@@ -15,9 +15,9 @@ import click
 
 from nodes.config.cluster import BASE_PORTS, CHAT, HOST, ClusterConfig
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.directory import config_in_force, write_whole
 from ops.cluster.prometheus.configuration import prometheus_yml
 from ops.cluster.prometheus.rules import GRAFANA_DIRECTORY, RULE_FILES, rules_yml
+from ops.config.directory import config_in_force, write_whole
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from ops.terminal.options import directory_option, parent_option
 

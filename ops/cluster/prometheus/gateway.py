@@ -22,9 +22,9 @@ from starlette.responses import JSONResponse, PlainTextResponse, Response
 from starlette.routing import Route
 
 from nodes.config.cluster import CHAT, http_address
-from ops.cluster.directory import config_in_force
 from ops.cluster.launcher import interrupt_on_signals
 from ops.cluster.prometheus.configuration import ScrapeTarget, scrape_targets
+from ops.config.directory import config_in_force
 
 FETCH_TIMEOUT_S: Final = 4
 """Shorter than the usual scrape interval of 5 s, so that requests to a frozen process do not pile up."""

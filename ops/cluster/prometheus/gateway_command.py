@@ -8,9 +8,9 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.directory import config_in_force
 from ops.cluster.listen_address import IpAddress, host_and_port, is_exposed, listen_option, listening
 from ops.cluster.prometheus.command import listen_port, observed_url
+from ops.config.directory import config_in_force
 from ops.terminal.options import directory_option, parent_option
 
 

@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import Final, Protocol, TypeAlias
 
 from nodes.config.cluster import BASE_PORTS, BOTH, HOST, ClusterConfig
-from ops.cluster.directory import prepare
 from ops.cluster.supervisor import PLAIN, LaunchOptions
+from ops.config.directory import prepare
 from ops.lab.check_results import UnsupportedHost
 from ops.lab.scratch_directory import free_base_port
 

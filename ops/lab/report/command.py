@@ -11,8 +11,8 @@ from typing import Any
 
 import click
 
-from ops.cluster.directory import config_in_force, is_cluster
 from ops.cluster.launcher import interrupt_on_signals, undisturbed
+from ops.config.directory import config_in_force, is_cluster
 from ops.lab.report import tables
 from ops.lab.report.aggregation import figures
 from ops.lab.report.latency_reader import longest_log, read_requests

@@ -10,7 +10,7 @@ from typing import Final
 from es.log.lmdb_log import LmdbLog
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.latency_file import read_timings
-from ops.cluster.directory import write_whole
+from ops.config.directory import write_whole
 from ops.log.reader import committed, furthest, logs_here, opened
 from projections.rooms.history.latency import FACULTY, SERVER, FinalReply, LatencyReadModel, LatencySource
 

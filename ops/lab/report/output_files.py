@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from es.durable_files import naming
-from ops.cluster.directory import write_whole
+from ops.config.directory import write_whole
 from ops.lab.report import tables
 from ops.lab.report.html_page import page
 from ops.lab.report.translations import words_of

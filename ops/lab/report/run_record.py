@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from es.durable_files import naming
-from ops.cluster.directory import write_whole
+from ops.config.directory import write_whole
 from projections.rooms.history.latency import FinalReply
 
 RUN_FILE: Final = "run.json"

@@ -13,9 +13,9 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from nodes.config.cluster import BOTH, ClusterConfig
-from ops.cluster.directory import prepare
 from ops.cluster.launcher import running_cluster
 from ops.cluster.status_polling import observe, unreadiness
+from ops.config.directory import prepare
 from ops.lab.report import acceptance_runner, workloads
 from ops.lab.report.load_driver import LoadDriver, opened_stage
 from ops.lab.report.resource_usage import UsageSampler

@@ -9,8 +9,8 @@ from typing import Any
 import click
 
 from nodes.config.cluster import BOTH
-from ops.cluster.directory import prepare
 from ops.cluster.launcher import running_cluster
+from ops.config.directory import prepare
 from ops.lab.report.load_driver import opened_stage
 from ops.lab.scenarios.cases import SCENARIOS
 from ops.lab.scenarios.timeline import Step, Timeline, texts_in

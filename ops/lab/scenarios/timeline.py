@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 
 from nodes.process.loop import read_clock
 from nodes.transport.rejection_log import UNKNOWN_KEY
-from ops.cluster.directory import log_directory
+from ops.config.directory import log_directory
 from ops.lab.consistency_check import at_rest, until
 from ops.lab.report.load_driver import LoadDriver
 from ops.log.reader import committed, opened

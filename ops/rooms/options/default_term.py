@@ -8,7 +8,7 @@ from dataclasses import replace
 import click
 
 from nodes.config.cluster import ClusterConfig
-from ops.cluster.directory import is_cluster
+from ops.config.directory import is_cluster
 from ops.log.backup_directory import ROOMS, backup_containing
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions

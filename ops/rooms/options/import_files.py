@@ -17,8 +17,8 @@ from nodes.imports.requests import RequestImport
 from nodes.imports.room_types import LEFT_OUT
 from nodes.imports.rooms import RoomImport, read_rooms
 from nodes.imports.table_detection import ALL_SHEETS
-from ops.cluster.directory import FACULTIES, is_cluster
-from ops.cluster.sample_faculties import faculty_names
+from ops.config.directory import FACULTIES, is_cluster
+from ops.config.sample_faculties import faculty_names
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import columns_option, configuration, sheet_option
 from ops.terminal.output import count, print_table, printable

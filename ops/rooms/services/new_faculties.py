@@ -12,9 +12,9 @@ from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.keys.allow_list import AllowList
 from nodes.keys.secret_keys import load_secret
 from nodes.rooms.principals import Principal, faculty, program
-from ops.cluster.directory import next_config, running_config
 from ops.cluster.faculties.control_socket import request_faculties, socket_path
 from ops.cluster.faculties.planning import FacultiesNotAdded, check_host, plan_faculties
+from ops.config.directory import next_config, running_config
 from ops.terminal.options import ClusterOptions, pasteable_command
 
 

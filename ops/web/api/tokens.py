@@ -23,8 +23,8 @@ from urllib.parse import quote, unquote
 from nodes.keys.key_file import flush_directory, make_directory, malformed, read, store, strings_in
 from nodes.keys.principals import Principal, principal
 from nodes.rooms.principals import KINDS
+from ops.cluster.sign_in_codes import web_directory
 from ops.web.authentication import SignedInUser, UserSessions
-from ops.web.sign_in_codes import web_directory
 
 READ_ONLY: Final = Principal("auditor", "local")
 TOKENS_MAX: Final = 1_000

@@ -19,8 +19,8 @@ from nodes.keys.principals import Principal, principal
 from nodes.keys.public_keys import KeysError, allowed_directory, allowed_files, file_name, owner_of
 from nodes.keys.secret_keys import load_secret
 from ops.chat.bootstrap import ANNOUNCER, ChatLocation
+from ops.cluster.sign_in_codes import new_code, take
 from ops.web.authentication import SignedInUser, signer_of
-from ops.web.sign_in_codes import new_code, take
 
 SESSION_S: Final = 30 * 24 * 3600
 

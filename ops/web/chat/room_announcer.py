@@ -21,7 +21,8 @@ from nodes.chat.rpc_client import RequestFailed, RpcClient, Sockets
 from nodes.keys.public_keys import KeysError
 from nodes.process.logs import logger
 from ops.chat.bootstrap import ANNOUNCER, NOTICES, OPERATOR, ChatLocation
-from ops.cluster.directory import write_whole
+from ops.cluster.sign_in_codes import web_directory
+from ops.config.directory import write_whole
 from ops.text.dates import dates_in_words
 from ops.text.placements import booked_in_words
 from ops.text.requests import reason_in_words, translated_reason
@@ -29,7 +30,6 @@ from ops.text.translations import LANGUAGES, Translations, texts_of
 from ops.web.chat.program_schedule import rooms_named
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
-from ops.web.sign_in_codes import web_directory
 from projections.chat.group_membership import CreateGroup
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.request_schedules import Schedule, revisions_at, schedule_of

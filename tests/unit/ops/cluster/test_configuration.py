@@ -22,11 +22,11 @@ from nodes.config.file import render
 from nodes.replication import witness_state_file
 from nodes.replication.datadir import register_path
 from nodes.rooms.faculty.io_shell import settings_of
-from ops.cluster import directory as cluster_dir
-from ops.cluster.directory import is_on_trial, prepare, run_directory, term_on, write_whole
 from ops.cluster.faculties.planning import plan_faculties
 from ops.cluster.prometheus.command import listen_port as prometheus_port
-from ops.web.command import listen_port as page_port
+from ops.config import directory as cluster_dir
+from ops.config.directory import is_on_trial, prepare, run_directory, term_on, write_whole
+from ops.config.web_address import listen_port as page_port
 from tests.unit.ops.command import REPOSITORY, aulario
 
 

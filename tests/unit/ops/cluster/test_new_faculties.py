@@ -14,8 +14,8 @@ from nodes.keys.key_management import revoke_keys
 from nodes.rooms.key_provisioning import ensure_keys
 from nodes.rooms.principals import principal
 from ops.cluster import launcher
-from ops.cluster.directory import config_path, next_config, prepare
 from ops.cluster.faculties.planning import FacultiesNotAdded, check_host, plan_faculties
+from ops.config.directory import config_path, next_config, prepare
 from ops.lab.scratch_directory import free_base_port
 from ops.rooms.services.new_faculties import is_operator, offer_faculties
 from ops.terminal.options import ClusterOptions

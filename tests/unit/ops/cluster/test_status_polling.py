@@ -10,8 +10,8 @@ import pytest
 
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.config.jetstream import JetStreamConfig
-from ops.cluster.directory import config_in_force
 from ops.cluster.status_polling import assemble, fetch_status, label, not_ours, process_names, unreadiness
+from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import free_base_port
 from tests.process.running_cluster import aulario, spawn, wait_for
 

@@ -17,9 +17,9 @@ import pytest
 
 from nodes.config.cluster import http_address
 from nodes.process.logs import READING
-from ops.cluster.directory import config_in_force, write_whole
 from ops.cluster.status_polling import fetch_status
 from ops.cluster.supervisor import NOT_RESTARTED, Supervisor, pause_after
+from ops.config.directory import config_in_force, write_whole
 from ops.lab.scratch_directory import free_base_port
 from ops.terminal.exit_codes import CommandExit
 from tests.unit.ops.command import REPOSITORY, aulario

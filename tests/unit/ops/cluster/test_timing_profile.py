@@ -11,7 +11,7 @@ from structlog.testing import capture_logs
 from nodes.config.cluster import PROFILES, TimingConfig, one_host
 from nodes.config.file import load, profile_note, render
 from ops.cluster import process_commands
-from ops.cluster.directory import config_path, prepare
+from ops.config.directory import config_path, prepare
 from tests.unit.ops.command import aulario
 
 

@@ -14,7 +14,7 @@ from es.codec import LogEntry, encode_batch
 from es.log.base import EMPTY, LogWrite
 from es.log.lmdb_log import LmdbLog
 from nodes.replication.datadir import rebuild
-from ops.cluster.directory import config_in_force
+from ops.config.directory import config_in_force
 from ops.log.reader import opened
 from tests.unit.ops.command import BOUND_BY_MODES, aulario, json_lines
 
@@ -464,7 +464,5 @@ def test_a_run_for_a_report_makes_no_cluster_within_another(history: Path) -> No
     before = sorted(history.iterdir())
     nested = aulario("report", history, "--run", "--table3")
     assert (nested.returncode, nested.stdout) == (1, "")
-    assert nested.stderr == (
-        f"Error: {history} already contains a cluster: give --run a new directory\n"
-    )
+    assert nested.stderr == (f"Error: {history} already contains a cluster: give --run a new directory\n")
     assert sorted(history.iterdir()) == before

@@ -15,7 +15,7 @@ from starlette.requests import Request
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
-from ops.cluster.directory import config_in_force
+from ops.config.directory import config_in_force
 from ops.rooms.services.calendar_files import dated_calendar, weekly_calendar
 from ops.rooms.services.calendar_sections import select_for_feed, select_sections
 from ops.terminal.time_zone import show_times_in

@@ -27,7 +27,7 @@ from nodes.rooms.wire.schema import CloseRequest, Receipt, ReleaseRequest, Res, 
 from nodes.transport import sockets
 from nodes.transport.curve import OPEN
 from nodes.transport.encoding import Encoding
-from ops.cluster.directory import config_in_force
+from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import free_base_port
 from ops.rooms import operator_requests as asking
 from ops.rooms import release_and_close as registrar

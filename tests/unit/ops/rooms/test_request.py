@@ -20,7 +20,7 @@ from nodes.rooms.wire.schema import ProgramRequest, Receipt, Res
 from nodes.transport.curve import OPEN
 from nodes.transport.sockets import context
 from ops.cli import cli
-from ops.cluster.directory import config_in_force
+from ops.config.directory import config_in_force
 from ops.rooms.request import _lines
 from ops.rooms.services import submit
 from ops.terminal.exit_codes import leave_with
@@ -150,9 +150,7 @@ def test_where_the_faculty_does_not_run_nothing_was_asked(cluster: Path) -> None
 class Asked:
     """A request to a faculty that takes its connection and says nothing."""
 
-    def __init__(
-        self, cluster: Path, *options: str, program: str = "Física", stdout: int = subprocess.PIPE
-    ) -> None:
+    def __init__(self, cluster: Path, *options: str, program: str = "Física", stdout: int = subprocess.PIPE) -> None:
         host, port = config_in_force(cluster).faculty(1).endpoint.removeprefix("tcp://").split(":")
         self._faculty = tcp.create_server((host, int(port)))
         self._command = subprocess.Popen(

@@ -12,14 +12,14 @@ from click.testing import CliRunner
 
 from nodes.keys.key_management import make_missing
 from ops.cli import cli
-from ops.cluster.application_lookup import principals_of
-from ops.cluster.directory import config_in_force, prepare
 from ops.cluster.listen_address import is_exposed, listening
+from ops.cluster.sign_in_codes import new_code
 from ops.cluster.status_polling import fetch_status
+from ops.config.application_lookup import principals_of
+from ops.config.directory import config_in_force, prepare
+from ops.config.web_address import listen_port, page_url
 from ops.lab.scratch_directory import free_base_port
 from ops.terminal.exit_codes import CommandExit
-from ops.web.command import listen_port, page_url
-from ops.web.sign_in_codes import new_code
 from tests.process.running_cluster import spawn, wait_for
 from tests.waiting import WITHIN_S
 

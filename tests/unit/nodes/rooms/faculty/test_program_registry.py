@@ -13,7 +13,7 @@ from structlog.testing import capture_logs
 from nodes.replication.datadir import initialise
 from nodes.rooms.faculty import io_shell, program_registry
 from nodes.rooms.faculty.program_registry import FILE_NAME, PROGRAMS_MAX, ProgramRegistry, RegistryDamaged
-from ops.cluster.directory import prepare
+from ops.config.directory import prepare
 from ops.terminal.exit_codes import INTEGRITY, ending
 from projections.rooms.domain.limits import ID_MAX
 from tests.unit.ops.command import REPOSITORY

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from ops.cluster.directory import config_in_force
+from ops.config.directory import config_in_force
 from ops.web.api.app import ENDPOINTS
 from ops.web.api.dispatcher import Dispatcher
 from ops.web.api.handler_context import ApiContext

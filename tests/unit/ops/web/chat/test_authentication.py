@@ -17,8 +17,8 @@ from starlette.types import ASGIApp
 from nodes.keys.key_management import make_missing
 from nodes.keys.principals import Principal
 from ops.chat.bootstrap import ensure_config, let_in, place_of
-from ops.cluster.application_lookup import principals_of
-from ops.cluster.directory import config_in_force, prepare
+from ops.config.application_lookup import principals_of
+from ops.config.directory import config_in_force, prepare
 from ops.web.authentication import UserSessions
 from ops.web.chat.app import part
 from ops.web.chat.program_schedule import ProgramScheduleCache
@@ -120,7 +120,7 @@ def test_the_configuration_says_as_whom_else_a_person_takes_part(site: Site) -> 
 def test_an_operators_link_works_once_and_opens_a_session_of_30_days(site: Site) -> None:
     assert ask(site, "/mensajes", "luis@example.edu", persona="user:ana").status == 403
     made = ask(site, "/mensajes", "ana@example.edu", persona="user:ana").text
-    path, code = made.split("command code\">http://rooms.example.edu")[1].split("<")[0].split("#")
+    path, code = made.split('command code">http://rooms.example.edu')[1].split("<")[0].split("#")
     entered = ask(site, path, code=code)
     [cookie] = SimpleCookie(entered.headers["set-cookie"]).values()
     assert cookie["max-age"] == str(30 * 24 * 3600)

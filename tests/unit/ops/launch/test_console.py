@@ -7,8 +7,8 @@ import shlex
 import sys
 from contextlib import suppress
 
-from ops.cluster.console import print_event, wrap_command, wrap_list
 from ops.cluster.prometheus.command import grafana_command
+from ops.launch.console import print_event, wrap_command, wrap_list
 
 
 def test_ready_line_is_broken_between_addresses_and_only_in_a_terminal():

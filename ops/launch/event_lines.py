@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from ops.cluster.status_polling import Plain
-from ops.cluster.status_subscription import POLL_INTERVAL_S
+from ops.launch.status_subscription import POLL_INTERVAL_S
 from ops.terminal.output import printable
 
 OUTAGE_REPORTED_AFTER_S: Final = 5.0

@@ -6,9 +6,9 @@ import time
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ops.cluster.console import print_event
-from ops.cluster.event_lines import EventReporter
-from ops.cluster.status_subscription import StatusSubscription
+from ops.launch.console import print_event
+from ops.launch.event_lines import EventReporter
+from ops.launch.status_subscription import StatusSubscription
 
 TURN_MAX_S: Final = 1.0
 

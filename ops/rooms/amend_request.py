@@ -9,7 +9,7 @@ import click
 from click.core import ParameterSource
 
 from ops.cluster.keys import named_principal
-from ops.rooms.correcting.submission import CorrectionDraft, SubmissionOptions, read_draft, retry_options, submit
+from ops.rooms.correction_submission import CorrectionDraft, SubmissionOptions, read_draft, retry_options, submit
 from ops.rooms.operator_requests import OPERATOR
 from ops.rooms.options.booking_times import date_times_typed
 from ops.rooms.options.meeting_times import hours_typed, weeks_typed

@@ -18,26 +18,27 @@ from nodes.config.cluster import BOTH, CHAT, PATTERNS, PROFILES, ROOMS, SECURITY
 from nodes.config.file import profile_note
 from nodes.process.parent_death import die_with_parent
 from nodes.rooms.catalog_file import catalog_text, cell_format_note, reservation_note
-from ops.cluster.console import print_ready, warn
-from ops.cluster.directory import config_in_force, config_path, is_cluster, next_config, prepare
-from ops.cluster.event_monitor import EventMonitor
 from ops.cluster.faculties.control_socket import ControlSocket
 from ops.cluster.faculties.provisioning import FacultyProvisioner
 from ops.cluster.launcher import READY_WITHIN_S, RunningCluster, interrupt_on_signals, running_cluster
 from ops.cluster.listen_address import IpAddress, is_exposed, listen_option
 from ops.cluster.prometheus.command import PROGRAM, is_ready, observed_url, program_path
 from ops.cluster.prometheus.gateway_command import metrics_warning
-from ops.cluster.sample_faculties import faculty_names
+from ops.cluster.sign_in_codes import link_command
 from ops.cluster.status_polling import fetch_status
 from ops.cluster.status_polling import observe as observe_cluster
+from ops.config.directory import config_in_force, config_path, is_cluster, next_config, prepare
+from ops.config.sample_faculties import faculty_names
+from ops.config.web_address import page_url
+from ops.launch.console import print_ready, warn
+from ops.launch.event_monitor import EventMonitor
 from ops.rooms.initial_rooms import first_rooms, refuse_others
 from ops.rooms.options.import_files import faculties_of, room_list_options
 from ops.terminal.exit_codes import CommandExit, StdoutWriteFailed
 from ops.terminal.options import FILE_THERE, directory_option, parent_option
 from ops.terminal.output import JSON, TABLE, output_option, print_json, printable
 from ops.terminal.time_zone import show_times_in
-from ops.web.command import is_in_journal, new_link, page_url, web_warning
-from ops.web.sign_in_codes import link_command
+from ops.web.command import is_in_journal, new_link, web_warning
 
 if TYPE_CHECKING:
     from ops.chat.lock_standby import LockServiceStandby

@@ -31,10 +31,10 @@ from nodes.keys.public_keys import allowed_directory, load_public, save_allowed
 from nodes.replication.datadir import initialise, restore_register
 from nodes.replication.signed_checkpoints import files as checkpoint_files
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
-from ops.cluster.application_lookup import kinds_of, principals_of
-from ops.cluster.backup_web import print_feeds_and_tokens, read_web_backup, restore_feeds, write_web_backup
-from ops.cluster.directory import config_in_force, config_path, write_whole
-from ops.cluster.sample_faculties import faculty_names
+from ops.backups.web_files import print_feeds_and_tokens, read_web_backup, restore_feeds, write_web_backup
+from ops.config.application_lookup import kinds_of, principals_of
+from ops.config.directory import config_in_force, config_path, write_whole
+from ops.config.sample_faculties import faculty_names
 from ops.log.audit import broken_rules
 from ops.log.backup_directory import COMPLETE, LOG, PROGRAMS, ROOMS, SIGNERS, BackupCompletionMarker, read_marker
 from ops.log.checkpoint_evidence import CheckpointEvidence, evidence

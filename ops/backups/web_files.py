@@ -13,7 +13,7 @@ import click
 import msgspec
 from msgspec import Meta, Struct
 
-from ops.cluster.directory import write_whole
+from ops.config.directory import write_whole
 from ops.log.backup_directory import WEB
 from ops.terminal.exit_codes import INTEGRITY, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option

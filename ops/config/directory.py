@@ -1,14 +1,14 @@
 """The directory of a cluster on one host.
 
-    D/aulario.toml        the configuration; generated if missing; only new faculties are ever appended
-    D/aulario-rooms.csv   the initial rooms, from `up --rooms`
-    D/server-a …          data directories (nodes.replication.datadir)
-    D/keys                keys and the allow-list (nodes.keys.public_keys)
-    D/logs/NAME.log       each process's log
-    D/run/cluster.toml    the effective configuration, including the options of `up`
-    D/run/processes.json  the processes that `up` started
-    D/run/control.sock    accepts requests to add faculties (ops.cluster.faculties.control_socket)
-    D/run/holder.lock     locked by the running `up`
+D/aulario.toml        the configuration; generated if missing; only new faculties are ever appended
+D/aulario-rooms.csv   the initial rooms, from `up --rooms`
+D/server-a …          data directories (nodes.replication.datadir)
+D/keys                keys and the allow-list (nodes.keys.public_keys)
+D/logs/NAME.log       each process's log
+D/run/cluster.toml    the effective configuration, including the options of `up`
+D/run/processes.json  the processes that `up` started
+D/run/control.sock    accepts requests to add faculties (ops.cluster.faculties.control_socket)
+D/run/holder.lock     locked by the running `up`
 """
 
 from __future__ import annotations
@@ -42,8 +42,8 @@ from nodes.config.cluster import (
 )
 from nodes.config.file import load, render
 from nodes.config.jetstream import JetStreamConfig
-from ops.cluster.sample_faculties import faculty_names
-from ops.terminal.time_zone import machine_zone
+from ops.config.machine_zone import machine_zone
+from ops.config.sample_faculties import faculty_names
 
 FACULTIES = 10
 ROOMS_FILE = "aulario-rooms.csv"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ops.cluster.event_lines import ALERT_LINES_MAX, ALERT_WINDOW_S, REJOIN_WITHIN_S, EventReporter
+from ops.launch.event_lines import ALERT_LINES_MAX, ALERT_WINDOW_S, REJOIN_WITHIN_S, EventReporter
 
 
 class Console:

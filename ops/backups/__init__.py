@@ -1,0 +1,1 @@
+"""Back up and restore a cluster, including the files of its web interface."""

@@ -1,0 +1,1 @@
+"""A cluster's directory and configuration, as every command reads them."""

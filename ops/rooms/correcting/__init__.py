@@ -1,1 +1,0 @@
-"""Send corrections from the terminal and report their effect."""
