@@ -55,12 +55,12 @@ def reservation_note(config: ClusterConfig) -> str | None:
     from nodes.imports.columns import FACULTY, KEPT_FOR
 
     catalog, columns = _read_catalog(config.catalog, _reserving_faculties(config))
-    reserved = sum(bool(room.kept_for) for room in catalog.single)
-    if not reserved:
+    reserved_count = sum(bool(room.kept_for) for room in catalog.single)
+    if not reserved_count:
         return None
     title = next(column.title for field in (KEPT_FOR, FACULTY) for column in columns if column.field == field)
     return (
-        f"note: the column {title!r} of {config.catalog} reserves {reserved} of {catalog.total} rooms for "
+        f"note: the column {title!r} of {config.catalog} reserves {reserved_count} of {catalog.total} rooms for "
         f"{', '.join(catalog.keepers(catalog.kept))}; to ignore it in new terms, as earlier releases did, set "
         "catalog_reserves_rooms = false"
     )
@@ -75,10 +75,10 @@ def cell_format_note(config: ClusterConfig) -> str | None:
         return None
     from nodes.imports.rooms import read_rooms
 
-    stored = set(configured_catalog(config).ids)
-    shown = read_rooms(config.catalog.read_bytes())
-    differences = [str(problem) for problem in shown.problems] or [
-        f"no room is named {room.id}, as displayed" for room in shown.rooms if room.id not in stored
+    stored_ids = set(configured_catalog(config).ids)
+    displayed_list = read_rooms(config.catalog.read_bytes())
+    differences = [str(problem) for problem in displayed_list.problems] or [
+        f"no room is named {room.id}, as displayed" for room in displayed_list.rooms if room.id not in stored_ids
     ]
     if not differences:
         return None
@@ -112,8 +112,10 @@ def _read_catalog(path: Path, faculties: Mapping[int, str] | None) -> tuple[Cata
     except OSError as error:
         raise ConfigError("catalog", f"{path}: {error}") from error
     except InvalidImportFile as invalid:
-        undecoded = "" if invalid.first_non_utf8_line is None else f"; {path}:{invalid.first_non_utf8_line}: not UTF-8"
-        raise ConfigError("catalog", f"{path}: {invalid}{undecoded}") from None
+        encoding_note = (
+            "" if invalid.first_non_utf8_line is None else f"; {path}:{invalid.first_non_utf8_line}: not UTF-8"
+        )
+        raise ConfigError("catalog", f"{path}: {invalid}{encoding_note}") from None
     if rooms.catalog is None:
         raise ConfigError("catalog", f"{path}: {'; '.join(map(str, rooms.problems))}")
     return rooms.catalog, rooms.columns
@@ -133,6 +135,6 @@ def catalog_text(rooms: Iterable[Room]) -> str:
         )
         for room in rooms
     ]
-    is_any_kept = any(row[-1] for row in rows[1:])
-    csv.writer(text, lineterminator="\n").writerows(row if is_any_kept else row[:-1] for row in rows)
+    has_reserved_rooms = any(row[-1] for row in rows[1:])
+    csv.writer(text, lineterminator="\n").writerows(row if has_reserved_rooms else row[:-1] for row in rows)
     return text.getvalue()

@@ -61,14 +61,14 @@ class LatencyFileWriter:
         self._pending_max = pending_max
         self._pack: Callable[[Sequence[Measured | MeasuredResult]], bytes] = msgpack.Packer().pack
         self._pending: deque[tuple[int, bytes]] = deque()
-        self._added = 0
-        self._taken = 0
+        self._queued_count = 0
+        self._dequeued_count = 0
         self._file: FileIO | None = None
         self._since_us = 0
-        self._next = 1
-        self._end = 0
-        self._overflowed = 0
-        self._unwritten = 0
+        self._next_number = 1
+        self._end_offset = 0
+        self._overflow_count = 0
+        self._write_failure_count = 0
         self._stopping = Event()
         self._wake = Event()
         self._is_awake = False
@@ -78,15 +78,15 @@ class LatencyFileWriter:
     @property
     def lost(self) -> int:
         """The number of samples that were dropped instead of written."""
-        return self._overflowed + self._unwritten
+        return self._overflow_count + self._write_failure_count
 
-    def add(self, measured: Sequence[Measured | MeasuredResult]) -> None:
+    def add(self, samples: Sequence[Measured | MeasuredResult]) -> None:
         """Queue one or more samples without blocking. Call this only from the process's event loop."""
-        if self._added - self._taken + len(measured) > self._pending_max:
-            self._overflowed += len(measured)
+        if self._queued_count - self._dequeued_count + len(samples) > self._pending_max:
+            self._overflow_count += len(samples)
             return
-        self._added += len(measured)
-        self._pending.append((len(measured), self._pack(measured)))
+        self._queued_count += len(samples)
+        self._pending.append((len(samples), self._pack(samples)))
         if not self._is_awake:
             self._is_awake = True
             self._wake.set()
@@ -98,65 +98,75 @@ class LatencyFileWriter:
         self._thread.join(time_limit_s)
 
     def _run(self) -> None:
-        stopping = False
-        while not stopping:
+        is_stopping = False
+        while not is_stopping:
             self._wake.wait()
             self._wake.clear()
-            stopping = self._stopping.wait(GATHER_S)
+            is_stopping = self._stopping.wait(GATHER_S)
             self._is_awake = False  # reset before flushing, so that later samples wake the thread again
             self._flush()
         self._close_file()
 
     def _flush(self) -> None:
-        pending = [self._pending.popleft() for _ in range(len(self._pending))]
-        if not pending:
+        pending_blocks = [self._pending.popleft() for _ in range(len(self._pending))]
+        if not pending_blocks:
             return
-        records = sum(size for size, _ in pending)
-        self._taken += records
+        records = sum(size for size, _ in pending_blocks)
+        self._dequeued_count += records
         try:
-            self._write(pending)
+            self._write(pending_blocks)
         except OSError:
-            self._unwritten += records
+            self._write_failure_count += records
             self._truncate()
 
-    def _write(self, pending: Iterable[tuple[int, bytes]]) -> None:
+    def _write(self, pending_blocks: Iterable[tuple[int, bytes]]) -> None:
         if self._file is None:
             self._open()
-        if self._end >= self._file_bytes:
+        if self._end_offset >= self._file_bytes:
             self._rotate()
         assert self._file is not None
         parts: list[bytes] = []
-        number = self._next
-        for records, packed in pending:
+        number = self._next_number
+        for records, packed in pending_blocks:
             parts += (_BLOCK.pack(number, records, len(packed), crc32(packed)), packed)
             number += records
         blocks = b"".join(parts)
         if self._file.write(blocks) != len(blocks):
             raise OSError("incomplete write to the timings file")
-        self._next = number
-        self._end += len(blocks)
+        self._next_number = number
+        self._end_offset += len(blocks)
 
     def _truncate(self) -> None:
         """Truncate an incomplete last block, because readers would stop at it."""
         if self._file is not None:
             try:
-                self._file.truncate(self._end)
-                self._file.seek(self._end)
+                self._file.truncate(self._end_offset)
+                self._file.seek(self._end_offset)
             except OSError:
                 self._close_file()
 
     def _open(self) -> None:
         """Open the file for appending after its last complete block. Recreate it if it is missing or invalid."""
         path = self._directory / FILE_NAME
-        found = _read(path)
-        old = _read(self._directory / OLD_NAME)
-        newest = found or old
-        self._since_us = newest.since_us if newest is not None else time.time_ns() // 1_000
-        self._next = max([1, *(block.first + block.records for part in (old, found) if part for block in part.blocks)])
-        if found is None:
+        current_file = _read(path)
+        old_file = _read(self._directory / OLD_NAME)
+        newest_file = current_file or old_file
+        self._since_us = newest_file.since_us if newest_file is not None else time.time_ns() // 1_000
+        self._next_number = max(
+            [
+                1,
+                *(
+                    block.first + block.records
+                    for parsed_file in (old_file, current_file)
+                    if parsed_file
+                    for block in parsed_file.blocks
+                ),
+            ]
+        )
+        if current_file is None:
             self._create()
         else:
-            self._file, self._end = FileIO(path, "r+"), found.end
+            self._file, self._end_offset = FileIO(path, "r+"), current_file.end
             self._truncate()
 
     def _rotate(self) -> None:
@@ -167,11 +177,11 @@ class LatencyFileWriter:
     def _create(self) -> None:
         self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         path = self._directory / FILE_NAME
-        new = path.with_suffix(".new")
-        new.write_bytes(_HEADER.pack(_MAGIC, self._since_us))
-        new.replace(path)
-        self._file, self._end = FileIO(path, "r+"), _HEADER.size
-        self._file.seek(self._end)
+        temporary_path = path.with_suffix(".new")
+        temporary_path.write_bytes(_HEADER.pack(_MAGIC, self._since_us))
+        temporary_path.replace(path)
+        self._file, self._end_offset = FileIO(path, "r+"), _HEADER.size
+        self._file.seek(self._end_offset)
 
     def _close_file(self) -> None:
         if self._file is not None:
@@ -199,13 +209,18 @@ def read_timings(directory: Path) -> LatencyFileContents | None:
 
     The process may still be running.
     """
-    current = _read(directory / FILE_NAME)  # read first, in case it is rotated between the two reads
-    old = _read(directory / OLD_NAME)
-    parts = [part for part in (old, current) if part is not None]
-    if not parts:
+    current_file = _read(directory / FILE_NAME)  # read first, in case it is rotated between the two reads
+    old_file = _read(directory / OLD_NAME)
+    parsed_files = [parsed_file for parsed_file in (old_file, current_file) if parsed_file is not None]
+    if not parsed_files:
         return None
-    since_us = parts[-1].since_us
-    blocks = {block.first: block for part in parts if part.since_us == since_us for block in part.blocks}
+    since_us = parsed_files[-1].since_us
+    blocks = {
+        block.first: block
+        for parsed_file in parsed_files
+        if parsed_file.since_us == since_us
+        for block in parsed_file.blocks
+    }
     return LatencyFileContents(since_us, [timing for first in sorted(blocks) for timing in _timings(blocks[first])])
 
 
@@ -238,6 +253,6 @@ def _blocks(content: bytes) -> Iterator[_SampleBlock]:
 
 
 def _timings(block: _SampleBlock) -> Iterator[LatencySample]:
-    measured: Sequence[Sequence[Any]] = msgpack.unpackb(block.packed)
-    for number, values in enumerate(measured, block.first):
+    samples: Sequence[Sequence[Any]] = msgpack.unpackb(block.packed)
+    for number, values in enumerate(samples, block.first):
         yield LatencySample(number, *values)

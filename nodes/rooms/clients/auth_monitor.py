@@ -40,11 +40,11 @@ def not_reached(transaction_id: str, called: Sequence[str]) -> Res:
 
     `called` describes each peer that was tried, with its address.
     """
-    sentence = (
+    reason = (
         f"could not connect to {' or '.join(called)}; check that it is running and that its key matches; "
         "the request was not sent"
     )
-    return Res(transaction_id, UNAVAILABLE, NOT_REACHED, sentence)
+    return Res(transaction_id, UNAVAILABLE, NOT_REACHED, reason)
 
 
 class AuthMonitor:
@@ -55,7 +55,7 @@ class AuthMonitor:
 
     def __init__(self, events: Socket) -> None:
         self._events = events
-        self._own_fd: int | None = None
+        self._duplicated_fd: int | None = None
         self._monitor_stopped = False
         self._refusals = 0
         self.was_let_in = False
@@ -81,7 +81,7 @@ class AuthMonitor:
             elif event == zmq.EVENT_HANDSHAKE_FAILED_AUTH:
                 self._refusals = REFUSALS  # an explicit rejection, after which libzmq does not reconnect
             elif event == zmq.EVENT_DISCONNECTED:
-                self._refusals += self._was_welcomed()
+                self._refusals += self._received_welcome()
                 self.was_cut_off = self.was_let_in
                 self._close_fd()
             else:
@@ -103,12 +103,15 @@ class AuthMonitor:
     def _duplicate_fd(self, fd: int) -> None:
         self._close_fd()
         with suppress(OSError):  # already closed, or out of file descriptors
-            self._own_fd = os.dup(fd)
+            self._duplicated_fd = os.dup(fd)
 
     def _close_fd(self) -> None:
-        if self._own_fd is not None:
-            os.close(self._own_fd)
-            self._own_fd = None
+        if self._duplicated_fd is not None:
+            os.close(self._duplicated_fd)
+            self._duplicated_fd = None
 
-    def _was_welcomed(self) -> bool:
-        return self._own_fd is not None and (tcp_inspection.received_bytes(self._own_fd) or 0) >= WELCOMED_BYTES
+    def _received_welcome(self) -> bool:
+        return (
+            self._duplicated_fd is not None
+            and (tcp_inspection.received_bytes(self._duplicated_fd) or 0) >= WELCOMED_BYTES
+        )

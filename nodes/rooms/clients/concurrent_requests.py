@@ -61,7 +61,14 @@ def run_crowd(
     stops_on_signals   stop early on SIGINT or SIGTERM, leaving the outcome of in-flight requests unknown
     """
     runner = _ConcurrentRunner(
-        config, wishes, in_flight_max, context, security_of, on_told, journal or ResultJournal(), on_result
+        config=config,
+        requests=wishes,
+        in_flight_max=in_flight_max,
+        context=context,
+        security_of=security_of,
+        on_outcome=on_told,
+        journal=journal or ResultJournal(),
+        on_result=on_result,
     )
     if stops_on_signals:
         runner.loop.stop_on_signals()
@@ -91,7 +98,7 @@ class _ConcurrentRunner:
         self.security_of = security_of
         timeout_us = config.timing.answer_ms * 1_000 + SLACK_US
         # The first replies of a burst are fast, and must not shrink the timeout of the requests queued behind them.
-        self.limit = AdaptiveTimeout(timeout_us // 2, timeout_us)
+        self.timeout = AdaptiveTimeout(timeout_us // 2, timeout_us)
         self.outcomes: list[FinalReply] = []
         self.journal = journal
         self.on_result = on_result
@@ -108,7 +115,7 @@ class _ConcurrentRunner:
 
     def on_turn(self, now: ClockReading) -> None:
         """Retry the attempts that timed out, and start waiting programs up to the concurrency limit."""
-        for program in [other for other in self._in_flight if now.boot_us >= other.until_us]:
+        for program in [call for call in self._in_flight if now.boot_us >= call.until_us]:
             program.on_timeout(now)
         while self._waiting and len(self._in_flight) < self._in_flight_max:
             program = _ProgramCall(self, self._waiting.popleft())
@@ -133,20 +140,20 @@ class _ConcurrentRunner:
 class _ProgramCall:
     """A client that sends one academic program's request and retries it as necessary."""
 
-    def __init__(self, runner: _ConcurrentRunner, pending: RequestToSend) -> None:
+    def __init__(self, runner: _ConcurrentRunner, request_to_send: RequestToSend) -> None:
         self._runner = runner
-        self._faculty, self._request = pending
+        self._faculty, self._request = request_to_send
         self._socket: Socket | None = None
         self._retry_state: RequestRetryState
         self._tries = self._attempts = 0
         self._is_in_doubt = False
-        self._began_us = read_clock().boot_us
+        self._started_us = read_clock().boot_us
         self.until_us = 0
 
     def begin(self) -> None:
         """Start or restart the request, always with the same transaction id."""
         self._tries += 1
-        self._retry_state = RequestRetryState(self._request, self._runner.limit, read_clock().boot_us)
+        self._retry_state = RequestRetryState(self._request, self._runner.timeout, read_clock().boot_us)
         self._request = self._request._replace(transaction_id=self._retry_state.transaction_id)
         self.attempt()
 
@@ -210,7 +217,7 @@ class _ProgramCall:
         if res.status == UNAVAILABLE and self._is_in_doubt:
             res = Res(res.transaction_id, UNKNOWN, None, res.reason)  # an earlier try may have succeeded
         if res.status in DEFINITE:
-            self._runner.journal.saw(self._faculty.id, res, self._began_us)
+            self._runner.journal.saw(self._faculty.id, res, self._started_us)
         self._runner.end(self, self._outcome(res))
         if not self._runner.on_result(self._faculty.id, res):
             self._runner.loop.stop()
@@ -229,6 +236,6 @@ class _ProgramCall:
             code=res.code,
             epoch=res.receipt.epoch if res.receipt is not None else None,
             attempts=self._attempts,
-            began_us=self._began_us,
-            us=read_clock().boot_us - self._began_us,
+            began_us=self._started_us,
+            us=read_clock().boot_us - self._started_us,
         )

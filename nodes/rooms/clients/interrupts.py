@@ -21,20 +21,20 @@ def interrupt_on_signals() -> None:
     SIGINT is handled even if it was ignored, as it is for a shell's background commands. An ignored SIGHUP (`nohup`)
     stays ignored.
     """
-    for number in SIGNALS:
-        if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:
-            signal.signal(number, signal.default_int_handler)
+    for signal_number in SIGNALS:
+        if signal_number != signal.SIGHUP or signal.getsignal(signal_number) != signal.SIG_IGN:
+            signal.signal(signal_number, signal.default_int_handler)
 
 
 @contextmanager
 def undisturbed() -> Iterator[None]:
     """Ignore SIGINT, SIGTERM and SIGHUP during the block. Use this only for cleanup that is sure to finish."""
-    before = {number: signal.signal(number, signal.SIG_IGN) for number in SIGNALS}
+    previous_handlers = {signal_number: signal.signal(signal_number, signal.SIG_IGN) for signal_number in SIGNALS}
     try:
         yield
     finally:
-        for number, handler in before.items():
-            signal.signal(number, handler)
+        for signal_number, handler in previous_handlers.items():
+            signal.signal(signal_number, handler)
 
 
 def only_while_waiting() -> AbstractContextManager[None]:
@@ -52,9 +52,9 @@ def interruptible() -> AbstractContextManager[None]:
 
 @contextmanager
 def _masked(how: int) -> Iterator[None]:
-    before = signal.pthread_sigmask(signal.SIG_BLOCK, ())
+    previous_mask = signal.pthread_sigmask(signal.SIG_BLOCK, ())
     try:
         signal.pthread_sigmask(how, SIGNALS)
         yield
     finally:
-        signal.pthread_sigmask(signal.SIG_SETMASK, before)
+        signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)

@@ -25,9 +25,18 @@ PATIENCE_US: Final = 1_000_000
 """How long to wait for replies. A handshake takes a few milliseconds."""
 
 POLL_MS: Final = 50
-_PROGRAM: Final = ProgramRequest("stranger", 1, 0, "stranger", "stranger")
-_SOL: Final = Reserve("stranger", 1, "stranger", 1, "stranger", "stranger", 1, 0)
-_ANYTHING: Final = b"\x00"
+_PROGRAM: Final = ProgramRequest("probe", classrooms=1, labs=0, term="probe", transaction_id="probe")
+_SOL: Final = Reserve(
+    transaction_id="probe",
+    faculty_id=1,
+    faculty="probe",
+    program_id=1,
+    program="probe",
+    term="probe",
+    classrooms=1,
+    labs=0,
+)
+_ARBITRARY_PAYLOAD: Final = b"\x00"
 
 
 class PortProbeResult(NamedTuple):
@@ -50,9 +59,9 @@ class UnauthenticatedClient:
 
     def call(self, socket: Socket, peer: Principal) -> None:
         """Configure a socket to connect to `peer` with the unknown key."""
-        known = self._allow_list.newest(peer)
-        assert known is not None, f"{peer} has no allowed key"
-        socket.set(zmq.CURVE_SERVERKEY, known.curve)
+        public_key = self._allow_list.newest(peer)
+        assert public_key is not None, f"{peer} has no allowed key"
+        socket.set(zmq.CURVE_SERVERKEY, public_key.curve)
         socket.set(zmq.CURVE_PUBLICKEY, self._public)
         socket.set(zmq.CURVE_SECRETKEY, self._secret)
 
@@ -69,54 +78,67 @@ def knock(
     All ports are probed in parallel, and replies are collected for PATIENCE_US. The cluster must use CURVE security.
     """
     client = UnauthenticatedClient(AllowList(config.keys))
-    owner = principals.server(server.name)
+    server_principal = principals.server(server.name)
     probes: list[tuple[str, str, Callable[[SocketSecurity], Socket], list[bytes]]] = [
         (
             PROGRAMS,
             faculty.http,
-            lambda s: sockets.request_req(context, faculty.endpoint, principals.faculty(faculty.id), s),
+            lambda security: sockets.request_req(context, faculty.endpoint, principals.faculty(faculty.id), security),
             [wire.encode(_PROGRAM, Encoding.JSON)],
         ),
         (
             authorization.REQUESTS,
             server.http,
-            lambda s: sockets.request_dealer(context, server.requests, owner, s),
+            lambda security: sockets.request_dealer(context, server.requests, server_principal, security),
             [b"", wire.encode(_SOL, Encoding.MSGPACK)],
         ),
         (
             authorization.REPAIR,
             server.http,
-            lambda s: sockets.repair_dealer(context, server.repair, owner, s),
-            [_ANYTHING],
+            lambda security: sockets.repair_dealer(context, server.repair, server_principal, security),
+            [_ARBITRARY_PAYLOAD],
         ),
         (
             authorization.WITNESS,
             config.witness.http,
-            lambda s: sockets.witness_dealer(context, config.witness.endpoint, s),
-            [_ANYTHING],
+            lambda security: sockets.witness_dealer(context, config.witness.endpoint, security),
+            [_ARBITRARY_PAYLOAD],
         ),
         (
             authorization.HEARTBEATS,
             server.http,
-            lambda s: sockets.heartbeat_sub(context, server.heartbeats, NODE_TOPIC, owner, s),
+            lambda security: sockets.heartbeat_sub(context, server.heartbeats, NODE_TOPIC, server_principal, security),
             [],
         ),
-        (authorization.BATCHES, server.http, lambda s: sockets.batch_sub(context, server.batches, owner, s), []),
-        (authorization.BEACONS, server.http, lambda s: sockets.beacon_sub(context, server.beacons, owner, s), []),
+        (
+            authorization.BATCHES,
+            server.http,
+            lambda security: sockets.batch_sub(context, server.batches, server_principal, security),
+            [],
+        ),
+        (
+            authorization.BEACONS,
+            server.http,
+            lambda security: sockets.beacon_sub(context, server.beacons, server_principal, security),
+            [],
+        ),
     ]
     with ExitStack() as stack:
         poller = zmq.Poller()
-        probed: dict[Socket, tuple[str, str]] = {}
+        probes_by_socket: dict[Socket, tuple[str, str]] = {}
         for listener, http, connect, frames in probes:
             socket = connect(client)
             stack.callback(socket.close)
             poller.register(socket, zmq.POLLIN)
-            probed[socket] = listener, http
+            probes_by_socket[socket] = listener, http
             if frames:
                 with suppress(zmq.Again):  # a socket that is not connected refuses to send
                     socket.send_multipart(frames, zmq.NOBLOCK)
-        answered: set[Socket] = set()
+        answered_sockets: set[Socket] = set()
         until_us = read_clock().boot_us + PATIENCE_US
         while read_clock().boot_us < until_us:
-            answered |= {socket for socket, _ in poller.poll(POLL_MS)}
-        return [PortProbeResult(listener, http, socket in answered) for socket, (listener, http) in probed.items()]
+            answered_sockets |= {socket for socket, _ in poller.poll(POLL_MS)}
+        return [
+            PortProbeResult(listener, http, socket in answered_sockets)
+            for socket, (listener, http) in probes_by_socket.items()
+        ]

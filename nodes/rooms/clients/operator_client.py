@@ -128,42 +128,45 @@ def payload_of(request: Request) -> bytes:
 def _send_with_retries(
     servers: Sequence[_ServerConnection], request: Request, within_us: int
 ) -> ServerReply | ProposalReply | NoReply:
-    began_us = read_clock().boot_us
+    started_us = read_clock().boot_us
     while True:
-        until_us = min(read_clock().boot_us + ROUND_US, began_us + within_us)
-        answer = _round(servers, until_us)
-        elapsed_us = read_clock().boot_us - began_us
+        until_us = min(read_clock().boot_us + ROUND_US, started_us + within_us)
+        answer = _send_round(servers, until_us)
+        elapsed_us = read_clock().boot_us - started_us
         if answer is not None:
             return (
                 ProposalReply(answer, elapsed_us) if isinstance(answer, Proposal) else ServerReply(answer, elapsed_us)
             )
-        is_over = elapsed_us + int(PAUSE_S * 1_000_000) + ROUND_US > within_us
-        is_over |= _final_refusal(servers) is not None
-        if is_over or all(server.should_give_up(elapsed_us) for server in servers):
+        is_final_round = elapsed_us + int(PAUSE_S * 1_000_000) + ROUND_US > within_us
+        is_final_round |= _final_refusal(servers) is not None
+        if is_final_round or all(server.should_give_up(elapsed_us) for server in servers):
             return _failure_reply(servers, request, elapsed_us)
         with interruptible():
             time.sleep(PAUSE_S)
 
 
-def _round(servers: Sequence[_ServerConnection], until_us: int) -> ServerAnswer | None:
+def _send_round(servers: Sequence[_ServerConnection], until_us: int) -> ServerAnswer | None:
     """Send to all servers and return the first answer other than UNAVAILABLE, or None on timeout.
 
     `until_us` is in µs since boot. Servers that reply UNAVAILABLE or reject the key are not waited for.
     """
     poller = zmq.Poller()
     for server in servers:
-        server.ask()
+        server.send_request()
         poller.register(server.socket, zmq.POLLIN)
         poller.register(server.events, zmq.POLLIN)
-    waiting = set(servers)
-    while not all(server.is_refused for server in waiting) and (left_us := until_us - read_clock().boot_us) > 0:
+    pending_servers = set(servers)
+    while (
+        not all(server.is_refused for server in pending_servers)
+        and (remaining_us := until_us - read_clock().boot_us) > 0
+    ):
         with interruptible():
-            ready = dict(poller.poll(-(-left_us // 1_000)))
+            ready_sockets = dict(poller.poll(-(-remaining_us // 1_000)))
         for server in servers:
             server.monitor.read_connection_events()
-            if server.socket in ready:
+            if server.socket in ready_sockets:
                 poller.unregister(server.socket)
-                waiting.discard(server)
+                pending_servers.discard(server)
                 answer = server.receive_answer()
                 if answer is not None and (not isinstance(answer, Res) or answer.status != UNAVAILABLE):
                     return answer
@@ -185,10 +188,10 @@ def _failure_reply(servers: Sequence[_ServerConnection], request: Request, elaps
     if (refusal := _final_refusal(servers)) is not None:
         return ServerReply(refusal, elapsed_us)
     answers = [server.answer for server in servers if isinstance(server.answer, Res)]
-    if refusing := [server.label for server in servers if server.is_refused]:
+    if rejecting_servers := [server.label for server in servers if server.is_refused]:
         outcome = "nothing was changed" if answers else "the request was not sent"
-        sentence = f"{' and '.join(refusing)} rejected this client's key; {outcome}"
-        return ServerReply(Res(request.transaction_id, UNAVAILABLE, NOT_LET_IN, sentence), elapsed_us)
+        reason = f"{' and '.join(rejecting_servers)} rejected this client's key; {outcome}"
+        return ServerReply(Res(request.transaction_id, UNAVAILABLE, NOT_LET_IN, reason), elapsed_us)
     if answers:
         return ServerReply(answers[-1], elapsed_us)
     return ServerReply(not_reached(request.transaction_id, [server.label for server in servers]), elapsed_us)
@@ -201,9 +204,7 @@ class _ServerConnection:
     server's latest answer; all earlier ones were UNAVAILABLE.
     """
 
-    def __init__(
-        self, name: str, endpoint: str, request: Request, context: Context, security: SocketSecurity
-    ) -> None:
+    def __init__(self, name: str, endpoint: str, request: Request, context: Context, security: SocketSecurity) -> None:
         self._principal, self._endpoint = principals.server(name), endpoint
         self._request, self._context, self._security = request, context, security
         self._payload = payload_of(request)
@@ -230,14 +231,12 @@ class _ServerConnection:
             return elapsed_us >= THERE_WITHIN_US
         return self.is_refused and elapsed_us >= REFUSED_US
 
-    def ask(self) -> None:
+    def send_request(self) -> None:
         """Send the request on a new connection, unless it is still queued for a connection in progress."""
         if self._is_open and not self.monitor.was_let_in and not self._is_answered:
             return
         self.disconnect()
-        self.socket, self.events = sockets.watched_req(
-            self._context, self._endpoint, self._principal, self._security
-        )
+        self.socket, self.events = sockets.watched_req(self._context, self._endpoint, self._principal, self._security)
         self.monitor, self._is_open, self._is_answered = AuthMonitor(self.events), True, False
         self.socket.send(self._payload, zmq.NOBLOCK)
 

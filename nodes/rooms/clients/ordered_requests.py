@@ -33,7 +33,7 @@ A faculty that is still processing them recognizes them as duplicates.
 
 class _SentRequest(NamedTuple):
     position: int
-    began_us: int
+    started_us: int
 
 
 def ask_in_order(
@@ -102,13 +102,13 @@ class _OrderedPipeline:
     def deadline(self) -> int:
         if not self._in_flight:
             return 0
-        began_us = self._oldest.began_us
-        return min(began_us + self._answer_us, max(began_us, self._connected_us) + SILENT_US)
+        started_us = self._oldest.started_us
+        return min(started_us + self._answer_us, max(started_us, self._connected_us) + SILENT_US)
 
     def on_turn(self, now: ClockReading) -> None:
         """Expire overdue requests, resend those that may be lost, and send as many new ones as allowed."""
-        for transaction_id, (position, began_us) in list(self._in_flight.items()):
-            if now.boot_us >= began_us + self._answer_us:
+        for transaction_id, (position, started_us) in list(self._in_flight.items()):
+            if now.boot_us >= started_us + self._answer_us:
                 self._handle_result(self._requests[position].faculty.id, Res(transaction_id, UNKNOWN))
         if self._in_flight and now.boot_us >= self.deadline():
             self._disconnect()
@@ -122,7 +122,7 @@ class _OrderedPipeline:
         if self._should_continue and not self._to_retry:
             for position in self._queue.take():
                 self._tries[position] += 1
-                self._in_flight[_id_of(self._requests[position])] = _SentRequest(position, now.boot_us)
+                self._in_flight[_transaction_id_of(self._requests[position])] = _SentRequest(position, now.boot_us)
                 self._send(self._requests[position])
         if not self._in_flight:
             self.loop.stop()
@@ -132,8 +132,8 @@ class _OrderedPipeline:
         self._disconnect()
         self.loop.close()
 
-    def _send(self, pending: RequestToSend) -> None:
-        faculty = pending.faculty
+    def _send(self, request_to_send: RequestToSend) -> None:
+        faculty = request_to_send.faculty
         socket = self._sockets.get(faculty.id)
         if socket is None:
             security = self._security_of(faculty.id)
@@ -141,7 +141,7 @@ class _OrderedPipeline:
             socket = sockets.request_line(self._context, faculty.endpoint, peer, security)
             self._sockets[faculty.id] = socket
             self.loop.register(socket, partial(self._on_ready, faculty.id, socket))
-        sockets.send_parts(socket, b"", wire.encode(pending.request, Encoding.MSGPACK))
+        sockets.send_parts(socket, b"", wire.encode(request_to_send.request, Encoding.MSGPACK))
 
     def _disconnect(self) -> None:
         for socket in self._sockets.values():
@@ -156,21 +156,23 @@ class _OrderedPipeline:
                     self._handle_result(faculty_id, message)
 
     def _handle_result(self, faculty_id: int, res: Res) -> None:
-        sent = self._in_flight.pop(res.transaction_id, None)
-        if sent is None:
+        sent_request = self._in_flight.pop(res.transaction_id, None)
+        if sent_request is None:
             return  # a duplicate reply to a resent request
-        self._queue.finish(sent.position)
+        self._queue.finish(sent_request.position)
         if res.status == UNKNOWN:
-            self._in_doubt.add(sent.position)
-        elif res.status == UNAVAILABLE and sent.position in self._in_doubt:
+            self._in_doubt.add(sent_request.position)
+        elif res.status == UNAVAILABLE and sent_request.position in self._in_doubt:
             res = Res(res.transaction_id, UNKNOWN, None, res.reason)  # an earlier attempt may have succeeded
         is_retryable = res.status in (UNKNOWN, UNAVAILABLE) and res.code not in NOT_RETRIED
-        if is_retryable and self._should_continue and self._tries[sent.position] < ASKS_MAX:
-            self._to_retry.append(sent.position)
+        if is_retryable and self._should_continue and self._tries[sent_request.position] < ASKS_MAX:
+            self._to_retry.append(sent_request.position)
         elif not self._on_result(faculty_id, res):
             self._should_continue = False
 
 
-def _id_of(pending: RequestToSend) -> str:
-    assert pending.request.transaction_id is not None, "a request needs a transaction id so that it can be retried"
-    return pending.request.transaction_id
+def _transaction_id_of(request_to_send: RequestToSend) -> str:
+    assert request_to_send.request.transaction_id is not None, (
+        "a request needs a transaction id so that it can be retried"
+    )
+    return request_to_send.request.transaction_id

@@ -112,9 +112,9 @@ class RequestRetryState:
     ) -> None:
         self.transaction_id = str(uuid4()) if request.transaction_id is None else request.transaction_id
         self.payload = wire.encode(request._replace(transaction_id=self.transaction_id), encoding)
-        self._limit = limit
-        self._limit_us = limit.us
-        self._began_us = now_us
+        self._timeout = limit
+        self._timeout_us = limit.us
+        self._started_us = now_us
         self._attempts = 0
 
     def next_attempt(self) -> int | None:
@@ -122,19 +122,23 @@ class RequestRetryState:
         if self._attempts == ATTEMPTS_MAX:
             return None
         self._attempts += 1
-        first_us = self._limit_us // 2
-        return self._began_us + first_us + (self._limit_us - first_us) * (self._attempts - 1) // (ATTEMPTS_MAX - 1)
+        first_attempt_us = self._timeout_us // 2
+        return (
+            self._started_us
+            + first_attempt_us
+            + (self._timeout_us - first_attempt_us) * (self._attempts - 1) // (ATTEMPTS_MAX - 1)
+        )
 
     def on_payload(self, payload: bytes, now_us: int) -> ProgramReply | None:
         """Decode the reply to the current attempt. Return None if it has no result for this transaction."""
         for message in wire.decode_answers(payload).messages:
             if isinstance(message, Res) and message.transaction_id == self.transaction_id:
-                elapsed_us = now_us - self._began_us
-                self._limit.observe(elapsed_us)
-                return ProgramReply(self._in_doubt(message), elapsed_us, self._attempts)
+                elapsed_us = now_us - self._started_us
+                self._timeout.observe(elapsed_us)
+                return ProgramReply(self._mark_unknown_after_retry(message), elapsed_us, self._attempts)
         return None
 
-    def _in_doubt(self, res: Res) -> Res:
+    def _mark_unknown_after_retry(self, res: Res) -> Res:
         """Change the status UNAVAILABLE (not executed) to UNKNOWN (possibly executed) if there was an earlier attempt.
 
         UNAVAILABLE covers only the attempt it answers. An earlier one may have been accepted before the faculty
@@ -142,23 +146,23 @@ class RequestRetryState:
         """
         if res.status != UNAVAILABLE or self._attempts == 1:
             return res
-        sentence = "an earlier attempt got no reply and may have been processed; retry with the same transaction id"
-        return Res(res.transaction_id, UNKNOWN, None, f"{sentence}; {res.reason}" if res.reason else sentence)
+        reason = "an earlier attempt got no reply and may have been processed; retry with the same transaction id"
+        return Res(res.transaction_id, UNKNOWN, None, f"{reason}; {res.reason}" if res.reason else reason)
 
     def not_let_in(self, sentence: str, now_us: int) -> ProgramReply:
         """Return the result for a rejected key, with `sentence` as the reason. The request was not sent."""
         res = Res(self.transaction_id, UNAVAILABLE, NOT_LET_IN, sentence)
-        return ProgramReply(res, now_us - self._began_us, self._attempts)
+        return ProgramReply(res, now_us - self._started_us, self._attempts)
 
     def not_reached(self, called: str, now_us: int) -> ProgramReply:
         """Return the result for a faculty that no attempt could connect to. The request was not sent."""
-        self._limit.missed()
-        return ProgramReply(not_reached(self.transaction_id, [called]), now_us - self._began_us, self._attempts)
+        self._timeout.missed()
+        return ProgramReply(not_reached(self.transaction_id, [called]), now_us - self._started_us, self._attempts)
 
     def give_up(self, now_us: int) -> NoAnswer:
         """Record a timeout and return the result for a request whose attempts all went unanswered."""
-        self._limit.missed()
-        return NoAnswer(self.transaction_id, now_us - self._began_us, self._attempts)
+        self._timeout.missed()
+        return NoAnswer(self.transaction_id, now_us - self._started_us, self._attempts)
 
 
 def ask(
@@ -177,24 +181,36 @@ def ask(
     faculty rejects the key of `security`, or NOT_REACHED if nothing is listening. NOT_REACHED is also returned at the
     timeout if no handshake ever succeeded.
     """
-    began_us = read_clock().boot_us
-    asking = RequestRetryState(request, limit, began_us, encoding)
+    started_us = read_clock().boot_us
+    retry_state = RequestRetryState(request, limit, started_us, encoding)
     was_let_in = was_there = False
-    in_doubt = None
-    while (until_us := asking.next_attempt()) is not None:
-        there_by_us = None if was_there else began_us + THERE_WITHIN_US
-        attempted = attempt(faculty, endpoint, asking.payload, until_us, context, security, there_by_us)
-        reply = asking.on_payload(attempted.answer, attempted.ended_us) if attempted.answer is not None else None
+    unknown_reply = None
+    while (until_us := retry_state.next_attempt()) is not None:
+        there_by_us = None if was_there else started_us + THERE_WITHIN_US
+        attempt_result = attempt(
+            faculty,
+            endpoint,
+            retry_state.payload,
+            until_us,
+            context=context,
+            security=security,
+            there_by_us=there_by_us,
+        )
+        reply = (
+            retry_state.on_payload(attempt_result.answer, attempt_result.ended_us)
+            if attempt_result.answer is not None
+            else None
+        )
         if reply is not None and reply.res.status != UNKNOWN:
             return reply
-        in_doubt = reply or in_doubt
-        was_let_in |= attempted.was_let_in
-        was_there |= attempted.was_there
-        if attempted.is_refused and not was_let_in:
-            sentence = f"{faculty} at {endpoint} rejected this client's key; the request was not sent"
-            return asking.not_let_in(sentence, attempted.ended_us)
-        if not was_there and attempted.ended_us >= began_us + THERE_WITHIN_US:
+        unknown_reply = reply or unknown_reply
+        was_let_in |= attempt_result.was_let_in
+        was_there |= attempt_result.was_there
+        if attempt_result.is_refused and not was_let_in:
+            reason = f"{faculty} at {endpoint} rejected this client's key; the request was not sent"
+            return retry_state.not_let_in(reason, attempt_result.ended_us)
+        if not was_there and attempt_result.ended_us >= started_us + THERE_WITHIN_US:
             break
     if not was_let_in:
-        return asking.not_reached(f"{faculty} at {endpoint}", read_clock().boot_us)
-    return in_doubt or asking.give_up(read_clock().boot_us)
+        return retry_state.not_reached(f"{faculty} at {endpoint}", read_clock().boot_us)
+    return unknown_reply or retry_state.give_up(read_clock().boot_us)

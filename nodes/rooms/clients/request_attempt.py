@@ -47,25 +47,25 @@ def attempt(
     """
     socket, events = sockets.watched_req(context, endpoint, faculty, security)
     monitor, answer = AuthMonitor(events), None
-    refused_us = read_clock().boot_us + REFUSED_US
+    rejection_deadline_us = read_clock().boot_us + REFUSED_US
     poller = zmq.Poller()
     poller.register(socket, zmq.POLLIN)
     poller.register(events, zmq.POLLIN)
     try:
         socket.send(payload, zmq.NOBLOCK)
         while answer is None:
-            due_us = until_us
+            deadline_us = until_us
             if monitor.is_refused:
-                due_us = min(until_us, refused_us)
+                deadline_us = min(until_us, rejection_deadline_us)
             elif there_by_us is not None and not monitor.was_there:
-                due_us = min(until_us, there_by_us)
-            left_ms = -(-(due_us - read_clock().boot_us) // 1_000)
+                deadline_us = min(until_us, there_by_us)
+            remaining_ms = -(-(deadline_us - read_clock().boot_us) // 1_000)
             with interruptible():
-                ready = dict(poller.poll(max(left_ms, 0)))
+                ready_sockets = dict(poller.poll(max(remaining_ms, 0)))
             monitor.read_connection_events()
-            if socket in ready:
+            if socket in ready_sockets:
                 answer = socket.recv(zmq.NOBLOCK)
-            elif left_ms <= 0 or monitor.was_cut_off:
+            elif remaining_ms <= 0 or monitor.was_cut_off:
                 break
         ended_us = read_clock().boot_us
     finally:

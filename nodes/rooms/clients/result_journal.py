@@ -42,28 +42,30 @@ class ResultJournal:
         self.statuses[res.status] += 1
         receipt = res.receipt
         if res.status == INVALID:
-            self._contradict(faculty_id, res, "a valid request was rejected as invalid")
+            self._record_contradiction(faculty_id, res, "a valid request was rejected as invalid")
         if receipt is None:
             return
         self.spans.append(RequestSpan(began_us, ended_us, receipt.seq))
         if res.status == ACCEPTED:
             rooms = res.classrooms, res.labs, res.mobile
-            seen = ObservedAllocation(res.transaction_id, faculty_id, receipt.seq, receipt.hash, *rooms, receipt.epoch)
-            self.accepted.append(seen)
+            observation = ObservedAllocation(
+                res.transaction_id, faculty_id, receipt.seq, receipt.hash, *rooms, receipt.epoch
+            )
+            self.accepted.append(observation)
         if self._awaited_epoch is not None and receipt.epoch > self._awaited_epoch and self.new_result is None:
             self.new_result = FirstResultOfEpoch(receipt.epoch, ended_us)
 
     def saw_again(self, faculty_id: int, first: Res, second: Res) -> None:
         """Record a contradiction if a repeated request returned a different result than the first time."""
-        if not _same(first, second):
-            self._contradict(faculty_id, second, f"differs from the first result ({first.status})")
+        if not _is_same_result(first, second):
+            self._record_contradiction(faculty_id, second, f"differs from the first result ({first.status})")
 
-    def _contradict(self, faculty_id: int, res: Res, why: str) -> None:
+    def _record_contradiction(self, faculty_id: int, res: Res, problem: str) -> None:
         """Record a reply that the client should never have received."""
-        self.contradictions.append(f"faculty {faculty_id}, {res.transaction_id}: {why}: {res.status} {res.reason}")
+        self.contradictions.append(f"faculty {faculty_id}, {res.transaction_id}: {problem}: {res.status} {res.reason}")
 
 
-def _same(first: Res, second: Res) -> bool:
+def _is_same_result(first: Res, second: Res) -> bool:
     """Return whether two results are equal, ignoring how many nodes store their event, which can change over time."""
     if first.receipt is None or second.receipt is None:
         return first == second

@@ -35,7 +35,7 @@ class SendQueue:
         keeps_order: Callable[[FacultyConfig], bool],
     ) -> None:
         self._requests, self._at_once_max, self._keeps_order = requests, at_once_max, keeps_order
-        self._slots = [_slots_of(pending.request) for pending in requests]
+        self._slots = [_slots_of(request_to_send.request) for request_to_send in requests]
         self._waiting = deque(range(len(requests)))
         self._in_flight: dict[int, int] = {}
         """The value of `at_once_max` for each request in flight, as it was when the request was sent."""
@@ -46,32 +46,33 @@ class SendQueue:
         A request waits while it overlaps an earlier waiting request, or one in flight that it could overtake. Replies
         are matched by transaction id, so requests that share one are never in flight together.
         """
-        taken: list[int] = []
-        blocked: list[int] = []
+        positions_to_send: list[int] = []
+        blocked_positions: list[int] = []
         blocked_slots, limit = 0, min(self._in_flight.values(), default=len(self._requests))
         busy_slots = defaultdict[int, int](int)
         busy_ids = {self._requests[position].request.transaction_id for position in self._in_flight}
         for position in self._in_flight:
             busy_slots[self._requests[position].faculty.id] |= self._slots[position]
-        while self._waiting and len(blocked) < LOOKAHEAD and blocked_slots != _WHOLE_WEEK:
-            pending, slots = self._requests[self._waiting[0]], self._slots[self._waiting[0]]
-            own_limit = self._at_once_max(pending)
-            if len(self._in_flight) >= min(limit, own_limit) or pending.request.transaction_id in busy_ids:
+        while self._waiting and len(blocked_positions) < LOOKAHEAD and blocked_slots != _WHOLE_WEEK:
+            request_to_send, slots = self._requests[self._waiting[0]], self._slots[self._waiting[0]]
+            request_limit = self._at_once_max(request_to_send)
+            if len(self._in_flight) >= min(limit, request_limit) or request_to_send.request.transaction_id in busy_ids:
                 break
             position = self._waiting.popleft()
             if slots & blocked_slots or any(
-                slots & busy and not (faculty_id == pending.faculty.id and self._keeps_order(pending.faculty))
-                for faculty_id, busy in busy_slots.items()
+                slots & faculty_slots
+                and not (faculty_id == request_to_send.faculty.id and self._keeps_order(request_to_send.faculty))
+                for faculty_id, faculty_slots in busy_slots.items()
             ):
-                blocked.append(position)
+                blocked_positions.append(position)
                 blocked_slots |= slots
             else:
-                taken.append(position)
-                self._in_flight[position], limit = own_limit, min(limit, own_limit)
-                busy_slots[pending.faculty.id] |= slots
-                busy_ids.add(pending.request.transaction_id)
-        self._waiting.extendleft(reversed(blocked))
-        return taken
+                positions_to_send.append(position)
+                self._in_flight[position], limit = request_limit, min(limit, request_limit)
+                busy_slots[request_to_send.faculty.id] |= slots
+                busy_ids.add(request_to_send.request.transaction_id)
+        self._waiting.extendleft(reversed(blocked_positions))
+        return positions_to_send
 
     def finish(self, position: int) -> None:
         """Record that a request is no longer in flight."""

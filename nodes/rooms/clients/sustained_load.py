@@ -85,11 +85,11 @@ class _TermNames:
 
     def __init__(self, prefix: str) -> None:
         self._prefix = prefix
-        self._begun = 0
+        self._started_count = 0
 
     def current(self) -> str:
-        self._begun += 1
-        return f"{self._prefix}-{self._begun // TERM_TRANSACTIONS % TERMS_MAX}"
+        self._started_count += 1
+        return f"{self._prefix}-{self._started_count // TERM_TRANSACTIONS % TERMS_MAX}"
 
 
 class RequestPacer:
@@ -100,21 +100,21 @@ class RequestPacer:
 
     def __init__(self, journal: ResultJournal, rest_us: int) -> None:
         self._journal = journal
-        self._rest_us = rest_us
-        self._rushed_until_begun = 0
+        self._pause_us = rest_us
+        self._unpaced_until_count = 0
 
     def rush(self, count: int) -> None:
         """Skip all pauses until `count` more transactions have started."""
-        self._rushed_until_begun = self._journal.begun + count
+        self._unpaced_until_count = self._journal.begun + count
 
     def next_us(self, now: ClockReading) -> int:
         """Return when a client that starts a transaction now may start its next one, in µs since boot."""
-        rests = self._journal.begun >= self._rushed_until_begun
-        return now.boot_us + (self._rest_us if rests else 0)
+        should_pause = self._journal.begun >= self._unpaced_until_count
+        return now.boot_us + (self._pause_us if should_pause else 0)
 
 
 class _LoadClient(Protocol):
-    wants_more: bool
+    is_generating: bool
 
     @property
     def in_flight(self) -> int: ...
@@ -130,7 +130,7 @@ class _LoadContext(NamedTuple):
     config: ClusterConfig
     terms: _TermNames
     journal: ResultJournal
-    pace: RequestPacer
+    pacer: RequestPacer
     rng: random.Random
 
 
@@ -150,17 +150,23 @@ class SustainedLoad:
         self._loop = Loop()
         self._context = sockets.context()
         self.journal = ResultJournal()
-        self._pace = RequestPacer(self.journal, rest_ms * 1_000)
-        shared = _LoadContext(
-            self._loop, self._context, config, _TermNames(f"load-{seed}"), self.journal, self._pace, random.Random(seed)
+        self._pacer = RequestPacer(self.journal, rest_ms * 1_000)
+        load = _LoadContext(
+            self._loop,
+            self._context,
+            config,
+            _TermNames(f"load-{seed}"),
+            self.journal,
+            self._pacer,
+            random.Random(seed),
         )
         self._clients: list[_LoadClient] = [
-            _LoadProgram(shared, faculty, f"{faculty.name} {number}", list(Encoding)[number % 2])
+            _LoadProgram(load, faculty, f"{faculty.name} {number}", list(Encoding)[number % 2])
             for faculty in config.faculties
             for number in range(programs)
         ]
         self._clients += [
-            _DirectClient(shared, config, FIRST_CLIENT_ID + number, list(Encoding)[number % 2], window)
+            _DirectClient(load, config, FIRST_CLIENT_ID + number, list(Encoding)[number % 2], window)
             for number in range(clients)
         ]
         self._failure: Exception | None = None
@@ -182,12 +188,12 @@ class SustainedLoad:
 
     def rush(self, count: int) -> None:
         """Skip all pauses until `count` more transactions have started. A count of 0 restores the pauses."""
-        self._pace.rush(count)
+        self._pacer.rush(count)
 
     def drain(self) -> None:
         """Stop starting transactions. Those in flight continue until they have results."""
         for client in self._clients:
-            client.wants_more = False
+            client.is_generating = False
 
     def close(self) -> None:
         """Stop the thread and close all sockets."""
@@ -215,35 +221,35 @@ class SustainedLoad:
 class _LoadProgram:
     """A simulated academic program that sends transactions to its faculty one at a time, over a REQ socket."""
 
-    def __init__(self, shared: _LoadContext, faculty: FacultyConfig, name: str, encoding: Encoding) -> None:
-        self._shared = shared
+    def __init__(self, load: _LoadContext, faculty: FacultyConfig, name: str, encoding: Encoding) -> None:
+        self._load = load
         self._faculty = faculty
         self._name = name
         self._encoding = encoding
         self._request: ProgramRequest | None = None
-        self._began_us = 0
-        self._first: Res | None = None
-        self._security = security_of(shared.config, principals.program(faculty.id))
+        self._started_us = 0
+        self._first_result: Res | None = None
+        self._security = security_of(load.config, principals.program(faculty.id))
         self._socket: Socket | None = None
         self._retry_us = self._next_us = 0
-        self.wants_more = True
+        self.is_generating = True
 
     @property
     def in_flight(self) -> int:
         return int(self._request is not None)
 
     def on_turn(self, now: ClockReading) -> None:
-        if self._request is None and self.wants_more and now.boot_us >= self._next_us:
-            self._request = ProgramRequest(self._name, 1, 0, self._shared.terms.current(), str(uuid4()))
-            self._began_us, self._retry_us = now.boot_us, 0
-            self._shared.journal.begun += 1
-            self._next_us = self._shared.pace.next_us(now)
+        if self._request is None and self.is_generating and now.boot_us >= self._next_us:
+            self._request = ProgramRequest(self._name, 1, 0, self._load.terms.current(), str(uuid4()))
+            self._started_us, self._retry_us = now.boot_us, 0
+            self._load.journal.begun += 1
+            self._next_us = self._load.pacer.next_us(now)
         if self._request is not None and now.boot_us >= self._retry_us:
             self._send(self._request, now)
 
     def close(self) -> None:
         if self._socket is not None:
-            self._shared.loop.unregister(self._socket)
+            self._load.loop.unregister(self._socket)
             self._socket.close()
             self._socket = None
 
@@ -253,10 +259,8 @@ class _LoadProgram:
         if self._socket is None or not self._socket.poll(0, zmq.POLLOUT):
             self.close()
             faculty = principals.faculty(self._faculty.id)
-            self._socket = sockets.request_req(
-                self._shared.context, self._faculty.endpoint, faculty, self._security
-            )
-            self._shared.loop.register(self._socket, self._on_ready)
+            self._socket = sockets.request_req(self._load.context, self._faculty.endpoint, faculty, self._security)
+            self._load.loop.register(self._socket, self._on_ready)
         self._socket.send(wire.encode(request, self._encoding), zmq.NOBLOCK)
 
     def _on_ready(self, now: ClockReading) -> None:
@@ -275,14 +279,14 @@ class _LoadProgram:
             raise LoadRefused(res)
         if res.status in (UNAVAILABLE, UNKNOWN):
             self._retry_us = now.boot_us + PAUSE_US
-        elif self._first is None:
-            self._shared.journal.saw(self._faculty.id, res, self._began_us)
-            self._first, self._retry_us = res, now.boot_us
-            if self._shared.rng.random() >= REPEAT_SHARE:
-                self._request = self._first = None
+        elif self._first_result is None:
+            self._load.journal.saw(self._faculty.id, res, self._started_us)
+            self._first_result, self._retry_us = res, now.boot_us
+            if self._load.rng.random() >= REPEAT_SHARE:
+                self._request = self._first_result = None
         else:
-            self._shared.journal.saw_again(self._faculty.id, self._first, res)
-            self._request = self._first = None
+            self._load.journal.saw_again(self._faculty.id, self._first_result, res)
+            self._request = self._first_result = None
 
 
 @dataclass(slots=True)
@@ -298,71 +302,77 @@ class _DirectClient:
     """A load client that bypasses the faculties, sending batched requests to the active server over a DEALER socket."""
 
     def __init__(
-        self, shared: _LoadContext, config: ClusterConfig, faculty_id: int, encoding: Encoding, window: int
+        self, load: _LoadContext, config: ClusterConfig, faculty_id: int, encoding: Encoding, window: int
     ) -> None:
-        self._shared = shared
+        self._load = load
         self._window = window
         self._one_round_trip = config.uses_one_round_trip
         self._faculty_id = faculty_id
         self._encoding = encoding
         self._transactions: dict[str, _LoadTransaction] = {}
         self._dealers: dict[str, Socket] = {}
-        self._beats: list[Socket] = []
-        self._active, self._epoch = config.preferred, 0
+        self._heartbeat_sockets: list[Socket] = []
+        self._active_server, self._epoch = config.preferred, 0
         security = security_of(config, principals.faculty(faculty_id))
         for server in config.servers:
             peer = principals.server(server.name)
-            dealer = sockets.request_dealer(shared.context, server.requests, peer, security)
-            beats = sockets.heartbeat_sub(shared.context, server.heartbeats, NODE_TOPIC, peer, security)
-            shared.loop.register(dealer, partial(self._on_ready, dealer))
-            shared.loop.register(beats, partial(self._on_beats, beats))
+            dealer = sockets.request_dealer(load.context, server.requests, peer, security)
+            heartbeat_socket = sockets.heartbeat_sub(load.context, server.heartbeats, NODE_TOPIC, peer, security)
+            load.loop.register(dealer, partial(self._on_ready, dealer))
+            load.loop.register(heartbeat_socket, partial(self._on_heartbeats, heartbeat_socket))
             self._dealers[server.name] = dealer
-            self._beats.append(beats)
+            self._heartbeat_sockets.append(heartbeat_socket)
         self._next_us = 0
-        self.wants_more = True
+        self.is_generating = True
 
     @property
     def in_flight(self) -> int:
         return len(self._transactions)
 
     def on_turn(self, now: ClockReading) -> None:
-        if self.wants_more and now.boot_us >= self._next_us:
+        if self.is_generating and now.boot_us >= self._next_us:
             self._fill(now)
-        due = [tx for tx in self._transactions.values() if now.boot_us - tx.sent_us >= PATIENCE_US]
-        if not due:
+        due_transactions = [
+            transaction
+            for transaction in self._transactions.values()
+            if now.boot_us - transaction.sent_us >= PATIENCE_US
+        ]
+        if not due_transactions:
             return
-        messages = [wire.encode(tx.answer or tx.reserve, self._encoding) for tx in due]
+        messages = [
+            wire.encode(transaction.answer or transaction.reserve, self._encoding) for transaction in due_transactions
+        ]
         with contextlib.suppress(zmq.Again):  # not connected; retry in the next iteration
             for payload in join(messages, self._encoding):
-                self._dealers[self._active].send_multipart((b"", payload), zmq.NOBLOCK)
-            for tx in due:
-                tx.sent_us = now.boot_us
+                self._dealers[self._active_server].send_multipart((b"", payload), zmq.NOBLOCK)
+            for transaction in due_transactions:
+                transaction.sent_us = now.boot_us
 
     def _fill(self, now: ClockReading) -> None:
         while len(self._transactions) < self._window:
             reserve = Reserve(
-                str(uuid4()), self._faculty_id, "Load", 1, "Load", self._shared.terms.current(), CLASSROOMS, LABS,
-                accept=self._one_round_trip and self._shared.rng.random() < ACCEPT_SHARE,
+                str(uuid4()), self._faculty_id, "Load", 1, "Load", self._load.terms.current(), CLASSROOMS, LABS,
+                accept=self._one_round_trip and self._load.rng.random() < ACCEPT_SHARE,
             )  # fmt: skip
             self._transactions[reserve.transaction_id] = _LoadTransaction(reserve, now.boot_us)
-            self._shared.journal.begun += 1
-        self._next_us = self._shared.pace.next_us(now)
+            self._load.journal.begun += 1
+        self._next_us = self._load.pacer.next_us(now)
 
     def close(self) -> None:
-        for socket in (*self._dealers.values(), *self._beats):
-            self._shared.loop.unregister(socket)
+        for socket in (*self._dealers.values(), *self._heartbeat_sockets):
+            self._load.loop.unregister(socket)
             socket.close()
 
-    def _on_beats(self, beats: Socket, now: ClockReading) -> None:
-        for frames in drain(beats):
-            beat = decode_node_beat(frames[0])
-            if beat is None or not beat.active or beat.epoch <= self._epoch:
+    def _on_heartbeats(self, heartbeat_socket: Socket, now: ClockReading) -> None:
+        for frames in drain(heartbeat_socket):
+            heartbeat = decode_node_beat(frames[0])
+            if heartbeat is None or not heartbeat.active or heartbeat.epoch <= self._epoch:
                 continue
-            self._epoch = beat.epoch
-            if beat.node != self._active:
-                self._active = beat.node
-                for tx in self._transactions.values():
-                    tx.sent_us = 0
+            self._epoch = heartbeat.epoch
+            if heartbeat.node != self._active_server:
+                self._active_server = heartbeat.node
+                for transaction in self._transactions.values():
+                    transaction.sent_us = 0
 
     def _on_ready(self, dealer: Socket, now: ClockReading) -> None:
         for frames in drain(dealer):
@@ -370,20 +380,20 @@ class _DirectClient:
                 if isinstance(message, Proposal | Res) and message.transaction_id in self._transactions:
                     self._handle_reply(self._transactions[message.transaction_id], message, now)
 
-    def _handle_reply(self, tx: _LoadTransaction, message: Proposal | Res, now: ClockReading) -> None:
+    def _handle_reply(self, transaction: _LoadTransaction, message: Proposal | Res, now: ClockReading) -> None:
         if isinstance(message, Proposal):
-            if tx.answer is None:
-                accept = tx.reserve.accept if self._one_round_trip else self._shared.rng.random() < ACCEPT_SHARE
-                tx.answer, tx.sent_us = Answer(message.transaction_id, self._faculty_id, accept), 0
+            if transaction.answer is None:
+                accept = transaction.reserve.accept if self._one_round_trip else self._load.rng.random() < ACCEPT_SHARE
+                transaction.answer, transaction.sent_us = Answer(message.transaction_id, self._faculty_id, accept), 0
         elif message.code in NOT_RETRIED:
             raise LoadRefused(message)
         elif message.status == UNAVAILABLE:
             return  # retried after PATIENCE_US, or as soon as another server becomes active
-        elif tx.first is None:
-            self._shared.journal.saw(self._faculty_id, message, tx.began_us)
-            tx.first, tx.sent_us = message, 0
-            if self._shared.rng.random() >= REPEAT_SHARE:
+        elif transaction.first is None:
+            self._load.journal.saw(self._faculty_id, message, transaction.began_us)
+            transaction.first, transaction.sent_us = message, 0
+            if self._load.rng.random() >= REPEAT_SHARE:
                 del self._transactions[message.transaction_id]
         else:
-            self._shared.journal.saw_again(self._faculty_id, tx.first, message)
+            self._load.journal.saw_again(self._faculty_id, transaction.first, message)
             del self._transactions[message.transaction_id]

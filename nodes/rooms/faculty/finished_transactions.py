@@ -20,20 +20,20 @@ ENDED_MAX: Final = 20_000
 class FinishedTransaction(NamedTuple):
     """A finished request, remembered in case its transaction id is used again.
 
-    `stands` is whether the servers stored a result for it, or None if that is unknown. The other fields are copied
+    `is_stored` is whether the servers stored a result for it, or None if that is unknown. The other fields are copied
     from its `Transaction`.
     """
 
     reserve: Reserve
-    stands: bool | None
+    is_stored: bool | None
     unanswered: int
-    foreign: int
-    stood: tuple[Reserve, Receipt] | None
+    stale_refusals: int
+    stored_result: tuple[Reserve, Receipt] | None
 
     @property
-    def may_answer(self) -> bool:
+    def may_get_late_result(self) -> bool:
         """Whether its result may still arrive and be mistaken for that of a new request with the same id."""
-        return self.stands is None or (self.stands and self.unanswered > 0)
+        return self.is_stored is None or (self.is_stored and self.unanswered > 0)
 
 
 class FinishedTransactions:
@@ -41,36 +41,36 @@ class FinishedTransactions:
 
     def __init__(self) -> None:
         # A plain dict would scan past every evicted entry to find its oldest one.
-        self._unsure: OrderedDict[str, FinishedTransaction] = OrderedDict()
-        self._ended: OrderedDict[str, FinishedTransaction] = OrderedDict()
+        self._unknown_outcomes: OrderedDict[str, FinishedTransaction] = OrderedDict()
+        self._known_outcomes: OrderedDict[str, FinishedTransaction] = OrderedDict()
 
     def of(self, transaction_id: str) -> FinishedTransaction | None:
         """Return the last request with this transaction id, preferring one whose outcome is unknown."""
-        return self._unsure.get(transaction_id) or self._ended.get(transaction_id)
+        return self._unknown_outcomes.get(transaction_id) or self._known_outcomes.get(transaction_id)
 
     def is_in_doubt(self, transaction_id: str) -> bool:
         """Return whether the servers may know this id: an earlier request with it ended UNKNOWN or INVALID."""
-        ended = self._ended.get(transaction_id)
-        return transaction_id in self._unsure or (ended is not None and not ended.stands)
+        finished = self._known_outcomes.get(transaction_id)
+        return transaction_id in self._unknown_outcomes or (finished is not None and not finished.is_stored)
 
-    def end(self, transaction: Transaction, stands: bool) -> None:
-        """Record a finished transaction. `stands` is True if the servers stored a result, False if it was invalid."""
-        self._unsure.pop(transaction.reserve.transaction_id, None)
-        _remember(self._ended, ENDED_MAX, transaction, stands)
+    def end(self, transaction: Transaction, is_stored: bool) -> None:
+        """Record a finished transaction. `is_stored` is False if the servers refused it as invalid."""
+        self._unknown_outcomes.pop(transaction.reserve.transaction_id, None)
+        _remember(self._known_outcomes, ENDED_MAX, transaction, is_stored)
 
     def end_unknown(self, transaction: Transaction) -> None:
         """Record a transaction whose outcome is unknown."""
-        _remember(self._unsure, UNSURE_MAX, transaction, stands=None)
+        _remember(self._unknown_outcomes, UNSURE_MAX, transaction, is_stored=None)
 
 
 def _remember(
-    past: OrderedDict[str, FinishedTransaction], past_max: int, transaction: Transaction, stands: bool | None
+    transactions: OrderedDict[str, FinishedTransaction], size_max: int, transaction: Transaction, is_stored: bool | None
 ) -> None:
-    """Add the transaction as the newest entry, and evict the oldest if there are more than `past_max`."""
+    """Add the transaction as the newest entry, and evict the oldest if there are more than `size_max`."""
     transaction_id = transaction.reserve.transaction_id
-    past.pop(transaction_id, None)
-    past[transaction_id] = FinishedTransaction(
-        transaction.reserve, stands, transaction.unanswered, transaction.foreign, transaction.stood
+    transactions.pop(transaction_id, None)
+    transactions[transaction_id] = FinishedTransaction(
+        transaction.reserve, is_stored, transaction.unanswered, transaction.stale_refusals, transaction.stored_result
     )
-    if len(past) > past_max:
-        past.popitem(last=False)
+    if len(transactions) > size_max:
+        transactions.popitem(last=False)

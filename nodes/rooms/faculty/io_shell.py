@@ -113,28 +113,30 @@ class FacultyShell:
         self.servers = {server.name: server.requests for server in config.servers}
         self._faculty = faculty
         self._pattern = pattern
-        self.core = FacultyCore(settings_of(config, faculty), _programs_of(faculty), _draw_id)
+        self.core = FacultyCore(settings_of(config, faculty), _load_programs(faculty), _generate_id)
         self.metrics = FacultyMetrics(self.core, faculty.id, pattern, SHELL_WHYS, faculty.name)
         self.failures = FailureReporter([FRONTEND])
-        self._backlogs: ProgramQueues[PeerSession] = ProgramQueues(
+        self._program_queues: ProgramQueues[PeerSession] = ProgramQueues(
             self.core,
             config.limits,
             self.metrics.ignored,
-            lambda session: self._programs.refuse_if_revoked(session),
+            lambda session: self._listener.refuse_if_revoked(session),
             pattern,
             self.failures.contain,
         )
         self._timings = LatencyFileWriter(faculty.data)
-        self._measured: list[MeasuredResult] = []
-        self._reach = UnreachableServers(config.servers)
+        self._latency_samples: list[MeasuredResult] = []
+        self._unreachable_servers = UnreachableServers(config.servers)
         self._make_uplink = make_uplink
         self.calls = Reconnector(loop, context)
         self.endpoint = faculty.endpoint
         self._next_maintenance_us = self._core_due_us = 0
-        self._rest_us = config.timing.hb_interval_ms * config.timing.hb_liveness * 1_000 // READS_PER_SILENCE
-        self._rests_until_us: int | None = None
-        self._was_asked = False
-        self._listens = self._is_connected = False
+        self._idle_poll_interval_us = (
+            config.timing.hb_interval_ms * config.timing.hb_liveness * 1_000 // READS_PER_SILENCE
+        )
+        self._next_idle_poll_us: int | None = None
+        self._received_request = False
+        self._is_listening = self._is_connected = False
         self._listen()
         self._connect_servers()
 
@@ -142,24 +144,24 @@ class FacultyShell:
         """Open the socket that programs connect to."""
         router = sockets.request_router(self.context, self.endpoint, self.security, PROGRAMS)
         self.endpoint = sockets.bound_endpoint(router)
-        self._programs = Listener(PROGRAMS, router, self._authenticator, self.loop, self.context, self._on_programs)
+        self._listener = Listener(PROGRAMS, router, self._authenticator, self.loop, self.context, self._on_programs)
         self._listener_key = self._authenticator.key
-        self._listens = True
+        self._is_listening = True
 
     def _connect_servers(self) -> None:
         """Connect to every server's request and heartbeat endpoints."""
-        self._beats = {
+        self._heartbeat_sockets = {
             server.name: sockets.heartbeat_sub(
                 self.context, server.heartbeats, NODE_TOPIC, principals.server(server.name), self.security
             )
             for server in self._config.servers
         }
-        self._follow_beats()
+        self._watch_heartbeats()
         self.dealers = {
             name: sockets.request_dealer(self.context, endpoint, principals.server(name), self.security)
             for name, endpoint in self.servers.items()
         }
-        for socket in (*self._beats.values(), *self.dealers.values()):
+        for socket in (*self._heartbeat_sockets.values(), *self.dealers.values()):
             self.calls.keep(socket)
         self._uplink = self._make_uplink(self)
         self._is_connected = True
@@ -177,7 +179,7 @@ class FacultyShell:
             "one_round_trip": self._faculty.uses_one_round_trip,
             "endpoint": self._faculty.endpoint,
             "follows": self.core.follows,
-            "unreached": self._reach.unreached,
+            "unreached": self._unreachable_servers.unreached,
             "epoch": self.core.epoch,
             "in_flight": self.core.in_flight,
         }
@@ -185,34 +187,36 @@ class FacultyShell:
     def deadline(self) -> int:
         core_us = self.core.deadline()
         self._core_due_us = self._next_maintenance_us if core_us is None else core_us
-        next_turn_us = self._backlogs.queues.next_turn_us
-        others_us = (due_us for due_us in (next_turn_us, self._rests_until_us) if due_us is not None)
-        return min(self._core_due_us, self._next_maintenance_us, *others_us)
+        next_turn_us = self._program_queues.queues.next_turn_us
+        other_deadlines_us = (due_us for due_us in (next_turn_us, self._next_idle_poll_us) if due_us is not None)
+        return min(self._core_due_us, self._next_maintenance_us, *other_deadlines_us)
 
     def on_turn(self, now: ClockReading) -> None:
-        if self._rests_until_us is not None and now.boot_us >= self._rests_until_us:
-            self._read_beats(now)
-            self._rests_until_us = now.boot_us + self._rest_us - now.boot_us % self._rest_us
-        if self._backlogs.queues.next_turn_us is not None:
-            self._carry_out(self._backlogs.admit(now))
+        if self._next_idle_poll_us is not None and now.boot_us >= self._next_idle_poll_us:
+            self._read_heartbeats(now)
+            self._next_idle_poll_us = (
+                now.boot_us + self._idle_poll_interval_us - now.boot_us % self._idle_poll_interval_us
+            )
+        if self._program_queues.queues.next_turn_us is not None:
+            self._execute(self._program_queues.admit(now))
         if now.boot_us >= self._core_due_us:
-            self._carry_out(self.core.tick(now))
+            self._execute(self.core.tick(now))
         self._uplink.flush()
-        if self._measured:
+        if self._latency_samples:
             self._flush_timings()
         if now.boot_us >= self._next_maintenance_us:
             self._maintain_connections(now)
 
     def _maintain_connections(self, now: ClockReading) -> None:
         self._next_maintenance_us = now.boot_us + LOOK_US - now.boot_us % LOOK_US
-        self._programs.tick(now)
-        if self.is_idle and not self._was_asked and self._rests_until_us is None:
-            self._rests_until_us = now.boot_us
-            for beats in self._beats.values():
-                self.loop.unregister(beats)
-        self._was_asked = False
-        self._reach.look(self.takes, lambda server: self.core.is_heard(server, now), now.boot_us)
-        self.core.unreached = self._reach.unreached
+        self._listener.tick(now)
+        if self.is_idle and not self._received_request and self._next_idle_poll_us is None:
+            self._next_idle_poll_us = now.boot_us
+            for heartbeat_socket in self._heartbeat_sockets.values():
+                self.loop.unregister(heartbeat_socket)
+        self._received_request = False
+        self._unreachable_servers.check(self.takes, lambda server: self.core.is_heard(server, now), now.boot_us)
+        self.core.unreached = self._unreachable_servers.unreached
         self.metrics.ignored["timing_lost"] = self._timings.lost
         self.metrics.ignored["called_again"] += self.calls.tick(now)
         if self._authenticator.tick(now):
@@ -232,84 +236,86 @@ class FacultyShell:
             elif isinstance(message, InvalidMessage):
                 self.metrics.ignored["bad_field"] += 1
             else:
-                self._carry_out(self.core.on_server_message(server, message, now))
+                self._execute(self.core.on_server_message(server, message, now))
 
     def close(self) -> None:
         """Close all sockets and flush the file of latency samples."""
         self._stop_listening()
         self._disconnect_servers()
-        if self._measured:
+        if self._latency_samples:
             self._flush_timings()
         self._timings.close()
 
     @property
     def is_idle(self) -> bool:
         """Whether no program waits for an answer."""
-        return not self.core.in_flight and self._backlogs.queues.next_turn_us is None
+        return not self.core.in_flight and self._program_queues.queues.next_turn_us is None
 
     def refuse(self) -> None:
         """End all pending requests so that their programs retry, and refuse new ones."""
         self.core.in_flight_max = 0
-        self._carry_out(self.core.end(self.loop.clock()))
+        self._execute(self.core.end(self.loop.clock()))
 
     def _stop_listening(self) -> None:
-        if self._listens:
-            self._listens = False
-            self._carry_out(self.core.end(self.loop.clock()))
-            self._programs.close()
+        if self._is_listening:
+            self._is_listening = False
+            self._execute(self.core.end(self.loop.clock()))
+            self._listener.close()
 
     def _disconnect_servers(self) -> None:
         if not self._is_connected:
             return
         self._is_connected = False
         self._uplink.close()
-        if self._rests_until_us is None:
-            for beats in self._beats.values():
-                self.loop.unregister(beats)
-        for socket in (*self._beats.values(), *self.dealers.values()):
+        if self._next_idle_poll_us is None:
+            for heartbeat_socket in self._heartbeat_sockets.values():
+                self.loop.unregister(heartbeat_socket)
+        for socket in (*self._heartbeat_sockets.values(), *self.dealers.values()):
             self.calls.drop(socket)
             socket.close()
 
-    def _follow_beats(self) -> None:
+    def _watch_heartbeats(self) -> None:
         """Register the heartbeat sockets with the event loop, to read heartbeats on arrival, not periodically."""
-        self._rests_until_us = None
-        for server, beats in self._beats.items():
-            self.loop.register(beats, partial(self._on_beats, server, beats))
+        self._next_idle_poll_us = None
+        for server, heartbeat_socket in self._heartbeat_sockets.items():
+            self.loop.register(heartbeat_socket, partial(self._on_heartbeats, server, heartbeat_socket))
 
-    def _read_beats(self, now: ClockReading) -> None:
-        for server, beats in self._beats.items():
-            self._on_beats(server, beats, now)
+    def _read_heartbeats(self, now: ClockReading) -> None:
+        for server, heartbeat_socket in self._heartbeat_sockets.items():
+            self._on_heartbeats(server, heartbeat_socket, now)
 
     def _on_programs(self, now: ClockReading) -> None:
-        self._was_asked = True
-        if self._rests_until_us is not None:
-            self._follow_beats()
-            self._read_beats(now)
-        refused = self._backlogs.refused
-        for received in self._programs.messages(READ_MESSAGES_MAX):
-            if len(received.parts) != 2 or len(received.parts[0]):
+        self._received_request = True
+        if self._next_idle_poll_us is not None:
+            self._watch_heartbeats()
+            self._read_heartbeats(now)
+        refused_before = self._program_queues.refused
+        for message in self._listener.messages(READ_MESSAGES_MAX):
+            if len(message.parts) != 2 or len(message.parts[0]):
                 self.metrics.ignored["bad_frames"] += 1
                 continue
-            session, payload = received.session, received.content(1)
+            session, payload = message.session, message.content(1)
             principal = None if session.peer is None else session.peer.principal
-            speaks_for = None if principal is None else program_id_of(principal)
-            if effects := self._backlogs.on_payload(session, principal or session, speaks_for, payload, now):
-                self._carry_out(effects)
-        if self._backlogs.refused != refused:
-            self._programs.rest(now.boot_us + REST_US)
+            authorized_program_id = None if principal is None else program_id_of(principal)
+            if effects := self._program_queues.on_payload(
+                session, principal or session, authorized_program_id, payload, now
+            ):
+                self._execute(effects)
+        if self._program_queues.refused != refused_before:
+            self._listener.rest(now.boot_us + REST_US)
             self._next_maintenance_us = min(self._next_maintenance_us, now.boot_us + REST_US)
 
-    def _on_beats(self, server: str, beats: Socket, now: ClockReading) -> None:
-        for frames in drain(beats):
-            beat = decode_node_beat(frames[0]) if len(frames) == 1 else None
-            if beat is None:
+    def _on_heartbeats(self, server: str, heartbeat_socket: Socket, now: ClockReading) -> None:
+        for frames in drain(heartbeat_socket):
+            heartbeat = decode_node_beat(frames[0]) if len(frames) == 1 else None
+            if heartbeat is None:
                 self.metrics.ignored["bad_beat"] += 1
-            elif beat.node != server:  # a server may only report about itself (A18)
+            elif heartbeat.node != server:  # a server may only report about itself (A18)
                 self.metrics.ignored["not_its_own"] += 1
-            elif effects := self.core.on_beat(beat, now):
-                self._carry_out(effects)
+            elif effects := self.core.on_beat(heartbeat, now):
+                self._execute(effects)
 
-    def _carry_out(self, effects: list[Effect]) -> None:
+    def _execute(self, effects: list[Effect]) -> None:
         for effect in effects:
             match effect:
                 case SubmitToServer(transaction_id, server, message):
@@ -324,25 +330,25 @@ class FacultyShell:
                     self._uplink.abandon(transaction_id)
                 case ServerChanged(previous, current, epoch):
                     logger().info("server changed", previous=previous, current=current, epoch=epoch)
-                case RejectImpersonation(ReplyRoute() as route, why):
-                    self._programs.refuse(route.session, IDENTITY, why)
+                case RejectImpersonation(ReplyRoute() as route, reason):
+                    self._listener.refuse(route.session, IDENTITY, reason)
                 case SavePrograms(programs):
                     program_registry.save_changes(self._faculty.data, programs)
 
-    def _record_timing(self, timed: RecordLatency) -> None:
-        leg, us, transaction_id, program_id, ended_us, status, code = timed
+    def _record_timing(self, latency: RecordLatency) -> None:
+        leg, us, transaction_id, program_id, ended_us, status, code = latency
         self.metrics.observe(leg, us)
-        of = self._faculty.id, program_id, transaction_id
-        self._measured.append((leg, self._pattern, status, *of, ended_us, us, code))
+        transaction_key = self._faculty.id, program_id, transaction_id
+        self._latency_samples.append((leg, self._pattern, status, *transaction_key, ended_us, us, code))
 
     def _flush_timings(self) -> None:
         """Write the samples of this loop iteration as one block."""
-        self._timings.add(self._measured)
-        self._measured = []
+        self._timings.add(self._latency_samples)
+        self._latency_samples = []
 
     def _answer(self, route: ReplyRoute[Any], payload: bytes) -> None:
-        self._backlogs.on_answered(route)
-        if self._programs.send(route.session, b"", payload) in (PEER_GONE, PEER_FULL):
+        self._program_queues.on_answered(route)
+        if self._listener.send(route.session, b"", payload) in (PEER_GONE, PEER_FULL):
             self.metrics.ignored["program_gone"] += 1
 
 
@@ -364,19 +370,19 @@ def settings_of(config: ClusterConfig, faculty: FacultyConfig) -> FacultySetting
     )
 
 
-def _programs_of(faculty: FacultyConfig) -> ProgramRegistry:
+def _load_programs(faculty: FacultyConfig) -> ProgramRegistry:
     programs = program_registry.load(faculty.data)
     programs.adopt(faculty.programs)
     programs.unsaved()  # the whole registry is saved next
     program_registry.save(faculty.data, programs.to_json())  # ids stay assigned even if no longer configured
-    for configured, name in faculty.programs.items():
-        if isinstance(configured, int) and (program_id := programs.id_of(name)) != configured:
+    for configured_id, name in faculty.programs.items():
+        if isinstance(configured_id, int) and (program_id := programs.id_of(name)) != configured_id:
             logger().warning(  # a key for the configured id would act as another program
                 "configured program id ignored: ids that are already assigned cannot change",
-                program=name, configured=configured, program_id=program_id,
+                program=name, configured=configured_id, program_id=program_id,
             )  # fmt: skip
     return programs
 
 
-def _draw_id() -> str:
+def _generate_id() -> str:
     return str(uuid4())

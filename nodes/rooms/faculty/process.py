@@ -44,25 +44,33 @@ class _FacultyResources(NamedTuple):
     config: ClusterConfig
     loop: Loop
     context: sockets.Context
-    gate: ZapHandler
-    known: AllowListWatcher | None
+    zap_handler: ZapHandler
+    allow_list_watcher: AllowListWatcher | None
     connection_limits: Mapping[str, ConnectionLimits]
 
 
 class _HostedFaculty:
     """One of a process's faculties, with its own directory lock, authenticator, sockets and HTTP server."""
 
-    def __init__(self, faculty: FacultyConfig, shared: _FacultyResources) -> None:
+    def __init__(self, faculty: FacultyConfig, resources: _FacultyResources) -> None:
         name = f"faculty:{faculty.id}"
         set_log_node(name)
-        config, context = shared.config, shared.context
-        security = security_of(config, principals.faculty(faculty.id), shared.known)
+        config, context = resources.config, resources.context
+        security = security_of(config, principals.faculty(faculty.id), resources.allow_list_watcher)
         faculty.data.mkdir(mode=0o700, parents=True, exist_ok=True)
         self._lock = DirectoryLock(faculty.data)  # two processes could assign one id to two programs
-        self.part = SharedLoopView(shared.loop, name)
-        self._authenticator = Authenticator(security, self.part, context, ROLES, shared.connection_limits, shared.gate)
+        self.loop_view = SharedLoopView(resources.loop, name)
+        self._authenticator = Authenticator(
+            security, self.loop_view, context, ROLES, resources.connection_limits, resources.zap_handler
+        )
         self.shell = shell = FacultyShell(
-            config, faculty, faculty.pattern, self.part, context, self._authenticator, UPLINKS[faculty.pattern]
+            config=config,
+            faculty=faculty,
+            pattern=faculty.pattern,
+            loop=self.loop_view,
+            context=context,
+            authenticator=self._authenticator,
+            make_uplink=UPLINKS[faculty.pattern],
         )
         host, port = http_address(faculty.http)
         self._exporter = HttpExporter(
@@ -75,7 +83,7 @@ class _HostedFaculty:
         logger().info("faculty started", faculty=faculty.id, pattern=faculty.pattern, endpoint=shell.endpoint)
 
     def close(self) -> None:
-        set_log_node(self.part.name)
+        set_log_node(self.loop_view.name)
         self.shell.close()
         self._exporter.close()
         self._authenticator.close()
@@ -92,7 +100,7 @@ def run(config: ClusterConfig, faculty_ids: Sequence[int]) -> None:
     faculties = [config.faculty(faculty_id) for faculty_id in faculty_ids]
     loop, context = Loop(), sockets.context(len(faculties))
     loop.stop_on_signals()  # before binding: a supervisor may signal as soon as a port is open
-    shared = _FacultyResources(
+    resources = _FacultyResources(
         config,
         loop,
         context,
@@ -100,24 +108,26 @@ def run(config: ClusterConfig, faculty_ids: Sequence[int]) -> None:
         AllowListWatcher(config.keys) if config.security == CURVE else None,
         connection_limits(PROGRAMS, principals=len(faculties)),
     )
-    members = [_HostedFaculty(faculty, shared) for faculty in faculties]
-    closers = [*(member.close for member in members), shared.gate.close]
-    together = SharedLoopParticipant([(member.part, member.shell) for member in members])
+    hosted_faculties = [_HostedFaculty(faculty, resources) for faculty in faculties]
+    closers = [*(hosted_faculty.close for hosted_faculty in hosted_faculties), resources.zap_handler.close]
+    participant = SharedLoopParticipant(
+        [(hosted_faculty.loop_view, hosted_faculty.shell) for hosted_faculty in hosted_faculties]
+    )
 
     def end(now: ClockReading) -> None:
-        shared.gate.is_shut = True
-        quiet_us = end_us = now.boot_us
-        while end_us < min(quiet_us + QUIET_US, now.boot_us + END_WITHIN_US):
-            loop.turn(together)
+        resources.zap_handler.is_shut = True
+        last_busy_us = end_us = now.boot_us
+        while end_us < min(last_busy_us + QUIET_US, now.boot_us + END_WITHIN_US):
+            loop.turn(participant)
             end_us = loop.clock().boot_us
-            if not all(member.shell.is_idle for member in members):
-                quiet_us = end_us
-        for member in members:
-            member.shell.refuse()
-            member.part.was_called = True
+            if not all(hosted_faculty.shell.is_idle for hosted_faculty in hosted_faculties):
+                last_busy_us = end_us
+        for hosted_faculty in hosted_faculties:
+            hosted_faculty.shell.refuse()
+            hosted_faculty.loop_view.was_called = True
         while loop.clock().boot_us < end_us + REFUSE_US:
-            loop.turn(together)
+            loop.turn(participant)
         loop.stop()
 
     loop.on_signal(signal.SIGTERM, end)
-    run_process(loop, together, *closers, loop.close, context.term)
+    run_process(loop, participant, *closers, loop.close, context.term)

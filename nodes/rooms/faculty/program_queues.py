@@ -51,7 +51,7 @@ class ReplyRoute(NamedTuple, Generic[S]):
 class _QueuedRequest(NamedTuple, Generic[S]):
     session: S
     identity: Hashable
-    speaks_for: int | None
+    authorized_program_id: int | None
     payload: Payload
     received_us: int
 
@@ -74,70 +74,79 @@ class ProgramQueues(Generic[S]):
         on_failure: OnFailure = reraise,
     ) -> None:
         self._on_failure = on_failure
-        self._under_way_max = UNDER_WAY_MAX[pattern]
+        self._in_flight_max = UNDER_WAY_MAX[pattern]
         self._core = core
         self._ignored = ignored
         self.refused = 0
         self.queues: FairQueue[_QueuedRequest[S]] = FairQueue(
-            limits, self._carry_out, self._is_revoked_or_late,
+            limits, self._process_request, self._is_revoked_or_late,
             turn_max=TURN_REQUESTS_MAX, heavy_bytes=HEAVY_BYTES, heavy_max=HEAVY_REQUESTS_MAX[pattern],
         )  # fmt: skip
         self._refuse_if_revoked = refuse_if_revoked
         self._effects: list[Effect] = []
 
     def on_payload(
-        self, session: S, identity: Hashable, speaks_for: int | None, payload: Payload, now: ClockReading
+        self, session: S, identity: Hashable, authorized_program_id: int | None, payload: Payload, now: ClockReading
     ) -> list[Effect]:
         """Queue a program's message for `admit`.
 
-        `speaks_for` is the id of the only program that the sender may act as, or None for any.
+        `authorized_program_id` is the id of the only program that the sender may act as, or None for any.
         """
-        queued = _QueuedRequest(session, identity, speaks_for, payload, now.boot_us)
-        for refused in self.queues.add(identity, queued, len(payload), now.boot_us):
+        queued_request = _QueuedRequest(session, identity, authorized_program_id, payload, now.boot_us)
+        for refused_request in self.queues.add(identity, queued_request, len(payload), now.boot_us):
             self.refused += 1
-            if self.queues.may_answer_refused(len(refused.payload)):
-                self._ask(self._core.on_excess, refused, now)
+            if self.queues.may_answer_refused(len(refused_request.payload)):
+                self._dispatch(self._core.on_excess, refused_request, now)
             else:
                 self._ignored[BACKLOG_FULL] += 1
-        return self._taken_effects()
+        return self._take_effects()
 
     def admit(self, now: ClockReading) -> list[Effect]:
         """Pass as many queued requests to `FacultyCore` as one loop iteration allows.
 
         Call this only if `queues.next_turn_us` is set.
         """
-        under_way_max = IN_FLIGHT_MAX if self._core.follows is None else self._under_way_max
-        self.queues.take_turn(under_way_max - self._core.in_flight, now)
-        return self._taken_effects()
+        in_flight_max = IN_FLIGHT_MAX if self._core.follows is None else self._in_flight_max
+        self.queues.take_turn(in_flight_max - self._core.in_flight, now)
+        return self._take_effects()
 
     def on_answered(self, route: ReplyRoute[Any]) -> None:
         """Record that a program's request was answered, so that another queued one can be forwarded."""
         self.queues.end(route.identity)
 
-    def _carry_out(self, queued: _QueuedRequest[S], requests_max: int, now: ClockReading) -> ProcessingProgress:
-        self._ask(self._core.on_request, queued, now)
-        return ProcessingProgress(1 + len(queued.payload) // SMALL_BYTES, is_finished=True)
+    def _process_request(
+        self, queued_request: _QueuedRequest[S], requests_max: int, now: ClockReading
+    ) -> ProcessingProgress:
+        self._dispatch(self._core.on_request, queued_request, now)
+        return ProcessingProgress(1 + len(queued_request.payload) // SMALL_BYTES, is_finished=True)
 
-    def _is_revoked_or_late(self, queued: _QueuedRequest[S], now: ClockReading) -> bool:
-        if self._refuse_if_revoked(queued.session):
+    def _is_revoked_or_late(self, queued_request: _QueuedRequest[S], now: ClockReading) -> bool:
+        if self._refuse_if_revoked(queued_request.session):
             return True
-        is_late = now.boot_us - queued.received_us > WAIT_US_MAX
+        is_late = now.boot_us - queued_request.received_us > WAIT_US_MAX
         if is_late:
-            self._ask(self._core.on_excess, queued, now)
+            self._dispatch(self._core.on_excess, queued_request, now)
         return is_late
 
-    def _ask(self, ask: Callable[..., list[Effect]], queued: _QueuedRequest[S], now: ClockReading) -> None:
-        self.queues.begin(queued.identity)  # every request, valid or not, gets exactly one response
+    def _dispatch(
+        self, handler: Callable[..., list[Effect]], queued_request: _QueuedRequest[S], now: ClockReading
+    ) -> None:
+        self.queues.begin(queued_request.identity)  # every request, valid or not, gets exactly one response
         try:
-            request, encoding = wire.decode_program_request(bytes(queued.payload))
+            request, encoding = wire.decode_program_request(bytes(queued_request.payload))
             if isinstance(request, DroppedMessage):
                 self._ignored[request.why] += 1
-            self._effects += ask(ReplyRoute(queued.session, encoding, queued.identity), request, now, queued.speaks_for)
+            self._effects += handler(
+                ReplyRoute(queued_request.session, encoding, queued_request.identity),
+                request,
+                now,
+                queued_request.authorized_program_id,
+            )
         except Exception as error:  # noqa: BLE001 - one program's message must not stop the process's faculties
             self._on_failure(error, now)
-            self.queues.end(queued.identity)
+            self.queues.end(queued_request.identity)
             self._effects.append(SavePrograms(self._core.programs))  # the request may have registered its program
 
-    def _taken_effects(self) -> list[Effect]:
+    def _take_effects(self) -> list[Effect]:
         effects, self._effects = self._effects, []
         return effects

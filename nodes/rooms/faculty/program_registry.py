@@ -43,14 +43,14 @@ FORMAT_1_PROGRAMS_MAX: Final = 1_000
 class ProgramRegistry:
     """Map program names to ids. An id is never reassigned."""
 
-    __slots__ = ("_ids", "_names", "_new", "_next_id", "_taken")
+    __slots__ = ("_ids", "_names", "_next_id", "_unsaved_names", "_used_ids")
 
     def __init__(self, ids: Mapping[str, int] | None = None, next_id: int = 1) -> None:
         self._ids = dict(ids or {})
-        self._taken = set(self._ids.values())
+        self._used_ids = set(self._ids.values())
         self._next_id = next_id
         self._names = SimilarNameIndex(self._ids)
-        self._new: list[str] = []
+        self._unsaved_names: list[str] = []
 
     def __len__(self) -> int:
         return len(self._ids)
@@ -66,14 +66,14 @@ class ProgramRegistry:
     def register(self, name: str) -> int:
         """Assign the next free id to a new name, and return it."""
         assert name not in self._ids, "the program is already registered"
-        while self._next_id in self._taken or self._next_id > ID_MAX:
+        while self._next_id in self._used_ids or self._next_id > ID_MAX:
             # Older releases may have chosen a random range just below ID_MAX. Continue after the original range.
             self._next_id = self._next_id + 1 if self._next_id < ID_MAX else PROGRAMS_MAX + 1
         self._ids[name] = program_id = self._next_id
         self._next_id += 1
-        self._taken.add(program_id)
+        self._used_ids.add(program_id)
         self._names.add(name)
-        self._new.append(name)
+        self._unsaved_names.append(name)
         return program_id
 
     def adopt(self, configured: Programs) -> None:
@@ -81,12 +81,12 @@ class ProgramRegistry:
 
         A name whose configured id is missing or already assigned gets the next free one.
         """
-        given = set(self._ids.values())
-        self._taken |= {key for key in configured if isinstance(key, int)}
+        assigned_ids = set(self._ids.values())
+        self._used_ids |= {key for key in configured if isinstance(key, int)}
         for key, name in configured.items():
             if name in self._ids:
                 continue
-            if isinstance(key, str) or key in given:
+            if isinstance(key, str) or key in assigned_ids:
                 self.register(name)
             else:
                 self._ids[name] = key
@@ -95,18 +95,18 @@ class ProgramRegistry:
     @property
     def appends(self) -> bool:
         """Whether the saved file is in format 2, so that new programs can be appended to it."""
-        return len(self._ids) - len(self._new) > FORMAT_1_PROGRAMS_MAX
+        return len(self._ids) - len(self._unsaved_names) > FORMAT_1_PROGRAMS_MAX
 
     def unsaved(self) -> str | None:
         """Return the text to save, or None if nothing was registered since the last call.
 
         The text is the lines to append if `appends` was true, and otherwise the whole file.
         """
-        appends, new, self._new = self.appends, self._new, []
-        if not new:
+        appends, new_names, self._unsaved_names = self.appends, self._unsaved_names, []
+        if not new_names:
             return None
         # The lines are ASCII, so that an interrupted write cannot leave half a character.
-        return "".join(f"{json.dumps([self._ids[name], name])}\n" for name in new) if appends else self.to_json()
+        return "".join(f"{json.dumps([self._ids[name], name])}\n" for name in new_names) if appends else self.to_json()
 
     def to_json(self) -> str:
         version = {"format": FORMAT} if len(self._ids) > FORMAT_1_PROGRAMS_MAX else {}
@@ -118,13 +118,13 @@ class ProgramRegistry:
         """Parse a registry file. Raise ValueError, TypeError or KeyError if it is invalid."""
         fields, end = json.JSONDecoder().raw_decode(text, len(text) - len(text.lstrip()))
         ids, next_id = fields["programs"], fields["next_id"]
-        version, appended = fields.get("format", 1), text[end:].lstrip()
+        version, appended_text = fields.get("format", 1), text[end:].lstrip()
         if version not in (1, FORMAT):
             raise ValueError(f"unknown format {version!r}")
-        if version == 1 and appended:
+        if version == 1 and appended_text:
             raise ValueError("unexpected text after the JSON document")
         # An unterminated last line is an interrupted write. The request that caused it was never sent.
-        for program_id, name in map(json.loads, appended.split("\n")[:-1]):
+        for program_id, name in map(json.loads, appended_text.split("\n")[:-1]):
             ids[name] = program_id
         if not _are_ids(ids) or type(next_id) is not int:
             raise ValueError("expected program names with distinct ids")
@@ -164,14 +164,14 @@ def load(directory: Path) -> ProgramRegistry:
 
 def save(directory: Path, content: str) -> None:
     """Replace the registry file atomically and durably. Raises OSError, which names the file."""
-    path, new = directory / FILE_NAME, directory / f"{FILE_NAME}.new"
+    path, temporary_path = directory / FILE_NAME, directory / f"{FILE_NAME}.new"
     with naming(path):
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-        with open(new, "w", encoding="utf-8", opener=open_file) as file:
+        with open(temporary_path, "w", encoding="utf-8", opener=open_file) as file:
             file.write(content)
             file.flush()
             os.fsync(file.fileno())
-        new.replace(path)
+        temporary_path.replace(path)
         flush_directory(directory)
 
 

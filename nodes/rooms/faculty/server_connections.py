@@ -63,8 +63,8 @@ class PersistentConnections(ABC):
 
 class _TransactionConnection(NamedTuple, Generic[C]):
     server: str
-    own: C
-    is_asked: bool
+    handle: C
+    awaits_reply: bool
 
 
 class PerRequestConnections(ABC, Generic[C]):
@@ -89,7 +89,7 @@ class PerRequestConnections(ABC, Generic[C]):
 
     def submit(self, transaction_id: str, server: str, message: Reserve | Answer) -> None:
         connection = self._connections.get(transaction_id)
-        if connection is not None and (connection.is_asked or connection.server != server):
+        if connection is not None and (connection.awaits_reply or connection.server != server):
             self.abandon(transaction_id)
         self._waiting[transaction_id] = (server, message)
 
@@ -97,21 +97,21 @@ class PerRequestConnections(ABC, Generic[C]):
         self._waiting.pop(transaction_id, None)
         connection = self._connections.pop(transaction_id, None)
         if connection is not None:
-            self.hang_up(connection.own)
+            self.hang_up(connection.handle)
 
     def flush(self) -> None:
         for transaction_id, (server, message) in list(self._waiting.items()):
             connection = self._connections.get(transaction_id)
             if connection is None and len(self._connections) >= self._connections_max:
                 continue
-            own = None if connection is None else connection.own
-            own = self.send(transaction_id, server, own, wire.encode(message, Encoding.MSGPACK))
-            if own is None:
+            handle = None if connection is None else connection.handle
+            handle = self.send(transaction_id, server, handle, wire.encode(message, Encoding.MSGPACK))
+            if handle is None:
                 self.abandon(transaction_id)  # the core's retry tries again, on a new connection
                 continue
-            self._connections[transaction_id] = _TransactionConnection(server, own, is_asked=True)
+            self._connections[transaction_id] = _TransactionConnection(server, handle, awaits_reply=True)
             del self._waiting[transaction_id]
 
     def on_answer(self, transaction_id: str) -> None:
         """Mark the transaction's connection as ready for its next request."""
-        self._connections[transaction_id] = self._connections[transaction_id]._replace(is_asked=False)
+        self._connections[transaction_id] = self._connections[transaction_id]._replace(awaits_reply=False)

@@ -14,17 +14,17 @@ from projections.rooms.commands import ACK_TIMEOUT, Answer, Proposal, Reserve
 class Transaction:
     """A request that has no result yet.
 
-    routes      programs that wait for its result
-    rivals      programs that sent a different request with the same id
-    asked       servers that it was sent to
-    unanswered  messages that may still get a response, including those of earlier requests with the id
-    foreign     how many of the next refusals may belong to a different request with the id
-    stood       the last request with the id that had a stored result, and its receipt
+    routes               programs that wait for its result
+    conflicting_routes   programs that sent a different request with the same id
+    contacted_servers    servers that it was sent to
+    unanswered           messages that may still get a response, including those of earlier requests with the id
+    stale_refusals       how many of the next refusals may belong to a different request with the id
+    stored_result        the last request with the id that had a stored result, and its receipt
     """
 
     reserve: Reserve
     routes: list[object]
-    rivals: list[object]
+    conflicting_routes: list[object]
     began_us: int
     retry_at_us: int
     retry_after_us: int
@@ -32,16 +32,16 @@ class Transaction:
     sol_sent_us: int | None = None
     ack_sent_us: int | None = None
     server: str | None = None
-    asked: set[str] = field(default_factory=set)
-    was_hinted: bool = False
+    contacted_servers: set[str] = field(default_factory=set)
+    was_redirected: bool = False
     attempts: int = 0
     refusals: int = 0
     unanswered: int = 0
-    foreign: int = 0
-    stood: tuple[Reserve, Receipt] | None = None
+    stale_refusals: int = 0
+    stored_result: tuple[Reserve, Receipt] | None = None
     refusal: Res | None = field(default=None, repr=False)
 
-    def timed(
+    def latency_record(
         self, leg: str, began_us: int, now: ClockReading, status: str = "", code: str | None = None
     ) -> RecordLatency:
         """Return a `RecordLatency` for the stage `leg` of this transaction, lasting from `began_us` until now."""
@@ -58,12 +58,12 @@ def may_be_pushed(transaction: Transaction, message: Proposal | Res) -> bool:
     return isinstance(message, Res) and message.code == ACK_TIMEOUT and transaction.ack_sent_us is not None
 
 
-def is_anothers(receipt: Receipt | None, transaction: Transaction) -> bool:
+def belongs_to_other_request(receipt: Receipt | None, transaction: Transaction) -> bool:
     """Return whether a result belongs to a different request with the same id.
 
     Results are compared by their receipts, ignoring how many nodes store the event, which may have changed since.
     """
-    if receipt is None or transaction.stood is None:
+    if receipt is None or transaction.stored_result is None:
         return False
-    reserve, stood = transaction.stood
-    return receipt[:3] == stood[:3] and not reserve.asks_like(transaction.reserve)
+    reserve, stored_receipt = transaction.stored_result
+    return receipt[:3] == stored_receipt[:3] and not reserve.asks_like(transaction.reserve)

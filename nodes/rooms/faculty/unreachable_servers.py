@@ -22,29 +22,38 @@ class UnreachableServers:
         self._next_us = 0
         self.unreached: Mapping[str, Sequence[str]] = {}
 
-    def look(self, takes: Callable[[str], bool], is_heard: Callable[[str], bool], now_us: int) -> None:
+    def check(
+        self, accepts_requests: Callable[[str], bool], sends_heartbeats: Callable[[str], bool], now_us: int
+    ) -> None:
         """Check, at most every LOOK_US, whether each server accepts requests and sends heartbeats."""
         if now_us < self._next_us:
             return
         self._next_us = now_us + LOOK_US
         unreached = {}
         for server in self._servers:
-            answers = {server.requests: takes(server.name), server.heartbeats: is_heard(server.name)}
-            silent = [endpoint for endpoint, does in answers.items() if self._is_silent(endpoint, does, now_us)]
-            if silent:
-                unreached[server.name] = silent
-            if silent != self.unreached.get(server.name, []):
-                self._log_change(server.name, silent)
+            endpoint_states = {
+                server.requests: accepts_requests(server.name),
+                server.heartbeats: sends_heartbeats(server.name),
+            }
+            silent_endpoints = [
+                endpoint
+                for endpoint, responds in endpoint_states.items()
+                if self._is_silent(endpoint, responds, now_us)
+            ]
+            if silent_endpoints:
+                unreached[server.name] = silent_endpoints
+            if silent_endpoints != self.unreached.get(server.name, []):
+                self._log_change(server.name, silent_endpoints)
         self.unreached = unreached
 
-    def _is_silent(self, endpoint: str, does_answer: bool, now_us: int) -> bool:
-        if does_answer:
+    def _is_silent(self, endpoint: str, responds: bool, now_us: int) -> bool:
+        if responds:
             self._silent_since_us.pop(endpoint, None)
             return False
         return now_us - self._silent_since_us.setdefault(endpoint, now_us) >= SILENT_US
 
-    def _log_change(self, server: str, silent: Sequence[str]) -> None:
-        if silent:
-            logger().warning("a server does not answer", server=server, endpoints=silent)
+    def _log_change(self, server: str, silent_endpoints: Sequence[str]) -> None:
+        if silent_endpoints:
+            logger().warning("a server does not answer", server=server, endpoints=silent_endpoints)
         else:
             logger().info("a server answers again", server=server)

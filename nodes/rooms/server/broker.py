@@ -64,7 +64,7 @@ class WorkerJob:
     """A serialized job. The broker's event loop calls `done(*result, now)` with the worker's result."""
 
     request: bytes
-    done: Done
+    on_done: Done
     attempts: int = 0
 
     @property
@@ -87,7 +87,7 @@ class WorkerSlot:
 
     started_us: int
     popen: subprocess.Popen[bytes] | None = None
-    end: int = -1
+    exit_pipe: int = -1
     """Read end of a pipe that only the worker holds open; it becomes readable when the worker exits."""
 
 
@@ -117,10 +117,10 @@ class Broker:
         loop.register(self._router, self._on_ready)
         self.ignored: Counter[str] = Counter(dict.fromkeys(BROKER_WHYS, 0))
         self._jobs: dict[int, WorkerJob] = {}
-        self._small, self._large = JobQueue(), JobQueue()
-        self._next_job = 0
-        self._ready: OrderedDict[bytes, int] = OrderedDict()
-        self._busy: dict[bytes, BusyWorker] = {}
+        self._small_jobs, self._large_jobs = JobQueue(), JobQueue()
+        self._last_job_id = 0
+        self._idle_workers: OrderedDict[bytes, int] = OrderedDict()
+        self._busy_workers: dict[bytes, BusyWorker] = {}
         self._pool = [WorkerSlot(-RESPAWN_US) for _ in range(size)]
         self.next_check_us = 0
         """When the next health check of the pool is due, in µs since boot."""
@@ -128,47 +128,49 @@ class Broker:
     @property
     def pids(self) -> list[int]:
         """Process ids of the running workers."""
-        return [process.popen.pid for process in self._pool if process.popen is not None]
+        return [slot.popen.pid for slot in self._pool if slot.popen is not None]
 
     def is_full(self, size_bytes: int) -> bool:
         """Return True if the broker cannot currently accept another request of this size."""
-        queue = self._large if size_bytes > SMALL_BYTES else self._small
+        queue = self._large_jobs if size_bytes > SMALL_BYTES else self._small_jobs
         return len(self._jobs) >= JOBS_MAX or queue.bytes >= WAITING_BYTES_MAX
 
-    def decode(self, payload: bytes, done: Done) -> None:
+    def decode(self, payload: bytes, on_done: Done) -> None:
         """Queue a job that decodes and validates a request.
 
         Calls `done(encoding, is_array, tagged_messages, now)` when it finishes.
         """
-        self._enqueue(lambda job_id: (DECODE, job_id, payload), done)
+        self._enqueue(lambda job_id: (DECODE, job_id, payload), on_done)
 
-    def encode(self, encoding: str, answers: list[tuple[Any, ...]], done: Done) -> None:
+    def encode(self, encoding: str, answers: list[tuple[Any, ...]], on_done: Done) -> None:
         """Queue a job that encodes replies. Calls `done(payload, now)` when it finishes."""
-        self._enqueue(lambda job_id: (ENCODE, job_id, encoding, answers), done)
+        self._enqueue(lambda job_id: (ENCODE, job_id, encoding, answers), on_done)
 
-    def _enqueue(self, request: Callable[[int], tuple[Any, ...]], done: Done) -> None:
-        self._next_job += 1
-        job = self._jobs[self._next_job] = WorkerJob(pack(request(self._next_job)), done)
+    def _enqueue(self, request: Callable[[int], tuple[Any, ...]], on_done: Done) -> None:
+        self._last_job_id += 1
+        job = self._jobs[self._last_job_id] = WorkerJob(pack(request(self._last_job_id)), on_done)
         queue = self._queue_of(job)
-        queue.jobs.append(self._next_job)
+        queue.jobs.append(self._last_job_id)
         queue.bytes += len(job.request)
 
     def _queue_of(self, job: WorkerJob) -> JobQueue:
-        return self._large if job.is_large else self._small
+        return self._large_jobs if job.is_large else self._small_jobs
 
     def _next_queue(self) -> JobQueue | None:
         """Return the queue to serve next, if any. A pool of several workers keeps one free for small jobs."""
-        if self._small.jobs:
-            return self._small
-        large = sum(self._jobs[busy.job_ids[0]].is_large for busy in self._busy.values())
-        return self._large if self._large.jobs and large < max(len(self._pool) - 1, 1) else None
+        if self._small_jobs.jobs:
+            return self._small_jobs
+        large_jobs_running = sum(
+            self._jobs[busy_worker.job_ids[0]].is_large for busy_worker in self._busy_workers.values()
+        )
+        return self._large_jobs if self._large_jobs.jobs and large_jobs_running < max(len(self._pool) - 1, 1) else None
 
     def dispatch(self, now_us: int) -> None:
         """Send queued jobs to idle workers, starting with the worker that has been idle longest."""
-        while self._ready and (queue := self._next_queue()) is not None:
-            route, pid = self._ready.popitem(last=False)
+        while self._idle_workers and (queue := self._next_queue()) is not None:
+            route, pid = self._idle_workers.popitem(last=False)
             job_ids = [queue.jobs.popleft()]
-            if queue is self._small and not self._jobs[job_ids[0]].attempts:
+            if queue is self._small_jobs and not self._jobs[job_ids[0]].attempts:
                 while queue.jobs and len(job_ids) < TOGETHER_MAX and not self._jobs[queue.jobs[0]].attempts:
                     job_ids.append(queue.jobs.popleft())
             requests = [self._jobs[job_id].request for job_id in job_ids]
@@ -180,66 +182,68 @@ class Broker:
                 queue.jobs.extendleft(reversed(job_ids))  # the worker is gone; _on_death will replace it
                 continue
             queue.bytes -= sum(map(len, requests))
-            self._busy[route] = BusyWorker(job_ids, now_us, pid)
+            self._busy_workers[route] = BusyWorker(job_ids, now_us, pid)
 
     def tick(self, now: ClockReading) -> None:
         """Restart dead workers, kill stuck ones and dispatch queued jobs."""
         if now.boot_us >= self.next_check_us:
             self.next_check_us = now.boot_us + RESPAWN_US
-            for process in self._pool:
-                if process.popen is None and now.boot_us - process.started_us >= RESPAWN_US:
-                    self._start(process, now)
-            for busy in list(self._busy.values()):
-                if now.boot_us - busy.since_us > JOB_LIMIT_US:
-                    self._kill(busy)
-        if self._small.jobs or self._large.jobs:
+            for slot in self._pool:
+                if slot.popen is None and now.boot_us - slot.started_us >= RESPAWN_US:
+                    self._start(slot, now)
+            for busy_worker in list(self._busy_workers.values()):
+                if now.boot_us - busy_worker.since_us > JOB_LIMIT_US:
+                    self._kill(busy_worker)
+        if self._small_jobs.jobs or self._large_jobs.jobs:
             self.dispatch(now.boot_us)
 
     def close(self) -> None:
         """Terminate the workers and close the socket."""
-        running = [process for process in self._pool if process.popen is not None]
-        for process in running:
-            assert process.popen is not None
-            self._loop.unregister(process.end)
-            os.close(process.end)
-            process.popen.terminate()
-        for process in running:
-            assert process.popen is not None
+        running_slots = [slot for slot in self._pool if slot.popen is not None]
+        for slot in running_slots:
+            assert slot.popen is not None
+            self._loop.unregister(slot.exit_pipe)
+            os.close(slot.exit_pipe)
+            slot.popen.terminate()
+        for slot in running_slots:
+            assert slot.popen is not None
             try:
-                process.popen.wait(2)
+                slot.popen.wait(2)
             except subprocess.TimeoutExpired:
-                process.popen.kill()
-                process.popen.wait()
+                slot.popen.kill()
+                slot.popen.wait()
         self._loop.unregister(self._router)
         self._router.close()
         os.close(self._directory_fd)
 
-    def _start(self, process: WorkerSlot, now: ClockReading) -> None:
-        process.started_us = now.boot_us
+    def _start(self, slot: WorkerSlot, now: ClockReading) -> None:
+        slot.started_us = now.boot_us
         command = [sys.executable, "-m", "nodes.rooms.server.codec_worker", self._endpoint, str(os.getpid())]
-        process.end, held = with_reserve(os.pipe)
-        fds = held, self._directory_fd
+        slot.exit_pipe, write_end = with_reserve(os.pipe)
+        fds = write_end, self._directory_fd
         try:
-            process.popen = with_reserve(lambda: subprocess.Popen(command, stdin=subprocess.DEVNULL, pass_fds=fds))
+            slot.popen = with_reserve(lambda: subprocess.Popen(command, stdin=subprocess.DEVNULL, pass_fds=fds))
         finally:
-            os.close(held)
-        self._loop.register(process.end, partial(self._on_death, process))
+            os.close(write_end)
+        self._loop.register(slot.exit_pipe, partial(self._on_death, slot))
 
-    def _on_death(self, process: WorkerSlot, now: ClockReading) -> None:
+    def _on_death(self, slot: WorkerSlot, now: ClockReading) -> None:
         """Requeue the jobs of a dead worker and schedule its restart."""
-        assert process.popen is not None
-        pid, status = process.popen.pid, process.popen.wait()
-        self._loop.unregister(process.end)
-        os.close(process.end)
-        process.popen, process.end = None, -1
-        self.next_check_us = min(self.next_check_us, max(now.boot_us, process.started_us + RESPAWN_US))
+        assert slot.popen is not None
+        pid, status = slot.popen.pid, slot.popen.wait()
+        self._loop.unregister(slot.exit_pipe)
+        os.close(slot.exit_pipe)
+        slot.popen, slot.exit_pipe = None, -1
+        self.next_check_us = min(self.next_check_us, max(now.boot_us, slot.started_us + RESPAWN_US))
         self.ignored["worker died"] += 1
         logger().warning("worker died; starting a replacement", pid=pid, status=status)
-        self._ready = OrderedDict((route, idle_pid) for route, idle_pid in self._ready.items() if idle_pid != pid)
-        for route, busy in list(self._busy.items()):
-            if busy.pid == pid:
-                del self._busy[route]
-                for job_id in reversed(busy.job_ids):
+        self._idle_workers = OrderedDict(
+            (route, idle_pid) for route, idle_pid in self._idle_workers.items() if idle_pid != pid
+        )
+        for route, busy_worker in list(self._busy_workers.items()):
+            if busy_worker.pid == pid:
+                del self._busy_workers[route]
+                for job_id in reversed(busy_worker.job_ids):
                     self._retry_or_drop(job_id)
 
     def _retry_or_drop(self, job_id: int) -> None:
@@ -253,23 +257,23 @@ class Broker:
             del self._jobs[job_id]
             self.ignored["job dropped"] += 1
 
-    def _kill(self, busy: BusyWorker) -> None:
-        for process in self._pool:
-            if process.popen is not None and process.popen.pid == busy.pid:
+    def _kill(self, busy_worker: BusyWorker) -> None:
+        for slot in self._pool:
+            if slot.popen is not None and slot.popen.pid == busy_worker.pid:
                 self.ignored["worker stuck"] += 1
-                process.popen.kill()
+                slot.popen.kill()
 
     def _on_ready(self, now: ClockReading) -> None:
         for route, *frames in drain(self._router):
             results = [unpack(frame) for frame in frames]
             if results[0][0] == READY:
-                self._ready[route] = results[0][1]
+                self._idle_workers[route] = results[0][1]
                 continue
-            busy = self._busy.pop(route, None)
-            if busy is None:
+            busy_worker = self._busy_workers.pop(route, None)
+            if busy_worker is None:
                 self.ignored["late result"] += 1
                 continue
-            self._ready[route] = busy.pid
+            self._idle_workers[route] = busy_worker.pid
             for _, job_id, *result in results:
-                self._jobs.pop(job_id).done(*result, now)
+                self._jobs.pop(job_id).on_done(*result, now)
         self.dispatch(now.boot_us)

@@ -42,9 +42,9 @@ class Worker:
 
 
 def _result_of(request: bytes) -> bytes:
-    kind, job, *rest = unpack(request)
+    kind, job_id, *arguments = unpack(request)
     result: tuple[Any, ...] = (
-        (DECODED, job, *decode_job(rest[0])) if kind == DECODE else (ENCODED, job, encode_job(*rest))
+        (DECODED, job_id, *decode_job(arguments[0])) if kind == DECODE else (ENCODED, job_id, encode_job(*arguments))
     )
     packed: bytes = pack(result)
     return packed

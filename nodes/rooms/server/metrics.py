@@ -93,10 +93,10 @@ class ServerMetrics(Collector):
         self._reload_faculties = reload_faculties
         self._next_reload_s = 0.0
         self._legs = {(leg, pattern): Histogram(LEG_BOUNDS_US) for leg in LEGS for pattern in PATTERNS}
-        others: list[tuple[int | None, str]] = [(None, pattern) for pattern in PATTERNS]
+        other_series: list[tuple[int | None, str]] = [(None, pattern) for pattern in PATTERNS]
         self._results: dict[tuple[str, str, int | None], int] = {
             (status, pattern, faculty_id): 0
-            for faculty_id, pattern in [*self._faculties.items(), *others]
+            for faculty_id, pattern in [*self._faculties.items(), *other_series]
             for status in SERVER_STATUSES
         }
         self._registrars: Counter[tuple[str, str]] = Counter(
@@ -110,10 +110,10 @@ class ServerMetrics(Collector):
 
     # -- recording
 
-    def on_measured(self, measured: Iterable[Measured]) -> None:
+    def on_measured(self, samples: Iterable[Measured]) -> None:
         """Record the latency and status of the proposals and results sent to clients."""
         legs, results = self._legs, self._results
-        for leg, pattern, status, faculty_id, _, _, _, us in measured:
+        for leg, pattern, status, faculty_id, _, _, _, us in samples:
             legs[leg, pattern].observe(us)
             key = status, pattern, faculty_id
             if key in results:
@@ -297,9 +297,9 @@ def _by_code(name: str, help_: str, counts: Mapping[str, int]) -> CounterMetricF
 
 def _occupancy(term: Term) -> tuple[OccupancyCounts, OccupancyCounts]:
     """Read the occupancy of classrooms and labs, retrying if the event loop changed it between two readings."""
-    read = term.classrooms(), term.labs()
+    reading = term.classrooms(), term.labs()
     for _ in range(READINGS_MAX):
-        before, read = read, (term.classrooms(), term.labs())
-        if read == before:
+        previous_reading, reading = reading, (term.classrooms(), term.labs())
+        if reading == previous_reading:
             break
-    return read
+    return reading

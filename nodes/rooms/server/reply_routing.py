@@ -40,8 +40,18 @@ class ClientExchange(Generic[S]):
     """
 
     __slots__ = (
-        "answers", "awaited", "began_us", "encoding", "faculty_id", "identity", "is_array", "messages", "pattern",
-        "payload", "peer", "session",
+        "answers",
+        "began_us",
+        "encoding",
+        "expected_answers",
+        "faculty_id",
+        "identity",
+        "is_array",
+        "messages",
+        "pattern",
+        "payload",
+        "peer",
+        "session",
     )  # fmt: skip
 
     def __init__(
@@ -57,12 +67,12 @@ class ClientExchange(Generic[S]):
         self.messages: Iterator[Any] | None = None
         self.encoding = Encoding.MSGPACK
         self.is_array = False
-        self.awaited = 0
+        self.expected_answers = 0
         self.answers: list[Proposal | RegistrarAnswer] = []
 
     def open(self, messages: Iterator[Any], total: int, encoding: Encoding, is_array: bool) -> Iterator[Any]:
         """Store the parsed messages and release the raw payload. Return `messages`."""
-        self.messages, self.awaited, self.encoding, self.is_array = messages, total, encoding, is_array
+        self.messages, self.expected_answers, self.encoding, self.is_array = messages, total, encoding, is_array
         self.payload = b""
         return messages
 
@@ -84,7 +94,7 @@ class Outbox(Generic[S]):
     def __init__(self, workers: WorkerPool, *, for_all: bool) -> None:
         self._workers = workers
         self._for_all = for_all
-        self._waiting: dict[S, tuple[ClientExchange[S], list[bytes]]] = {}
+        self._pending_replies: dict[S, tuple[ClientExchange[S], list[bytes]]] = {}
         self._payloads: list[tuple[S, bytes]] = []
 
     def answer(self, exchange: ClientExchange[S], answer: Proposal | RegistrarAnswer) -> None:
@@ -93,31 +103,31 @@ class Outbox(Generic[S]):
             self.put(exchange, answer)
             return
         exchange.answers.append(answer)
-        if len(exchange.answers) == exchange.awaited:  # all replies to one payload are sent together
+        if len(exchange.answers) == exchange.expected_answers:  # all replies to one payload are sent together
             answers = [tagged(answer) for answer in exchange.answers]
             self._workers.encode(exchange.encoding.value, answers, partial(self._on_encoded, exchange.session))
 
     def put(self, exchange: ClientExchange[S], answer: Proposal | RegistrarAnswer) -> None:
         """Encode a reply or a notice that a proposal expired, in this process and queue it."""
         message = wire.encode(answer, exchange.encoding)
-        waiting = self._waiting.get(exchange.session)
-        if waiting is None:
-            self._waiting[exchange.session] = (exchange, [message])
-        elif waiting[0].encoding is exchange.encoding:
-            waiting[1].append(message)
-            waiting[0].is_array |= exchange.is_array
+        pending_replies = self._pending_replies.get(exchange.session)
+        if pending_replies is None:
+            self._pending_replies[exchange.session] = (exchange, [message])
+        elif pending_replies[0].encoding is exchange.encoding:
+            pending_replies[1].append(message)
+            pending_replies[0].is_array |= exchange.is_array
         else:
             self._payloads.append((exchange.session, message))
 
     def flush(self) -> list[tuple[S, bytes]]:
         """Empty the outbox and return the (session, payload) pairs to send."""
         payloads, self._payloads = self._payloads, []
-        if not self._waiting:
+        if not self._pending_replies:
             return payloads
-        outbox, self._waiting = self._waiting, {}
+        outbox, self._pending_replies = self._pending_replies, {}
         for session, (exchange, messages) in outbox.items():
-            joined = join(messages, exchange.encoding) if exchange.is_array else messages
-            payloads += [(session, payload) for payload in joined]
+            session_payloads = join(messages, exchange.encoding) if exchange.is_array else messages
+            payloads += [(session, payload) for payload in session_payloads]
         return payloads
 
     def _on_encoded(self, session: S, payload: bytes, now: ClockReading) -> None:

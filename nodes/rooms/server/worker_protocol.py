@@ -69,7 +69,9 @@ _TAGS: Final[dict[str, Any]] = {
     "dates": DatesRequest,
     "settled": TermChangeReply,
 }
-_FIT_AT: Final = {tag: message._fields.index("fit") for tag, message in _TAGS.items() if "fit" in message._fields}
+_REQUIREMENTS_INDEX: Final = {
+    tag: message._fields.index("fit") for tag, message in _TAGS.items() if "fit" in message._fields
+}
 """Index of the optional field `fit` (the request's room requirements), by message type tag."""
 
 _TAG_OF: Final = {message: tag for tag, message in _TAGS.items()}
@@ -90,12 +92,12 @@ def tagged(message: Any) -> tuple[Any, ...]:
     return (_TAG_OF[type(message)], *message)
 
 
-def untagged(plain: tuple[Any, ...]) -> Any:
+def untagged(tagged_message: tuple[Any, ...]) -> Any:
     """Rebuild a message from the output of `tagged`."""
-    tag, *fields = plain
-    place = _FIT_AT.get(tag)
-    if place is not None and fields[place] is not None:
-        fields[place] = Requirements(*fields[place])
+    tag, *fields = tagged_message
+    index = _REQUIREMENTS_INDEX.get(tag)
+    if index is not None and fields[index] is not None:
+        fields[index] = Requirements(*fields[index])
     if tag == "res" and type(fields[3]) is tuple:
         fields[3] = DetailedReason.of(*fields[3])
     if tag == "res" and fields[7] is not None:
@@ -126,5 +128,5 @@ def decode_job(payload: bytes) -> tuple[str, bool, list[tuple[Any, ...]]]:
 
 def encode_job(encoding: str, answers: tuple[tuple[Any, ...], ...]) -> bytes:
     """Encode all replies to one request as a single payload, in a worker."""
-    kind = Encoding(encoding)
-    return whole([wire.encode(untagged(answer), kind) for answer in answers], kind)
+    wire_encoding = Encoding(encoding)
+    return whole([wire.encode(untagged(answer), wire_encoding) for answer in answers], wire_encoding)

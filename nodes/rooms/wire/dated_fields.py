@@ -33,40 +33,42 @@ ALL: Final = "todas"
 """The value of `horario` or `semanas` with which an amendment asks for all hours or all weeks."""
 
 
-def _nonempty(form: FieldType, *, allows_all: bool = False) -> FieldType:
+def _nonempty(field_type: FieldType, *, allows_all: bool = False) -> FieldType:
     """Return a variant of HOURS or WEEKS that refuses an empty list, which must never mean "always"."""
 
     def read_value(value: Any) -> Any:
         if value == []:
             raise ValueError("must not be empty")
-        return form.read([] if allows_all and value == ALL else value)
+        return field_type.read([] if allows_all and value == ALL else value)
 
     def write_value(value: Any) -> Any:
-        assert form.write is not None
-        return form.write(value) or (ALL if allows_all else [])
+        assert field_type.write is not None
+        return field_type.write(value) or (ALL if allows_all else [])
 
-    return FieldType(read_value, write_value, form.words)
+    return FieldType(read_value, write_value, field_type.words)
 
 
-def _list_of(read_item: Callable[[Any], Any], noun: str, least: int, most: int) -> Callable[[Any], tuple[Any, ...]]:
+def _list_of(
+    read_item: Callable[[Any], Any], noun: str, min_length: int, max_length: int
+) -> Callable[[Any], tuple[Any, ...]]:
     def read_list(value: Any) -> tuple[Any, ...]:
-        if type(value) is not list or not least <= len(value) <= most:
-            raise ValueError(f"must be a list of {least} to {most} {noun}s")
+        if type(value) is not list or not min_length <= len(value) <= max_length:
+            raise ValueError(f"must be a list of {min_length} to {max_length} {noun}s")
         items = []
         for number, item in enumerate(value, start=1):
             try:
                 items.append(read_item(item))
-            except (FieldError, ValueError) as fault:
-                raise ValueError(f"{noun} {number}: {' '.join(fault.args)}") from None
+            except (FieldError, ValueError) as error:
+                raise ValueError(f"{noun} {number}: {' '.join(error.args)}") from None
         return tuple(items)
 
     return read_list
 
 
-def _read_map(shape: MessageSchema, value: Any) -> Any:
+def _read_map(schema: MessageSchema, value: Any) -> Any:
     if type(value) is not dict:
         raise ValueError("must be a map")
-    return read(shape, value, DEPTH_MAX - 2)
+    return read(schema, value, DEPTH_MAX - 2)
 
 
 def _check_period(period: Period | RoomPeriod, _fields: Mapping[str, Any]) -> None:

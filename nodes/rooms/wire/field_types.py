@@ -194,50 +194,54 @@ def _read_reserved(value: Any) -> Mapping[str, set[OwningFaculty]]:
     """Parse the field `reservadas` (reserved rooms) into a map from room id to its faculties."""
     if type(value) is not list or len(value) > ROOMS_MAX or not all(type(entry) is dict for entry in value):
         raise FieldError("reservadas", f"must be a list of at most {ROOMS_MAX} maps")
-    found: dict[str, set[OwningFaculty]] = {}
+    faculties_by_room: dict[str, set[OwningFaculty]] = {}
     for number, entry in enumerate(value, start=1):
         try:
             faculty_id, faculty, rooms = read(_RESERVED_ROOMS, entry, DEPTH_MAX - 2)
-        except FieldError as fault:
-            raise FieldError("reservadas", f"faculty {number}: {' '.join(fault.args)}") from None
+        except FieldError as error:
+            raise FieldError("reservadas", f"faculty {number}: {' '.join(error.args)}") from None
         for room in rooms:
-            found.setdefault(room, set()).add(OwningFaculty(faculty_id, faculty))
-    return found
+            faculties_by_room.setdefault(room, set()).add(OwningFaculty(faculty_id, faculty))
+    return faculties_by_room
 
 
 def _read_room_list(fields: Mapping[str, Any]) -> tuple[Room, ...]:
-    rooms, texts, joined = [], fields.get("aulas"), fields.get("unidas", {})
+    rooms, texts, joined_rooms = [], fields.get("aulas"), fields.get("unidas", {})
     if type(texts) is not list or not 0 < len(texts) <= ROOMS_MAX or not _are_texts(texts):
         rule = f"must be a list of 1 to {ROOMS_MAX} texts of at most {TEXT_CHARS_MAX} characters"
         raise FieldError("aulas", rule if "aulas" in fields else "is missing")
-    if type(joined) is not dict or not _are_texts(joined) or not all(map(_are_rooms, joined.values())):
+    if (
+        type(joined_rooms) is not dict
+        or not _are_texts(joined_rooms)
+        or not all(map(_are_rooms, joined_rooms.values()))
+    ):
         raise FieldError("unidas", "must be a map from room ids to lists of room ids")
-    reserved = _read_reserved(fields.get("reservadas", []))
+    faculties_by_room = _read_reserved(fields.get("reservadas", []))
     for number, line in enumerate(texts, start=1):
-        room_id, *rest = line.split(_SEPARATOR)
-        if len(rest) < 3:
+        room_id, *columns = line.split(_SEPARATOR)
+        if len(columns) < 3:
             raise FieldError("aulas", f"room {number} needs id, kind, building and seats, separated by tabs")
-        kind, building, seats, *labels = rest
-        count = int(seats) if seats.isascii() and seats.isdigit() else -1
-        parts, kept_for = tuple(joined.get(room_id, ())), tuple(sorted(reserved.get(room_id, ())))
-        room = Room(room_id, kind, building, count, tuple(labels), parts, kept_for)
-        if fault := room_fault(room, seats):
-            raise FieldError("aulas", f"room {number}: {fault}")
+        kind, building, seats, *labels = columns
+        seat_count = int(seats) if seats.isascii() and seats.isdigit() else -1
+        parts, kept_for = tuple(joined_rooms.get(room_id, ())), tuple(sorted(faculties_by_room.get(room_id, ())))
+        room = Room(room_id, kind, building, seat_count, labels=tuple(labels), parts=parts, kept_for=kept_for)
+        if error := room_fault(room, seats):
+            raise FieldError("aulas", f"room {number}: {error}")
         rooms.append(room)
-    for name, by_room in (("unidas", joined), ("reservadas", reserved)):
-        if unknown := by_room.keys() - {room.id for room in rooms}:
-            raise FieldError(name, f"{min(unknown)} is not in aulas")
+    for name, by_room in (("unidas", joined_rooms), ("reservadas", faculties_by_room)):
+        if unknown_ids := by_room.keys() - {room.id for room in rooms}:
+            raise FieldError(name, f"{min(unknown_ids)} is not in aulas")
     return tuple(rooms)
 
 
 def _write_room_list(rooms: tuple[Room, ...]) -> dict[str, Any]:
-    joined = {room.id: list(room.parts) for room in rooms if room.parts}
-    reserved = [
+    joined_rooms = {room.id: list(room.parts) for room in rooms if room.parts}
+    reservations = [
         write(_RESERVED_ROOMS, _FacultyRooms(*faculty, tuple(rooms[position].id for position in positions)))
         for faculty, positions in kept_rooms(rooms)
     ]
-    more = {"unidas": joined, "reservadas": reserved}
-    return {"aulas": list(map(text_of, rooms)), **{name: value for name, value in more.items() if value}}
+    optional_fields = {"unidas": joined_rooms, "reservadas": reservations}
+    return {"aulas": list(map(text_of, rooms)), **{name: value for name, value in optional_fields.items() if value}}
 
 
 ROOM_LIST: Final = FieldType(_read_room_list, _write_room_list)
@@ -269,8 +273,8 @@ def _read_changes(value: Any) -> tuple[Change, ...]:
             raise ValueError(f"change {number} must be a map")
         try:
             changes.append(read(_CHANGE, entry, DEPTH_MAX - 2))
-        except FieldError as fault:
-            raise ValueError(f"change {number}: {' '.join(fault.args)}") from None
+        except FieldError as error:
+            raise ValueError(f"change {number}: {' '.join(error.args)}") from None
     return tuple(changes)
 
 

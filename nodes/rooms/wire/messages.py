@@ -226,9 +226,9 @@ class DroppedMessage(NamedTuple):
 
     def as_res(self) -> Res:
         """Return a BAD_FIELD reply with an empty transaction id. Without a reply, a REQ client would block forever."""
-        unnamed = self.why == "no_transaction_id"
+        lacks_id = self.why == "no_transaction_id"
         rule = f"transaction_id: must be text of 1 to {TEXT_CHARS_MAX} characters"
-        return Res("", INVALID, BAD_FIELD, rule if unnamed else f"message: {self.why.replace('_', ' ')}")
+        return Res("", INVALID, BAD_FIELD, rule if lacks_id else f"message: {self.why.replace('_', ' ')}")
 
 
 DROPPED_WHYS: Final = ("not_a_map", "no_transaction_id")

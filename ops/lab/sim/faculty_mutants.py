@@ -21,7 +21,7 @@ from nodes.rooms.wire.schema import ProgramRequest, Res
 from projections.rooms.commands import DENIED, NOT_ENOUGH_ROOMS
 
 _retry = FacultyCore._retry
-_follow = FacultyCore._follow
+_follow = FacultyCore._follow_active_server
 _on_request = FacultyCore.on_request
 _push_expiry = FrontendCore._push_expiry
 
@@ -30,7 +30,7 @@ def _retry_under_a_new_id(self: FacultyCore, now: ClockReading) -> list[Effect]:
     for transaction_id, transaction in list(self._in_flight.items()):
         if now.boot_us >= transaction.retry_at_us:
             del self._in_flight[transaction_id]
-            transaction.reserve = transaction.reserve._replace(transaction_id=self._draw_id())
+            transaction.reserve = transaction.reserve._replace(transaction_id=self._generate_id())
             transaction.answer = None
             self._in_flight[transaction.reserve.transaction_id] = transaction
     return _retry(self, now)
@@ -41,10 +41,10 @@ def _invent_result(self: FacultyCore, transaction_id: str, why: str | None = Non
 
 
 def _follow_any_active(self: FacultyCore, now: ClockReading) -> list[Effect]:
-    seen = self._seen
-    self._seen = {name: _LastHeartbeat(beat._replace(epoch=1), boot_us) for name, (beat, boot_us) in seen.items()}
+    seen = self._heartbeats
+    self._heartbeats = {name: _LastHeartbeat(beat._replace(epoch=1), boot_us) for name, (beat, boot_us) in seen.items()}
     effects = _follow(self, now)
-    self._seen = seen
+    self._heartbeats = seen
     return effects
 
 
@@ -63,7 +63,7 @@ def _push_to_the_oldest(
     request_id: str | bytes,  # noqa: ARG001 - patched signature
     faculty_id: int,
 ) -> None:
-    oldest = next((key for key in self._pushes if key[0] == faculty_id), None)
+    oldest = next((key for key in self._expiry_recipients if key[0] == faculty_id), None)
     if oldest is not None:
         _push_expiry(self, batch, seq, oldest[1], faculty_id)
 
@@ -87,13 +87,15 @@ FACULTY_MUTANTS: dict[str, Mutant] = {
         ((FacultyCore, "_retry", _retry_under_a_new_id),),
     ),
     "unknown told as denied": Mutant(
-        "A10", "a faculty reports DENIED when the result is unknown", ((FacultyCore, "_unknown", _invent_result),)
+        "A10", "a faculty reports DENIED when the result is unknown",
+        ((FacultyCore, "_unknown_result", _invent_result),),
     ),
     "epoch of a beat ignored": Mutant(
-        "A6", "a faculty follows any active server, whatever its epoch", ((FacultyCore, "_follow", _follow_any_active),)
+        "A6", "a faculty follows any active server, whatever its epoch",
+        ((FacultyCore, "_follow_active_server", _follow_any_active),),
     ),
     "doubt forgotten": Mutant(
-        "A10", "a retry after UNKNOWN may get UNAVAILABLE", ((FacultyCore, "_is_untouched", _forget_doubt),)
+        "A10", "a retry after UNKNOWN may get UNAVAILABLE", ((FacultyCore, "_was_never_executed", _forget_doubt),)
     ),
     "programs saved last": Mutant(
         "A21", "a request is sent before its program's id is durable",
@@ -105,7 +107,7 @@ FACULTY_MUTANTS: dict[str, Mutant] = {
     ),
     "refusal of one attempt believed": Mutant(
         "A3", "a program trusts UNAVAILABLE although an earlier attempt may have succeeded",
-        ((RequestRetryState, "_in_doubt", _trust_refusal),)
+        ((RequestRetryState, "_mark_unknown_after_retry", _trust_refusal),)
     ),
     "replaced disk counted": Mutant(
         "R1", "a receipt counts the copy of a disk that was replaced", ((primary, "copies", _copies_of_all),)

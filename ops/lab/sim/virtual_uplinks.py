@@ -67,7 +67,7 @@ class VirtualReqUplink(PerRequestConnections[bytes]):
     def takes(self, route: bytes) -> bool:
         """Return whether a reply is expected on `route`, and mark it as received if so."""
         transaction_id = self._transaction_of(route)
-        if transaction_id is None or not self._connections[transaction_id].is_asked:
+        if transaction_id is None or not self._connections[transaction_id].awaits_reply:
             return False
         self.on_answer(transaction_id)
         return True
@@ -79,4 +79,4 @@ class VirtualReqUplink(PerRequestConnections[bytes]):
             self.abandon(transaction_id)
 
     def _transaction_of(self, route: bytes) -> str | None:
-        return next((key for key, connection in self._connections.items() if connection.own == route), None)
+        return next((key for key, connection in self._connections.items() if connection.handle == route), None)

@@ -725,7 +725,7 @@ def test_the_deadline_is_the_earliest_of_retry_silence_and_answer(faculty: Facul
 def test_forbidden_reply_for_another_programs_name_can_be_decoded(name: str) -> None:
     """The reason quotes the name, and escaping can make it longer than the limit for text."""
     faculty = Faculty()
-    effects = faculty.core.on_request("r1", REQUEST._replace(program=name), faculty.now, speaks_for=17)
+    effects = faculty.core.on_request("r1", REQUEST._replace(program=name), faculty.now, authorized_program_id=17)
     [res] = [effect.res for effect in effects if isinstance(effect, AnswerProgram)]
     assert res.code == "FORBIDDEN"
     [decoded] = wire.decode_answers(wire.encode(res, Encoding.JSON)).messages

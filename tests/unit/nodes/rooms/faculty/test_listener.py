@@ -73,7 +73,7 @@ class FacultyHarness:
         self.clients.append(peer)
         request = ProgramRequest("Sistemas", 1, 0, None, "t")
         peer.send(wire.encode(request, Encoding.MSGPACK), zmq.NOBLOCK)
-        while not self.shell._backlogs.queues.bytes:
+        while not self.shell._program_queues.queues.bytes:
             self.loop.turn(self)
         return peer
 
@@ -85,7 +85,7 @@ class FacultyHarness:
         """Revoke the program's key, as the authenticator's periodic refresh would."""
         remove_allowed(self.keys, PROGRAM)
         self.security.allow_list.refresh()
-        self.shell._programs.end_revoked()
+        self.shell._listener.end_revoked()
 
     def revoked_count(self) -> int:
         return self.authenticator.refusals.counts[PROGRAMS, rejection_log.REVOKED]

@@ -88,7 +88,7 @@ def test_conflicting_configured_id_is_logged_as_a_warning(tmp_path: Path) -> Non
     faculty = prepare(tmp_path, faculties=1, overrides={}).faculty(1)
     program_registry.save(faculty.data, ProgramRegistry({"Sistemas": 1}, next_id=5).to_json())
     with capture_logs() as lines:
-        io_shell._programs_of(replace(faculty, programs={1: "Civil", 7: "Industrial"}))
+        io_shell._load_programs(replace(faculty, programs={1: "Civil", 7: "Industrial"}))
     [line] = lines
     assert (line["log_level"], line["program"], line["configured"], line["program_id"]) == ("warning", "Civil", 1, 5)
 
@@ -142,7 +142,7 @@ def test_the_stored_sample_of_format_2_opens_even_after_an_interrupted_write(
 ) -> None:
     faculty = prepare(tmp_path, faculties=1, overrides={}).faculty(1)
     (faculty.data / FILE_NAME).write_bytes(gzip.decompress(FORMAT_2.read_bytes()) + interrupted)
-    programs = io_shell._programs_of(replace(faculty, programs={}))
+    programs = io_shell._load_programs(replace(faculty, programs={}))
     assert len(json.loads((faculty.data / FILE_NAME).read_text())["programs"]) == 1_003, "merged at startup"
     assert (programs.id_of("P7"), programs.id_of("Química"), programs.alike("fisica")) == (7, 1_003, "Física")
     assert programs.register("Biología") == 1_004

@@ -38,7 +38,7 @@ class Pool:
         for number, worker in enumerate(self.workers):
             assert worker.poll(WITHIN_MS, zmq.POLLOUT)
             worker.send(pack((READY, number)))
-        while len(self.broker._ready) < size:
+        while len(self.broker._idle_workers) < size:
             self.loop.turn(self)
 
     def deadline(self) -> int:
@@ -61,7 +61,7 @@ class Pool:
 
     def kill_worker(self) -> None:
         """Simulate the death of the worker that has been busy longest."""
-        busy = next(iter(self.broker._busy.values()))
+        busy = next(iter(self.broker._busy_workers.values()))
         child = subprocess.Popen(["true"])
         busy.pid, pidfd = child.pid, os.pidfd_open(child.pid)
         self.loop.register(pidfd, partial(self.broker._on_death, WorkerSlot(0, child, pidfd)))
@@ -71,7 +71,7 @@ class Pool:
 
     def jobs(self) -> list[bytes]:
         """Return the payloads of the jobs that workers currently have."""
-        in_flight = sum(len(busy.job_ids) for busy in self.broker._busy.values())
+        in_flight = sum(len(busy.job_ids) for busy in self.broker._busy_workers.values())
         while len(self.fetched) < in_flight:
             for worker in self.workers:
                 if worker.poll(1):
@@ -99,10 +99,10 @@ def test_large_jobs_leave_one_worker_free_for_small_jobs(pool: Pool) -> None:
 
 
 def test_small_jobs_go_first(pool: Pool) -> None:
-    pool.broker._ready.popitem()
+    pool.broker._idle_workers.popitem()
     pool.submit(SMALL, LARGE, SMALL)
     assert pool.jobs() == [SMALL, SMALL]
-    assert list(pool.broker._large.jobs) == [2]
+    assert list(pool.broker._large_jobs.jobs) == [2]
 
 
 def test_jobs_of_a_dead_worker_are_retried_one_at_a_time(pool: Pool) -> None:
@@ -111,7 +111,7 @@ def test_jobs_of_a_dead_worker_are_retried_one_at_a_time(pool: Pool) -> None:
     assert pool.jobs() == [SMALL] * 3
     pool.kill_worker()
     pool.broker.dispatch(0)
-    assert [busy.job_ids for busy in pool.broker._busy.values()] == [[1]]
+    assert [busy.job_ids for busy in pool.broker._busy_workers.values()] == [[1]]
 
 
 def test_full_queue_of_large_jobs_still_accepts_small_jobs(pool: Pool) -> None:

@@ -9,10 +9,10 @@ from nodes.transport.encoding import MapWithDuplicateKeys, UnreadablePayload, pa
 from projections.rooms.domain.limits import ROOMS_MAX
 
 SIMPLE_TYPES = {
-    field.form: f"{shape.kind.__name__}.{field.name}"
+    field.field_type: f"{shape.kind.__name__}.{field.name}"
     for shape in (*schema.SHAPES.values(), schema.RES_WITH_ROOMS, schema.FIT)
     for field in shape.fields
-    if field.form.annotation is not None
+    if field.field_type.annotation is not None
 }
 NUMBERS = [limit + step for limit in (0, 100, 1_000, 10_000, 300_000, 1 << 31, 1 << 63) for step in (-1, 0, 1)]
 TEXTS = ["", "1", "true", "ACCEPTED", "accepted", "é" * 200, "é" * 201, b"a"]
