@@ -211,7 +211,7 @@ class _Standbys:
     def update(self, statuses: Iterable[Plain], now_s: float) -> Iterator[EventLine]:
         for status in statuses:
             name = status["name"]
-            if status["ready"]:
+            if status["ready"] or status["active"]:  # a primary that cannot reach NATS is reported as an outage
                 self._last_ready_s[name] = now_s
                 if name in self._lost:
                     self._lost.remove(name)

@@ -6,6 +6,7 @@ import re
 import subprocess
 import sys
 
+import click
 import pytest
 
 from tests.process.running_cluster import environ
@@ -61,7 +62,7 @@ def test_summary_of_the_reference_load_fits_one_screen_and_agrees_with_the_log(t
         capture_output=True, text=True, timeout=WITHIN_S, check=False,
     )  # fmt: skip
     assert finished.returncode == 0, finished.stdout
-    *summary, _command_with_long_path = finished.stdout.splitlines()
+    *summary, _command_with_long_path = click.unstyle(finished.stdout).splitlines()
     assert len(summary) < 24
     assert max(map(len, summary)) <= 100
 

@@ -130,6 +130,11 @@ def test_with_nats_a_server_that_cannot_take_over_is_reported():
     assert console.poll("ab", seconds=10) == ["server b is back and in sync with the log in NATS"]
 
 
+def test_primary_that_cannot_reach_nats_is_reported_only_as_an_outage():
+    lines = Console("a", engine={}).poll("a", seconds=10, ready=False, waits_for="NATS is down")
+    assert lines == ["no commits for 5 s; server a: NATS is down"]
+
+
 def test_alert_is_printed_once_without_control_characters():
     console = Console()
     console.alerts += [alert(21, "LABS_EXHAUSTED", "{x}\x1b[2J"), alert(22, "OVERLOAD", None)]
