@@ -32,7 +32,8 @@ def explain_denial(cluster: ClusterOptions, faculty_id: int, request: ProgramReq
         return None
 
     found = None
-    with suppress(CommandExit, LogError, OSError):  # the result must be printed even without a readable log
+    # The result must be printed even if there is no readable log, or the user will not wait for a long one.
+    with suppress(CommandExit, LogError, OSError, KeyboardInterrupt):
         found = from_longest_log(cluster, RequestHistory(), read, quiet=True)
     if found is None:
         command = pasteable_command("explain", [transaction_id])
