@@ -55,8 +55,9 @@ def brief_row(event: Mapping[str, Any], short_ids: Mapping[str, str]) -> dict[st
         words.append(_request(body))
     else:
         omitted = ("transaction_id", "term") if "changes" in body else ("transaction_id",)
-        words += _words({name: value for name, value in body.items() if name not in omitted}, calendar)
-    return cells | {"what": " ".join(words)}
+        fields = {name: value for name, value in body.items() if name not in omitted}
+        words.append(", ".join(_words(fields, calendar)))
+    return cells | {"what": " ".join(words).rstrip()}
 
 
 def _request(body: Mapping[str, Any]) -> str:

@@ -44,12 +44,14 @@ KEPT_COLUMNS: Final = (
 """Columns that stay in a terminal's table even if every row has the same value."""
 
 # The columns that a terminal shows only if they fit, most important first.
-_DETAILS: Final = ("confirmed", "corrected", "asked as", "also")
-_ENDED_DETAILS: Final = ("ended", "id", "faculty", "reason", "by", *_DETAILS)
-_ROOM_HISTORY_DETAILS: Final = (
-    "state", "moved to", "reason", "by", "moved from", "id", "faculty", "corrected", "asked as", "also"
+_DETAILS: Final = ("dates", "confirmed", "corrected", "asked as", "also")
+_ENDED_DETAILS: Final = (
+    "ended", "dates", "id", "faculty", "reason", "by", "confirmed", "corrected", "asked as", "also"
 )  # fmt: skip
-_CHANGE_DETAILS: Final = ("changed", "reason", "faculty", "id", "by", "dates_before", "asked as", "also")
+_ROOM_HISTORY_DETAILS: Final = (
+    "dates", "state", "moved to", "reason", "by", "moved from", "id", "faculty", "corrected", "asked as", "also"
+)  # fmt: skip
+_CHANGE_DETAILS: Final = ("changed", "dates_after", "reason", "faculty", "id", "by", "dates_before", "asked as", "also")
 
 ALL_WEEK: Final = "all week"
 

@@ -12,6 +12,7 @@ from ops.rooms.allocation_output import print_allocations, print_records, time_c
 from ops.rooms.options.allocation_filter import AllocationFilter, filter_options
 from ops.rooms.options.write_back_option import WriteBackOptions, into_options, print_copy
 from ops.rooms.services.term_dates import break_text, calendar_fields, calendar_of
+from ops.terminal.listing import print_listing
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -114,7 +115,11 @@ def list_terms(cluster: ClusterOptions, output: str) -> None:
 
     terms = from_longest_log(cluster, RequestHistory(), rows)
     dates = DATE_FIELDS if any("first" in term for term in terms) else ()
-    print_records(terms, (*(TERM_COLUMNS if output == TABLE else TERM_FIELDS), *dates), output)
+    if output == TABLE:
+        columns = (*TERM_COLUMNS, *dates)
+        print_listing(terms, columns, keep=columns, optional=("closed", "opened", "pauses"))
+    else:
+        print_records(terms, (*TERM_FIELDS, *dates), output)
 
 
 def _date_fields(calendar: TermCalendar | None, output: str) -> dict[str, Any]:

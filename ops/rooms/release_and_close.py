@@ -139,7 +139,7 @@ def close(name: str, yes: bool, speaker: Principal, cluster: ClusterOptions, out
     options = ReplyOptions(_retry_command(request, where, speaker), where, output)
     config = cluster.configuration()
     if not yes and sys.stdin is not None and sys.stdin.isatty() and (effect := _closing_effect(name, cluster)):
-        click.echo(effect, err=True)
+        echo(effect, err=True)
         confirmed(f"Close term {printable(name)} permanently? It cannot be reopened.", yes=False)
     ask(config, request, speaker, options)
 

@@ -10,6 +10,7 @@ import click
 from nodes.rooms.clients.interrupts import interruptible
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from ops.terminal.output import printable
+from ops.terminal.wrapping import echo
 from projections.rooms.commands import REPEATED, SIMILAR_NAME
 from projections.rooms.domain.name_matching import are_alike
 
@@ -29,9 +30,9 @@ def request_instead(asked: ProgramRequest, res: Res) -> ProgramRequest | None:
         return None
     as_typed = asked._replace(checks=False, transaction_id=str(uuid4()))
     if not sys.stdin.isatty():
-        click.echo(f"note: {printable(res.reason or '')}; sending the request anyway", err=True)
+        echo(f"note: {printable(res.reason or '')}; sending the request anyway", err=True)
         return as_typed
-    click.echo(printable(res.reason or ""), err=True)
+    echo(printable(res.reason or ""), err=True)
     if res.code == REPEATED:
         return as_typed if is_yes("Send the same request again?") else None
     if not is_yes(f"Did you mean {printable(res.known)}?", default=True):

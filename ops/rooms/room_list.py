@@ -115,7 +115,7 @@ def list_rooms(
     if output == TABLE:
         for row, fields in zip(rows, chosen, strict=True):
             row["hours"] = hours_in_short(hours_of(fields["hours"]))
-        optional = "faculty", "labels", "kept_for", "kind", "building", "also"
+        optional = "dates", "closed", "faculty", "labels", "kept_for", "kind", "building", "also"
         print_listing(rows, columns, keep=("id", "program", "group", "hours", "dates", "closed"), optional=optional)
     else:
         print_rows(rows, columns, output)

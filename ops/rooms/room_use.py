@@ -13,6 +13,7 @@ from ops.rooms.options.meeting_times import hours_typed
 from ops.rooms.services.export_rows import BUILDING, BY, FIGURES, ROOM, figures
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option, print_rows, printable
+from ops.terminal.wrapping import echo
 from ops.text.placements import closures_in_words
 from ops.text.translations import texts_of
 from projections.rooms.history.store import RequestHistory
@@ -60,9 +61,9 @@ def use(
     whole, rows, notes = from_longest_log(cluster, RequestHistory(), read)
     _, _, used, filled, _ = figures(whole)
     seats = "" if filled is None else f", and {filled} % of their seats then"
-    click.echo(f"{count(whole.rooms, 'room')}: {used} % of the hours are used{seats}", err=True)
+    echo(f"{count(whole.rooms, 'room')}: {used} % of the hours are used{seats}", err=True)
     for note in notes:
-        click.echo(f"not counted as available: {printable(note)}", err=True)
+        echo(f"not counted as available: {printable(note)}", err=True)
     print_rows(rows, (by, *(OF_ROOM if by == ROOM else ["rooms"]), *FIGURES), output)
 
 

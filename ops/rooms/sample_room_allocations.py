@@ -6,13 +6,12 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
-import click
-
 from nodes.rooms.wire.schema import TermChangeReply
 from ops.log.committed_history import read_after
 from ops.rooms.operator_requests import ReplyDetails
 from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option
 from ops.terminal.output import printable
+from ops.terminal.wrapping import echo
 from ops.text.room_ranges import room_list
 from projections.rooms.decisions.open_term import SAMPLES_REPLACED
 from projections.rooms.history.store import RequestHistory
@@ -26,7 +25,7 @@ def released_samples(cluster: ClusterOptions, reply: TermChangeReply) -> ReplyDe
     released = () if receipt is None else read_after(cluster, receipt.seq, partial(_released_by, receipt.seq))
     if released is None:
         listing = pasteable_command("allocations", (), pasteable_option("--term", reply.term), "--all")
-        click.echo(
+        echo(
             "note: if the term had sample rooms, their allocations were released; this machine has no up-to-date log, "
             f"so list them on a server with `{listing}`", err=True,
         )  # fmt: skip

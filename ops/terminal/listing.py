@@ -153,4 +153,4 @@ def _print_omissions(hidden: Sequence[str], truncated_rows: int) -> None:
     if truncated_rows:
         omissions.append(f"{count(truncated_rows, 'row')} truncated")
     if omissions:
-        echo(f"({'; '.join(omissions)}; pipe to `less -S` to see everything)")
+        echo(f"({'; '.join(omissions)}; pipe to `less -S` to see all)")

@@ -20,6 +20,7 @@ from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions, configuration, directory_option, parent_option
 from ops.terminal.output import JSON, TABLE, output_option, print_rows, printable
 from ops.terminal.time_zone import local, warn_if_zone_is_unknown
+from ops.terminal.wrapping import echo
 from ops.web.api.token_command import token
 from ops.web.calendar_feeds import create_feed, list_feeds, revoke_feed
 
@@ -73,7 +74,7 @@ def web(context: click.Context, directory: Path, listen: IpAddress | None, paren
 
     with listening("the web server", listen, listen_port(config)) as listeners:
         if is_exposed(listen):
-            click.echo(web_warning(config, listen), err=True)
+            echo(web_warning(config, listen), err=True)
         if parent is not None:  # `up` prints the address itself
             die_with_parent(parent)
         elif sys.stdout.isatty():
@@ -156,7 +157,7 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
     if _proxy_url(config) is None:
         click.echo("The URL works only on this machine, because aulario.toml configures no proxy ([web]).", err=True)
     if not terms:
-        click.echo("warning: the feed is empty until an open term has dates; see `aulario term dates`", err=True)
+        echo("warning: the feed is empty until an open term has dates; see `aulario term dates`", err=True)
     warn_if_zone_is_unknown()
 
 

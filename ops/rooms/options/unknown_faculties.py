@@ -17,6 +17,7 @@ from ops.rooms.services.new_faculties import FacultyOffer, ManualSteps, add_facu
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import count, printable
+from ops.terminal.wrapping import echo
 
 
 class FacultiesToAdd:
@@ -58,13 +59,13 @@ class FacultiesToAdd:
     def print_offer(self) -> None:
         """Print to stderr which names look like typos, and which faculties will or could be added."""
         for line in self._lines():
-            click.echo(line, err=True)
+            echo(line, err=True)
 
     def add(self) -> None:
         """Create the accepted faculties, if any. Raise EsError."""
         if self._is_accepted:
             add_faculties(self._cluster, self._current, self._offer, OPERATOR)
-            click.echo(f"added {_faculties(self._offer)} to the cluster and its aulario.toml", err=True)
+            echo(f"added {_faculties(self._offer)} to the cluster and its aulario.toml", err=True)
 
     def _accepts(self) -> bool:
         offer = self._offer

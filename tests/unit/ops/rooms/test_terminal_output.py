@@ -4,16 +4,22 @@ from __future__ import annotations
 
 import re
 import shutil
+from contextlib import closing
 
 import pytest
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from ops.lab.scratch_directory import free_base_port
+from ops.log.event_summaries import with_calendars
+from ops.log.event_table import follow_events
+from ops.log.reader import committed
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.meeting_times import hours_of
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.history.export import EventExporter
 from projections.rooms.machine import RoomsMachine
+from tests.pseudo_terminal import terminal
 from tests.unit.ops.command import aulario, aulario_in_terminal
 from tests.unit.rooms.driver import Driver
 
@@ -28,7 +34,7 @@ SYSTEMS_LINE = "Ingeniería de Sistemas.* B01-C02\N{EN DASH}B01-C08 B01-L01 B01-
 def cluster(tmp_path_factory):
     """A stopped cluster with a course, a whole-week allocation, and a denial whose id resembles the course's."""
     directory = tmp_path_factory.mktemp("terminal") / "cluster"
-    assert aulario("init", "--dir", directory).returncode == 0
+    assert aulario("init", "--dir", directory, "--base-port", free_base_port()).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     requirements = Requirements(30, hours=hours_of(["MO 08:00-10:00", "WE 08:00-10:00"]))
@@ -84,3 +90,15 @@ def test_release_without_a_log_sends_the_id_as_typed(tmp_path, typed, has_note):
     sent = aulario("release", typed, "--faculty", 1, "--reason", "leak", "--dir", tmp_path, environ=impatient)
     assert f"transaction  {typed} of faculty 1" in sent.stdout
     assert ("is taken as the complete id" in sent.stderr) == has_note
+
+
+def test_following_the_log_prints_one_header_and_one_line_per_event(cluster):
+    with closing(LmdbLog.open(cluster / "server-a")) as log:
+        exporter = EventExporter()
+        chunks = [list(with_calendars(exporter, batch)) for batch in committed(log)]
+    with terminal(100) as lines:
+        follow_events(cluster / "server-a", chunks)
+    header, _, *rows = lines
+    assert header.split() == ["seq", "time", "type", "what"]
+    assert [int(row.split()[0]) for row in rows] == [event["seq"] for chunk in chunks for event in chunk]
+    assert max(map(len, rows)) <= 100 and any(re.search(SYSTEMS_LINE, row) for row in rows)
