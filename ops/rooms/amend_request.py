@@ -31,12 +31,12 @@ _OPTIONS: Final = frozenset((
 
 
 def amend(
-    changed: str, cluster: ClusterOptions, speaker: str | None, output: str, *, faculty_id: int | None,
+    changed: str, cluster: ClusterOptions, principal: str | None, output: str, *, faculty_id: int | None,
     term: str | None, seats: int | None, when: str | None, weeks: str | None, transaction_id: str | None,
 ) -> None:  # fmt: skip
     """Amend the request with the transaction id `changed`, print the result and raise click's Exit."""
     _reject_other_options()
-    sender = SubmissionOptions(OPERATOR if speaker is None else named_principal(speaker), cluster, output)
+    sender = SubmissionOptions(OPERATOR if principal is None else named_principal(principal), cluster, output)
     values = {"--seats": seats, "--when": when, "--weeks": weeks}
     options = [pasteable_option(name, value) for name, value in values.items() if value is not None]
     if not options:
@@ -45,27 +45,34 @@ def amend(
     reason = "new meeting times" if seats is None else "new enrollment" if len(options) == 1 else "request amended"
 
     def build(history: RequestHistory) -> CorrectionDraft:
-        story = _confirmed_request(history, full_id(changed, history.transaction_ids(faculty_id)), faculty_id, term)
-        amendment = Amendment(story.faculty_id, story.transaction_id, seats, *_times(history, story, when, new_weeks))
-        command = CorrectPlacements(
-            transaction_id or str(uuid4()), story.term, str(sender.speaker), reason, amendments=(amendment,)
+        lifecycle = _confirmed_request(history, full_id(changed, history.transaction_ids(faculty_id)), faculty_id, term)
+        amendment = Amendment(
+            lifecycle.faculty_id, lifecycle.transaction_id, seats, *_times(history, lifecycle, when, new_weeks)
         )
-        again = pasteable_command(
-            "request", (), pasteable_option("--change", story.transaction_id), *options,
-            f"--faculty {story.faculty_id}", pasteable_option("--term", story.term), *retry_options(command, sender),
-        )  # fmt: skip
-        return CorrectionDraft.of(history, command, again)
+        command = CorrectPlacements(
+            transaction_id or str(uuid4()), lifecycle.term, str(sender.principal), reason, amendments=(amendment,)
+        )
+        retry_command = pasteable_command(
+            "request",
+            (),
+            pasteable_option("--change", lifecycle.transaction_id),
+            *options,
+            f"--faculty {lifecycle.faculty_id}",
+            pasteable_option("--term", lifecycle.term),
+            *retry_options(command, sender),
+        )
+        return CorrectionDraft.of(history, command, retry_command)
 
     submit(read_draft(sender.cluster, build, is_retry=False), sender)
 
 
 def _times(
-    history: RequestHistory, story: RequestLifecycle, when: str | None, weeks: Weeks
+    history: RequestHistory, lifecycle: RequestLifecycle, when: str | None, weeks: Weeks
 ) -> tuple[Hours | None, Weeks | None]:
     """Return an amendment's hours and weeks. A date sets both, whereas weekly times keep the request's weeks."""
-    if when is not None and (times := date_times_typed(when, weeks, lambda: calendar_of(history, story.term, {}))):
+    if when is not None and (times := date_times_typed(when, weeks, lambda: calendar_of(history, lifecycle.term, {}))):
         return without_weeks(times), weeks_in(times)
-    return hours_typed(when, weeks or (story.fit or ANY).weeks) or None, weeks or None
+    return hours_typed(when, weeks or (lifecycle.fit or ANY).weeks) or None, weeks or None
 
 
 def _reject_other_options() -> None:
@@ -80,15 +87,18 @@ def _reject_other_options() -> None:
 def _confirmed_request(
     history: RequestHistory, transaction_id: str, faculty_id: int | None, term: str | None
 ) -> RequestLifecycle:
-    stories = [
-        story for story in RequestQuery(history).with_id(transaction_id)
-        if faculty_id in (None, story.faculty_id) and term in (None, story.term)
+    lifecycles = [
+        lifecycle for lifecycle in RequestQuery(history).with_id(transaction_id)
+        if faculty_id in (None, lifecycle.faculty_id) and term in (None, lifecycle.term)
     ]  # fmt: skip
-    confirmed, name = [story for story in stories if story.result == CONFIRMED], printable(transaction_id)
+    confirmed, name = (
+        [lifecycle for lifecycle in lifecycles if lifecycle.result == CONFIRMED],
+        printable(transaction_id),
+    )
     if len(confirmed) > 1:
         raise CommandExit(f"several requests have the transaction id {name}; add --faculty", REFUSED)
     if confirmed:
         return confirmed[0]
-    if stories:
-        raise CommandExit(f"cannot change {printable(stories[-1].called)}: it has no allocation now", REFUSED)
+    if lifecycles:
+        raise CommandExit(f"cannot change {printable(lifecycles[-1].called)}: it has no allocation now", REFUSED)
     raise CommandExit(f"no request has the transaction id {name}; aulario allocations lists the ids", REFUSED)

@@ -40,7 +40,7 @@ ENGLISH: Final = texts_of("en")
 class SubmissionOptions(NamedTuple):
     """The cluster, sender and output options of a correction."""
 
-    speaker: Principal
+    principal: Principal
     cluster: ClusterOptions
     output: str
     is_dry_run: bool = False
@@ -77,13 +77,13 @@ def read_draft(
 def retry_options(command: CorrectPlacements, sender: SubmissionOptions) -> tuple[str, ...]:
     """Return the options that every retry command ends with."""
     transaction = pasteable_option("--transaction-id", command.transaction_id)
-    return transaction, sender.cluster.where, keys_again(sender.speaker)
+    return transaction, sender.cluster.where, keys_again(sender.principal)
 
 
 def submit(draft: CorrectionDraft, sender: SubmissionOptions) -> None:
     """Send a correction, print the reply and raise click's Exit with the status."""
     request = correction_request(draft.command)
-    check(request, sender.speaker)
+    check(request, sender.principal)
     if sender.is_dry_run:
         _preview(draft, sender)
 
@@ -94,7 +94,7 @@ def submit(draft: CorrectionDraft, sender: SubmissionOptions) -> None:
 
     options = ReplyOptions(draft.again, sender.cluster.where, sender.output)
     config = sender.cluster.configuration()
-    ask(config, request, sender.speaker, options, details, lambda refusal: list(_explain(refusal, draft, sender)))
+    ask(config, request, sender.principal, options, details, lambda refusal: list(_explain(refusal, draft, sender)))
 
 
 def _preview(draft: CorrectionDraft, sender: SubmissionOptions) -> NoReturn:
@@ -134,12 +134,12 @@ def _explain(refusal: Res | Result, draft: CorrectionDraft, sender: SubmissionOp
     """Yield the lines that follow a refusal: all sections without a room, or both states of those that changed."""
     command, reason = draft.command, refusal.reason
     if refusal.code == OVERTAKEN:
-        changed = from_longest_log(
+        concurrent_changes = from_longest_log(
             sender.cluster, RequestHistory(), lambda history: conflicts(history, command, draft.seq), quiet=True
         )
-        for shown, now in changed:
-            yield printable(f"was          {shown.names[0]}: {state_in_words(shown, ENGLISH)}")
-            yield printable(f"is now       {shown.names[0]}: {state_in_words(now, ENGLISH)}")
+        for before, after in concurrent_changes:
+            yield printable(f"was          {before.names[0]}: {state_in_words(before, ENGLISH)}")
+            yield printable(f"is now       {before.names[0]}: {state_in_words(after, ENGLISH)}")
     if isinstance(reason, DetailedReason) and reason.code == ReasonCode.NO_OTHER_ROOM:
         if isinstance(names := reason.values.get("sections"), list | tuple):
             yield from (printable(f"no room      {name}") for name in names)

@@ -9,13 +9,13 @@ from typing import Any, NamedTuple
 import click
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms import wire
+from nodes.rooms import principals, wire
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.clients.interrupts import interrupt_on_signals, only_while_waiting
 from nodes.rooms.clients.operator_client import RegistrarRequest, payload_of
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.permissions import ROLES
-from nodes.rooms.principals import Principal, principal
+from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import FAILED
 from nodes.rooms.wire.schema import (
     UNKNOWN,
@@ -42,14 +42,14 @@ from ops.terminal.wrapping import echo, terminal_width
 from projections.rooms.commands import NOT_FREE, RELEASED, UNAVAILABLE
 from projections.rooms.domain.limits import ID_MAX
 
-OPERATOR = principal("operator:local")
+OPERATOR = principals.principal("operator:local")
 """The default principal for commands run on this machine. `init` and `up` create its keys."""
 
 FACULTY_ID = click.IntRange(0, ID_MAX)
 
 as_option = click.option(
     "--as",
-    "speaker",
+    "principal",
     type=named_principal,
     default=str(OPERATOR),
     show_default=True,
@@ -58,9 +58,9 @@ as_option = click.option(
 )
 
 
-def keys_again(speaker: Principal) -> str:
+def keys_again(principal: Principal) -> str:
     """Return the `--as` option for a printed retry command, or "" if the sender is the default operator."""
-    return "" if speaker == OPERATOR else f"--as {speaker}"
+    return "" if principal == OPERATOR else f"--as {principal}"
 
 
 class ReplyOptions(NamedTuple):
@@ -81,20 +81,20 @@ class ReplyDetails(NamedTuple):
 def ask(
     config: ClusterConfig,
     request: RegistrarRequest,
-    speaker: Principal,
+    principal: Principal,
     options: ReplyOptions,
     details_of: Callable[[TermChangeReply], ReplyDetails] | None = None,
     explain: Callable[[Res], Sequence[str]] | None = None,
 ) -> None:
     """Send a request to the servers, print the reply and raise click's Exit with the status. May raise KeysError."""
     interrupt_on_signals()
-    began_s = time.monotonic()
+    start_s = time.monotonic()
     try:
-        answer, elapsed_us = _send(config, request, speaker)
+        answer, elapsed_us = _send(config, request, principal)
         exit_code = _exit_code(answer)
     except KeyboardInterrupt:
         answer = Res(request.transaction_id, UNKNOWN, None, "interrupted while waiting for the servers")
-        elapsed_us, exit_code = int((time.monotonic() - began_s) * 1_000_000), INTERRUPTED
+        elapsed_us, exit_code = int((time.monotonic() - start_s) * 1_000_000), INTERRUPTED
     elapsed_ms = round(elapsed_us / 1_000, 1)
     with telling(f"{_outcome(answer)}; it is safe to retry: {options.again}"):
         details = details_of(answer) if details_of and isinstance(answer, TermChangeReply) else ReplyDetails({}, ())
@@ -112,26 +112,26 @@ def ask(
     raise click.exceptions.Exit(exit_code)
 
 
-def _send(config: ClusterConfig, request: RegistrarRequest, speaker: Principal) -> tuple[RegistrarAnswer, int]:
+def _send(config: ClusterConfig, request: RegistrarRequest, principal: Principal) -> tuple[RegistrarAnswer, int]:
     """Return the servers' reply and the elapsed time in µs."""
     with only_while_waiting(), context() as sockets:
-        return ask_primary(config, request, speaker, sockets)
+        return ask_primary(config, request, principal, sockets)
 
 
-def check(request: RegistrarRequest, speaker: Principal) -> None:
+def check(request: RegistrarRequest, principal: Principal) -> None:
     """Raise click.UsageError for a request that every server would reject.
 
     Term names are left to the servers: an old term may have a name that is no longer valid, and must still be closable.
     """
-    if speaker.kind not in ROLES.table[REQUESTS]:
-        raise click.UsageError(f"--as {speaker}: servers accept requests only from operator:NAME and faculty:ID")
+    if principal.kind not in ROLES.table[REQUESTS]:
+        raise click.UsageError(f"--as {principal}: servers accept requests only from operator:NAME and faculty:ID")
     if isinstance(request, ReleaseRequest):
         require_name("--reason", request.reason)
-    [checked] = wire.decode_requests(payload_of(request)).messages
-    if isinstance(checked, DroppedMessage):
+    [decoded] = wire.decode_requests(payload_of(request)).messages
+    if isinstance(decoded, DroppedMessage):
         raise click.UsageError("TRANSACTION must be text of 1 to 200 characters")
-    if isinstance(checked, InvalidMessage):
-        raise click.UsageError(f"{'TERM' if checked.field == 'semester' else checked.field} {checked.reason}")
+    if isinstance(decoded, InvalidMessage):
+        raise click.UsageError(f"{'TERM' if decoded.field == 'semester' else decoded.field} {decoded.reason}")
 
 
 def _exit_code(answer: RegistrarAnswer) -> int:
@@ -147,9 +147,9 @@ def _outcome(answer: RegistrarAnswer) -> str:
 
 
 def _fields(request: RegistrarRequest, answer: RegistrarAnswer, again: str) -> dict[str, Any]:
-    about = {"faculty_id": request.faculty_id} if isinstance(request, ReleaseRequest) else {"semester": request.term}
-    more = {"again": again} if isinstance(answer, Res) and answer.status == UNKNOWN else {}
-    return {**about, **fields_of(answer), **more}
+    subject = {"faculty_id": request.faculty_id} if isinstance(request, ReleaseRequest) else {"semester": request.term}
+    retry_fields = {"again": again} if isinstance(answer, Res) and answer.status == UNKNOWN else {}
+    return {**subject, **fields_of(answer), **retry_fields}
 
 
 def _lines(
@@ -157,27 +157,27 @@ def _lines(
     has_details: bool = False,
 ) -> Iterator[str]:  # fmt: skip
     if isinstance(answer, TermClosedReply):
-        confirmed = f"{count(answer.classrooms, 'classroom')} and {count(answer.labs, 'lab')} that were confirmed"
+        confirmed_rooms = f"{count(answer.classrooms, 'classroom')} and {count(answer.labs, 'lab')} that were confirmed"
         yield f"CLOSED in {elapsed_ms} ms: term {printable(answer.term)}"
-        yield f"ended        {confirmed}, and {count(answer.holds, 'proposal')} that held rooms"
+        yield f"ended        {confirmed_rooms}, and {count(answer.holds, 'proposal')} that held rooms"
         yield "kept         in the log only: requests can no longer refer to this term or its transactions"
         yield receipt_line(answer.receipt)
         return
     if isinstance(answer, TermChangeReply):
-        how = "needed no change" if answer.receipt is None else "was updated"
-        yield f"DONE in {elapsed_ms} ms: term {printable(answer.term)} {how}"
+        outcome = "needed no change" if answer.receipt is None else "was updated"
+        yield f"DONE in {elapsed_ms} ms: term {printable(answer.term)} {outcome}"
         changes = () if isinstance(request, PlacementsRequest) else answer.changes  # those are listed with their dates
         if has_details and terminal_width() is not None:
             changes = ()  # the details list them by section; only a script needs the transaction ids as well
         for _, transaction_id, room, to in (change[:4] for change in changes):
-            given = f"has {to} instead of {room}" if to else f"no longer has {room}"
-            yield printable(f"transaction  {transaction_id} {given}")
+            effect = f"has {to} instead of {room}" if to else f"no longer has {room}"
+            yield printable(f"transaction  {transaction_id} {effect}")
         if answer.receipt is not None:
             yield receipt_line(answer.receipt)
         return
     code = f" ({answer.code})" if answer.code else ""
-    why = f": {answer.reason}" if answer.reason else ""
-    yield f"{answer.status}{code} in {elapsed_ms} ms{printable(why)}"
+    reason = f": {answer.reason}" if answer.reason else ""
+    yield f"{answer.status}{code} in {elapsed_ms} ms{printable(reason)}"
     if isinstance(request, ReleaseRequest):
         yield f"transaction  {printable(request.transaction_id)} of faculty {request.faculty_id}"
     else:

@@ -44,7 +44,7 @@ def release(
     room: str | None,
     term: str | None,
     reason: str,
-    speaker: Principal,
+    principal: Principal,
     cluster: ClusterOptions,
     output: str,
 ) -> None:
@@ -68,14 +68,14 @@ def release(
     transaction = _expanded(transaction, faculty_id, cluster)
     whole = ReleaseRequest(transaction, faculty_id, reason)
     request: ReleaseRequest | CorrectRequest = whole
-    again = _retry_command(whole, where, speaker)
+    retry_command = _retry_command(whole, where, principal)
     if room is not None:
         change = Change(faculty_id, transaction, room, "")
-        of_term = term or _term_of(whole, cluster) or config.term
-        request = CorrectRequest(str(uuid.uuid4()), of_term, reason, (), (), (change,))
-        again = f"{again} {pasteable_option('--room', room)} {pasteable_option('--term', request.term)}"
-    check(request, speaker)
-    ask(config, request, speaker, ReplyOptions(again, where, output))
+        term_name = term or _term_of(whole, cluster) or config.term
+        request = CorrectRequest(str(uuid.uuid4()), term_name, reason, (), (), (change,))
+        retry_command = f"{retry_command} {pasteable_option('--room', room)} {pasteable_option('--term', request.term)}"
+    check(request, principal)
+    ask(config, request, principal, ReplyOptions(retry_command, where, output))
 
 
 def _expanded(transaction: str, faculty_id: int, cluster: ClusterOptions) -> str:
@@ -84,7 +84,11 @@ def _expanded(transaction: str, faculty_id: int, cluster: ClusterOptions) -> str
         return transaction
 
     def similar_ids(history: RequestHistory) -> list[str]:
-        return [one for one in history.transaction_ids(faculty_id) if one.lower().startswith(transaction.lower())]
+        return [
+            candidate
+            for candidate in history.transaction_ids(faculty_id)
+            if candidate.lower().startswith(transaction.lower())
+        ]
 
     try:
         known_ids = from_longest_log(cluster, RequestHistory(), similar_ids, quiet=True)
@@ -116,7 +120,7 @@ def _term_of(release: ReleaseRequest, cluster: ClusterOptions) -> str | None:
 @as_option
 @cluster_options
 @output_option(TABLE, JSON)
-def close(name: str, yes: bool, speaker: Principal, cluster: ClusterOptions, output: str) -> None:
+def close(name: str, yes: bool, principal: Principal, cluster: ClusterOptions, output: str) -> None:
     """Close TERM permanently. Requires an operator's key.
 
     The term's allocations end, its pending proposals are canceled, the servers forget its transactions, and its name
@@ -135,13 +139,13 @@ def close(name: str, yes: bool, speaker: Principal, cluster: ClusterOptions, out
     """
     request = CloseRequest(str(uuid.uuid4()), name)
     where = cluster.where
-    check(request, speaker)
-    options = ReplyOptions(_retry_command(request, where, speaker), where, output)
+    check(request, principal)
+    options = ReplyOptions(_retry_command(request, where, principal), where, output)
     config = cluster.configuration()
     if not yes and sys.stdin is not None and sys.stdin.isatty() and (effect := _closing_effect(name, cluster)):
         echo(effect, err=True)
         confirmed(f"Close term {printable(name)} permanently? It cannot be reopened.", yes=False)
-    ask(config, request, speaker, options)
+    ask(config, request, principal, options)
 
 
 def _closing_effect(name: str, cluster: ClusterOptions) -> str | None:
@@ -154,9 +158,9 @@ def _closing_effect(name: str, cluster: ClusterOptions) -> str | None:
         if term.closed_seq is not None:
             return None
         holders = list(history.holders(term, history.seq))
-        taken = [holder for holder in holders if not holder.waits]
-        allocations = count(len({holder.row for holder in taken}), "allocation")
-        rooms = count(term.catalog.mask(holder.position for holder in taken).bit_count(), "room")
+        confirmed_holders = [holder for holder in holders if not holder.waits]
+        allocations = count(len({holder.row for holder in confirmed_holders}), "allocation")
+        rooms = count(term.catalog.mask(holder.position for holder in confirmed_holders).bit_count(), "room")
         proposals = count(len({holder.row for holder in holders if holder.waits}), "pending proposal")
         return f"Closing term {printable(name)} ends {allocations} in {rooms}, and {proposals}."
 
@@ -166,9 +170,9 @@ def _closing_effect(name: str, cluster: ClusterOptions) -> str | None:
         return f"Closing term {printable(name)} ends all of its allocations; this machine has no log to count them."
 
 
-def _retry_command(request: ReleaseRequest | CloseRequest, where: str, speaker: Principal) -> str:
+def _retry_command(request: ReleaseRequest | CloseRequest, where: str, principal: Principal) -> str:
     """Return the command line that retries a request as the same principal."""
-    keys = keys_again(speaker)
+    keys = keys_again(principal)
     if isinstance(request, CloseRequest):
         return pasteable_command("term close", [request.term], where, keys)
     options = f"--faculty {request.faculty_id}", pasteable_option("--reason", request.reason), where, keys

@@ -24,26 +24,26 @@ def released_samples(cluster: ClusterOptions, reply: TermChangeReply) -> ReplyDe
     receipt = reply.receipt
     released = () if receipt is None else read_after(cluster, receipt.seq, partial(_released_by, receipt.seq))
     if released is None:
-        listing = pasteable_command("allocations", (), pasteable_option("--term", reply.term), "--all")
+        list_command = pasteable_command("allocations", (), pasteable_option("--term", reply.term), "--all")
         echo(
             "note: if the term had sample rooms, their allocations were released; this machine has no up-to-date log, "
-            f"so list them on a server with `{listing}`", err=True,
+            f"so list them on a server with `{list_command}`", err=True,
         )  # fmt: skip
         return ReplyDetails({"released": None}, ())
-    lines = [f"released     {describe(story)}" for story in released]
+    lines = [f"released     {describe(lifecycle)}" for lifecycle in released]
     return ReplyDetails({"released": list(map(_fields, released))}, lines)
 
 
-def describe(story: RequestLifecycle) -> str:
+def describe(lifecycle: RequestLifecycle) -> str:
     """Return an allocation's program, rooms and transaction on one line."""
-    transaction = f"transaction {story.transaction_id} of faculty {story.faculty_id}"
-    return printable(f"{story.called}: {room_list(story.rooms)} ({transaction})")
+    transaction = f"transaction {lifecycle.transaction_id} of faculty {lifecycle.faculty_id}"
+    return printable(f"{lifecycle.called}: {room_list(lifecycle.rooms)} ({transaction})")
 
 
-def _fields(story: RequestLifecycle) -> dict[str, Any]:
+def _fields(lifecycle: RequestLifecycle) -> dict[str, Any]:
     return {
-        "transaction_id": story.transaction_id, "faculty_id": story.faculty_id, "program": story.program,
-        "group": story.group or None, "rooms": list(story.rooms),
+        "transaction_id": lifecycle.transaction_id, "faculty_id": lifecycle.faculty_id, "program": lifecycle.program,
+        "group": lifecycle.group or None, "rooms": list(lifecycle.rooms),
     }  # fmt: skip
 
 
@@ -57,8 +57,8 @@ def _released_by(seq: int, history: RequestHistory) -> Sequence[RequestLifecycle
         assert event is not None, "the log has no gaps"
         if event.type == "CatalogAdopted":
             continue
-        story = requests.story(event.request) if event.type == "Released" and event.request else None
-        if story is None or story.ended is None or story.ended.reason != SAMPLES_REPLACED:
+        lifecycle = requests.story(event.request) if event.type == "Released" and event.request else None
+        if lifecycle is None or lifecycle.ended is None or lifecycle.ended.reason != SAMPLES_REPLACED:
             break
-        released.append(story)
+        released.append(lifecycle)
     return released[::-1]

@@ -32,7 +32,7 @@ from projections.rooms.domain.term_calendar import Break, TermCalendar
 @output_option(TABLE, JSON)
 def term_dates(
     name: str, first: date | None, last: date | None, breaks: tuple[Break, ...], drops: tuple[date, ...],
-    speaker: Principal, cluster: ClusterOptions, output: str,
+    principal: Principal, cluster: ClusterOptions, output: str,
 ) -> None:  # fmt: skip
     """Show or set the first day, last day and breaks of TERM.
 
@@ -60,16 +60,16 @@ def term_dates(
         _show(name, read_calendar(cluster, name, quiet=False), cluster, output)
         return
     start, end = (None, None) if first is None else (str(first), str(last))
-    pauses = tuple((str(one.first), str(one.last), one.name) for one in breaks)
+    pauses = tuple((str(term_break.first), str(term_break.last), term_break.name) for term_break in breaks)
     request = DatesRequest(str(uuid.uuid4()), name, start, end, pauses, tuple(map(str, drops)))
-    check(request, speaker)
-    again = pasteable_command(
+    check(request, principal)
+    retry_command = pasteable_command(
         "term dates", [name, *filter(None, (start, end))],
-        *(pasteable_option("--pause", break_text(one)) for one in breaks),
-        *(pasteable_option("--drop-pause", day) for day in drops), cluster.where, keys_again(speaker),
+        *(pasteable_option("--pause", break_text(term_break)) for term_break in breaks),
+        *(pasteable_option("--drop-pause", day) for day in drops), cluster.where, keys_again(principal),
     )  # fmt: skip
-    options = ReplyOptions(again, cluster.where, output)
-    ask(cluster.configuration(), request, speaker, options, partial(_resulting_dates, cluster))
+    options = ReplyOptions(retry_command, cluster.where, output)
+    ask(cluster.configuration(), request, principal, options, partial(_resulting_dates, cluster))
 
 
 def _show(name: str, calendar: TermCalendar | None, cluster: ClusterOptions, output: str) -> None:
@@ -91,4 +91,4 @@ def _resulting_dates(cluster: ClusterOptions, reply: TermChangeReply) -> ReplyDe
 
 def _lines(calendar: TermCalendar) -> list[str]:
     dates = f"dates        {calendar.first} to {calendar.last} ({count(calendar.week_count, 'week')})"
-    return [dates, *(f"break        {printable(break_text(one))}" for one in calendar.breaks)]
+    return [dates, *(f"break        {printable(break_text(term_break))}" for term_break in calendar.breaks)]

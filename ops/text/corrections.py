@@ -17,17 +17,19 @@ from projections.rooms.planning.correction_preview import PreviewedMove, Preview
 from projections.rooms.queries.placements import PlacedSection
 
 
-def needs_in_words(fit: Requirements, calendar: TermCalendar | None, say: Translations) -> str:
+def needs_in_words(requirements: Requirements, calendar: TermCalendar | None, say: Translations) -> str:
     """Describe a request's meeting times and enrollment, or return "" if it has neither."""
-    students = say("correct.students", count=fit.seats) if fit.seats else ""
-    return ", ".join(filter(None, (requested_in_words(fit.times, calendar, say), students)))
+    students = say("correct.students", count=requirements.seats) if requirements.seats else ""
+    return ", ".join(filter(None, (requested_in_words(requirements.times, calendar, say), students)))
 
 
 def rooms_of_section(section: PlacedSection, say: Translations) -> str:
     """List a section's rooms, with dates for those that it has only some of the time."""
-    whole = shortened([room for room, when in section.placements if when.is_whole])
-    partial = [with_dates(room, when, say) for room, when in section.placements if not when.is_whole and when.times]
-    return "; ".join(filter(None, (whole, *partial))) or say("effects.no_room")
+    whole_rooms = shortened([room for room, when in section.placements if when.is_whole])
+    partial_rooms = [
+        with_dates(room, when, say) for room, when in section.placements if not when.is_whole and when.times
+    ]
+    return "; ".join(filter(None, (whole_rooms, *partial_rooms))) or say("effects.no_room")
 
 
 def state_in_words(section: PlacedSection | None, say: Translations) -> str:

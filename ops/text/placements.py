@@ -24,8 +24,11 @@ def placements_in_words(
     placements: Iterable[RoomPlacement], unplaced: DatedTimes | None, say: Translations
 ) -> list[str]:
     """Return a phrase for each room with its dates, in chronological order, and one for the dates without a room."""
-    used = sorted((one for one in placements if one.when.times), key=lambda one: one.when.occurrences()[:1])
-    phrases = [with_dates(room, when, say) for room, when in used]
+    used_placements = sorted(
+        (placement for placement in placements if placement.when.times),
+        key=lambda placement: placement.when.occurrences()[:1],
+    )
+    phrases = [with_dates(room, when, say) for room, when in used_placements]
     return phrases if unplaced is None else [*phrases, with_dates(say("placements.no_room"), unplaced, say)]
 
 
@@ -54,7 +57,10 @@ def amendments_in_words(
     if before.seats != after.seats:
         yield say("placements.enrollment", count=before.seats, seats=after.seats)
     if before.times != after.times:
-        old, new = (requested_in_words(fit.times, calendar, say) or say("reason.all_week") for fit in (before, after))
+        old, new = (
+            requested_in_words(requirements.times, calendar, say) or say("reason.all_week")
+            for requirements in (before, after)
+        )
         yield say("placements.rescheduled", old=old, new=new)
 
 
@@ -69,8 +75,8 @@ def closures_in_words(closures: Iterable[RoomClosure], say: Translations) -> lis
     for closure in closures:
         groups[closure._replace(room="", seq=0)].append(closure.room)
     return [
-        say("placements.rooms_closed", count=len(rooms), rooms=shortened(rooms), when=closure_in_words(one, say))
-        for one, rooms in groups.items()
+        say("placements.rooms_closed", count=len(rooms), rooms=shortened(rooms), when=closure_in_words(closure, say))
+        for closure, rooms in groups.items()
     ]
 
 

@@ -28,10 +28,10 @@ def break_typed(text: str) -> Break:
     """Parse `DATE[..DATE] NAME`. Raise click.BadParameter."""
     days, _, name = composed(text).strip().partition(" ")
     first, is_range, last = days.partition("..")
-    found = Break(date_typed(first), date_typed(last if is_range else first), name.strip())
-    if not found.name or found.name.startswith(".."):
+    term_break = Break(date_typed(first), date_typed(last if is_range else first), name.strip())
+    if not term_break.name or term_break.name.startswith(".."):
         raise click.BadParameter(f'{text!r} must be "DATE NAME" or "DATE..DATE NAME", such as "2026-09-07 Labor Day"')
-    return found
+    return term_break
 
 
 def read_calendar(cluster: ClusterOptions, term: str | None, *, quiet: bool = True) -> TermCalendar | None:
@@ -41,12 +41,12 @@ def read_calendar(cluster: ClusterOptions, term: str | None, *, quiet: bool = Tr
     """
     config = config_of_log(cluster)
     configured = {} if config is None else configured_calendars(config)
-    upcoming = () if config is None else (config.term, *(config.terms or ()), *configured)
+    upcoming_terms = () if config is None else (config.term, *(config.terms or ()), *configured)
 
     def read(history: RequestHistory) -> TermCalendar | None:
-        wanted = default_term(cluster, history.terms) if term is None else term
-        if wanted not in upcoming:
-            require_term(wanted, history.terms)
-        return calendar_of(history, wanted, configured)
+        name = default_term(cluster, history.terms) if term is None else term
+        if name not in upcoming_terms:
+            require_term(name, history.terms)
+        return calendar_of(history, name, configured)
 
     return from_longest_log(cluster, RequestHistory(), read, quiet=quiet)

@@ -46,10 +46,10 @@ def dry_run(state: Fold, command: CorrectPlacements) -> DryRun:
     term, alternatives = machine.inventory.terms[command.term], {}
     scratch, catalog = FreeRooms(term), term.catalog
     for faculty_id, transaction_id in {change[:2] for change in command.changes}:
-        fit, placements = machine.inventory.placements((faculty_id, request_id_of(transaction_id)))
-        if missing := scratch.in_effect(unplaced_times(placements, fit.times), fit.times):
-            free = scratch.free_during(missing, fit.times) & catalog.open_to(faculty_id)
-            allows_labs = bool(placements) and all(one.as_lab for one in placements)
+        requirements, placements = machine.inventory.placements((faculty_id, request_id_of(transaction_id)))
+        if missing := scratch.in_effect(unplaced_times(placements, requirements.times), requirements.times):
+            free = scratch.free_during(missing, requirements.times) & catalog.open_to(faculty_id)
+            allows_labs = bool(placements) and all(placement.as_lab for placement in placements)
             rooms = (catalog.rooms[position] for position in positions_in(free))
             usable = sorted((room for room in rooms if allows_labs or room.kind != LAB), key=lambda room: -room.seats)
             alternatives[faculty_id, transaction_id] = usable[:ALTERNATIVES_MAX]
@@ -67,8 +67,8 @@ def with_alternative(command: CorrectPlacements, section: PreviewedSection, room
     """Give a room to a section at the times at which a previewed correction would leave it without one."""
     assert section.unplaced is not None
     key, changes = (section.faculty_id, section.transaction_id), list(command.changes)
-    if any(one[:2] == key and one.to == "" for one in changes):
-        changes = [one._replace(to=room) if one[:2] == key and one.to == "" else one for one in changes]
+    if any(change[:2] == key and change.to == "" for change in changes):
+        changes = [change._replace(to=room) if change[:2] == key and change.to == "" else change for change in changes]
     else:
         changes += [PlacementChange(*key, "", room, *period) for period in section.unplaced.periods]
     return command._replace(changes=tuple(changes))
@@ -93,36 +93,36 @@ class AffectedSections(NamedTuple):
         by_section: dict[SectionKey, list[PlacementChange]] = {key: [] for key in self.sections}
         for change in changes:
             by_section.get((change.faculty_id, change.transaction_id), []).append(PlacementChange(*change))
-        found = (self._section(command, key, own) for key, own in by_section.items())
-        return sorted(found, key=lambda one: (one.unplaced is None, one.name))
+        sections = (self._section(command, key, section_changes) for key, section_changes in by_section.items())
+        return sorted(sections, key=lambda section: (section.unplaced is None, section.name))
 
     def _section(
         self, command: CorrectPlacements, key: SectionKey, changes: Iterable[PlacementChange]
     ) -> PreviewedSection:
         section, ids = self.sections[key], self.catalog.ids
-        amended = next((one._asdict() for one in command.amendments if one[:2] == key), {})
+        amended = next((amendment._asdict() for amendment in command.amendments if amendment[:2] == key), {})
         values = {name: amended[name] for name in ("seats", "hours", "weeks") if amended.get(name) is not None}
-        fit = section.fit._replace(**values)
+        requirements = section.fit._replace(**values)
         stored = tuple(Placement(ids.index(room), when.stored) for room, when in section.placements)
-        before, moves = rescheduled(stored, section.fit.times, fit.times), []
+        before, moves = rescheduled(stored, section.fit.times, requirements.times), []
         for change in changes:
             room, to = (ids.index(name) if name else None for name in (change.room, change.to))
             scope = Times.during([change[4:]] if change.hours or change.weeks else command.at)
-            moves.append(move_during(before, fit.times, room, to, scope))
+            moves.append(move_during(before, requirements.times, room, to, scope))
         # After a retry, the log may already contain the correction, and its moves then have no times.
         after = moved(before, [move for move in moves if move.times])
-        unplaced = DatedTimes(unplaced_times(after, fit.times), fit.times, self.calendar)
-        rooms = [self.catalog.rooms[one.room] for one in after]
+        unplaced = DatedTimes(unplaced_times(after, requirements.times), requirements.times, self.calendar)
+        rooms = [self.catalog.rooms[placement.room] for placement in after]
         return PreviewedSection(
-            *key, " / ".join(section.names), fit, list(self._merged(moves, unplaced)),
-            unplaced if unplaced.times else None, [room.id for room in rooms if 0 < room.seats < fit.seats],
+            *key, " / ".join(section.names), requirements, list(self._merged(moves, unplaced)),
+            unplaced if unplaced.times else None, [room.id for room in rooms if 0 < room.seats < requirements.seats],
         )  # fmt: skip
 
-    def _merged(self, moves: Iterable[Move], like: DatedTimes) -> Iterator[PreviewedMove]:
+    def _merged(self, moves: Iterable[Move], template: DatedTimes) -> Iterator[PreviewedMove]:
         merged: dict[tuple[int | None, int | None], Times] = {}
         for room, to, times, _ in moves:
             merged[room, to] = merged.get((room, to), NEVER) | times
         for positions, times in merged.items():
-            room_id, to_id = (None if one is None else self.catalog.ids[one] for one in positions)
-            if (when := like._replace(stored=times)).times:
+            room_id, to_id = (None if position is None else self.catalog.ids[position] for position in positions)
+            if (when := template._replace(stored=times)).times:
                 yield PreviewedMove(room_id, to_id, when)

@@ -107,17 +107,17 @@ class CorrectionBuilder:
     def occupants(self, rooms: Iterable[str], meeting_at: Hours = ()) -> list[Occupant]:
         """Return the sections that use any part of these rooms within the scope, and also at `meeting_at` if given."""
         parts = {part for room in rooms for part in self.parts_of(room)}
-        scope, found = Times.during(self.base.at), []
+        scope, occupants = Times.during(self.base.at), []
         for section in self.sections:
             for room, when in section.placements:
                 if parts.isdisjoint(self.parts_of(room)) or not when.stored.overlaps(Times.of(meeting_at)):
                     continue
                 if scope == ALWAYS:
-                    found.append(Occupant(section, room, when))
+                    occupants.append(Occupant(section, room, when))
                 elif when.times.overlaps(scope):
-                    moving = when.stored & whole_meetings(when.hours, scope)
-                    found.append(Occupant(section, room, when._replace(stored=moving)))
-        return found
+                    moving_times = when.stored & whole_meetings(when.hours, scope)
+                    occupants.append(Occupant(section, room, when._replace(stored=moving_times)))
+        return occupants
 
     def move(self, room: str, to: str | None, meeting_at: Hours = ()) -> CorrectPlacements:
         """Move the occupants of a room to `to` or, if that is None, to rooms that the servers choose."""
@@ -135,8 +135,8 @@ class CorrectionBuilder:
         return self.base._replace(reopens=tuple(map(self.named, rooms)))
 
     def _departures(self, room: str, to: str | None, meeting_at: Hours = ()) -> tuple[Change, ...]:
-        if found := self.occupants([room], meeting_at):
-            return _changes(found, to)
+        if occupants := self.occupants([room], meeting_at):
+            return _changes(occupants, to)
         if self.base.at is None:
             raise InvalidCorrection("unused_at_hours" if meeting_at else "unused", {"room": room})
         raise InvalidCorrection("unused_then", {"room": room}, self._nearest_meeting(room))
@@ -147,9 +147,12 @@ class CorrectionBuilder:
             return None
         parts, hours = self.parts_of(room), Times.of(self._scope.hours)
         days = (
-            one.day for section in self.sections for name, when in section.placements if parts & self.parts_of(name)
-            for one in when._replace(stored=when.stored & hours).occurrences()
-        )  # fmt: skip
+            occurrence.day
+            for section in self.sections
+            for name, when in section.placements
+            if parts & self.parts_of(name)
+            for occurrence in when._replace(stored=when.stored & hours).occurrences()
+        )
         return min(days, key=lambda day: (day < first, abs(day - first)), default=None)
 
 
@@ -166,10 +169,10 @@ def sections_in(
     history: RequestHistory, command: CorrectPlacements, seq: int | None = None
 ) -> dict[SectionKey, PlacedSection]:
     """Return the sections that a correction names, as they were after event `seq` or are now."""
-    keys = {(one.faculty_id, one.transaction_id) for one in command.changes}
-    keys |= {(one.faculty_id, one.transaction_id) for one in command.amendments}
+    keys = {(change.faculty_id, change.transaction_id) for change in command.changes}
+    keys |= {(amendment.faculty_id, amendment.transaction_id) for amendment in command.amendments}
     sections = PlacementQuery(history, command.term, seq).sections if keys else ()
-    return {key: one for one in sections if (key := (one.faculty_id, one.transaction_id)) in keys}
+    return {key: section for section in sections if (key := (section.faculty_id, section.transaction_id)) in keys}
 
 
 class ConcurrentChange(NamedTuple):
@@ -185,7 +188,7 @@ def conflicts(history: RequestHistory, command: CorrectPlacements, seq: int) -> 
         return []
     now = sections_in(history, command)
     pairs = (ConcurrentChange(shown, now.get(key)) for key, shown in sections_in(history, command, seq).items())
-    return [one for one in pairs if one.now is None or _state(one.shown) != _state(one.now)]
+    return [pair for pair in pairs if pair.now is None or _state(pair.shown) != _state(pair.now)]
 
 
 def _state(section: PlacedSection) -> object:

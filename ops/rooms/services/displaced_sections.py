@@ -24,7 +24,7 @@ def return_changes(corrections: CorrectionBuilder, rooms: Sequence[str]) -> tupl
 
 
 def _times(placements: Placements, room: int) -> Times:
-    return next((one.times for one in placements if one.room == room), NEVER)
+    return next((placement.times for placement in placements if placement.room == room), NEVER)
 
 
 class _Reopening:
@@ -40,24 +40,24 @@ class _Reopening:
                 self._occupy(room, when.times)
         # For each event that closed one of the rooms: the times of that closure which end now, by room.
         self._lifted: dict[int, dict[str, Times]] = {}
-        ended = {room: closed.get(room, NEVER) & scope for room in parts}
+        ending_times = {room: closed.get(room, NEVER) & scope for room in parts}
         for seq, position, _, times, closes in reversed(term.closure_changes):
             if seq <= self._seq and (room := ids[position]) in parts:
                 if closes:
-                    self._lifted.setdefault(seq, {})[room] = ended[room] & times
+                    self._lifted.setdefault(seq, {})[room] = ending_times[room] & times
                 else:
-                    ended[room] -= times
+                    ending_times[room] -= times
 
     def changes(self, row: int) -> Iterator[Change | PlacementChange]:
         history = self._history
         seqs = [version.seq for version in reversed(history.versions[row]) if version.seq in self._lifted]
         if not seqs or 0 < history.ended[row] <= self._seq:
             return
-        key, whole = (history.asker_of(row).faculty_id, history.transaction_id(row)), Times.of(history.hours(row))
+        key, all_times = (history.asker_of(row).faculty_id, history.transaction_id(row)), Times.of(history.hours(row))
         for room, to, times, _ in self._moves(row, seqs):
             assert to is not None, "a section returns to a room"
             change = PlacementChange(*key, "" if room is None else self._ids[room], self._ids[to])
-            if times == whole:
+            if times == all_times:
                 yield change.simplified()
             else:
                 yield from (change._replace(hours=hours, weeks=weeks) for hours, weeks in times.periods())
@@ -66,31 +66,35 @@ class _Reopening:
         history = self._history
         hours, remaining = history.hours(row), history.placements(row, self._seq)
         for seq in closing_seqs:
-            fit = history.wish_at(row, seq).fit
-            if (fit.times if fit else ()) != hours:
+            requirements = history.wish_at(row, seq).fit
+            if (requirements.times if requirements else ()) != hours:
                 continue
             before, after = history.placements(row, seq - 1), history.placements(row, seq)
-            for room, had, as_lab in before:
-                times = self._returning(row, seq, room, had - _times(after, room))
+            for room, old_times, as_lab in before:
+                times = self._returning(row, seq, room, old_times - _times(after, room))
                 moves = []
                 for other in remaining:
                     if other.as_lab == as_lab and (common := (other.times - _times(before, other.room)) & times):
                         moves.append(Move(other.room, room, common))
                         times -= common
-                gained = union(one.times - _times(before, one.room) for one in after if one.as_lab == as_lab)
-                if unplaced := times - (gained & union(one.times for one in remaining)):
+                gained_times = union(
+                    placement.times - _times(before, placement.room)
+                    for placement in after
+                    if placement.as_lab == as_lab
+                )
+                if unplaced := times - (gained_times & union(placement.times for placement in remaining)):
                     moves.append(Move(None, room, unplaced))
                 remaining = moved(remaining, [move._replace(to=None) for move in moves])
                 self._occupy(self._ids[room], union(move.times for move in moves))
                 yield from moves
 
-    def _returning(self, row: int, seq: int, room: int, lost: Times) -> Times:
+    def _returning(self, row: int, seq: int, room: int, lost_times: Times) -> Times:
         """Return those meetings that a section lost in a room at event `seq` for which the room becomes available."""
         hours, parts = self._history.hours(row), self._corrections.parts_of(self._ids[room])
-        lifted = union(self._lifted[seq].get(part, NEVER) for part in parts)
-        taken = union(self._unavailable.get(part, NEVER) for part in parts)
-        blocked = occupied(self._corrections.calendar, taken, is_weekly(hours))
-        return (lost & whole_meetings(hours, lifted)) - whole_meetings(hours, blocked)
+        lifted_times = union(self._lifted[seq].get(part, NEVER) for part in parts)
+        taken_times = union(self._unavailable.get(part, NEVER) for part in parts)
+        blocked_times = occupied(self._corrections.calendar, taken_times, is_weekly(hours))
+        return (lost_times & whole_meetings(hours, lifted_times)) - whole_meetings(hours, blocked_times)
 
     def _occupy(self, room: str, times: Times) -> None:
         for part in self._corrections.parts_of(room):

@@ -24,27 +24,27 @@ from projections.rooms.history.store import RequestHistory
 
 @overload
 def ask_primary(
-    config: ClusterConfig, request: RegistrarRequest, speaker: Principal, sockets: Context
+    config: ClusterConfig, request: RegistrarRequest, principal: Principal, sockets: Context
 ) -> tuple[RegistrarAnswer, int]: ...
 
 
 @overload
 def ask_primary(
-    config: ClusterConfig, request: Reserve | Answer, speaker: Principal, sockets: Context
+    config: ClusterConfig, request: Reserve | Answer, principal: Principal, sockets: Context
 ) -> tuple[Proposal | Res, int]: ...
 
 
 def ask_primary(
-    config: ClusterConfig, request: Request, speaker: Principal, sockets: Context
+    config: ClusterConfig, request: Request, principal: Principal, sockets: Context
 ) -> tuple[ServerAnswer, int]:
-    """Send a request with the key of `speaker`; return the reply and the elapsed time in µs. Raises KeysError.
+    """Send a request with the key of `principal`; return the reply and the elapsed time in µs. Raises KeysError.
 
     A timeout yields status UNKNOWN.
     """
-    servers, security = {server.name: server.requests for server in config.servers}, security_of(config, speaker)
+    servers, security = {server.name: server.requests for server in config.servers}, security_of(config, principal)
     reply = ask_servers(servers, request, config.timing.answer_ms * 1_000, context=sockets, security=security)
     if isinstance(reply, NoReply):
-        return Res(request.transaction_id, UNKNOWN, None, f"no primary answered {speaker}"), reply.elapsed_us
+        return Res(request.transaction_id, UNKNOWN, None, f"no primary answered {principal}"), reply.elapsed_us
     return reply.proposal if isinstance(reply, ProposalReply) else reply.answer, reply.elapsed_us
 
 
@@ -54,14 +54,30 @@ def is_unanswered(answer: ServerAnswer) -> bool:
 
 def known_program_id(history: RequestHistory, faculty_id: int, program: str) -> int | None:
     """Return a program's id, or None if it has never sent a request. Only its faculty can assign an id."""
-    found = (one for one in history.askers.values if one.faculty_id == faculty_id)
-    return next((one.program_id for one in found if program in (one.program, history.programs[one[:2]])), None)
+    requesters = (requester for requester in history.askers.values if requester.faculty_id == faculty_id)
+    return next(
+        (
+            requester.program_id
+            for requester in requesters
+            if program in (requester.program, history.programs[requester[:2]])
+        ),
+        None,
+    )
 
 
-def hold_request(config: ClusterConfig, faculty_id: int, program_id: int, asked: ProgramRequest) -> Reserve:
+def hold_request(config: ClusterConfig, faculty_id: int, program_id: int, request: ProgramRequest) -> Reserve:
     """Return the message with which a faculty has rooms held for a program until a person answers."""
     return Reserve(
-        asked.transaction_id or "", faculty_id, config.faculty(faculty_id).name, program_id, asked.program,
-        config.term if asked.term is None else asked.term, asked.classrooms, asked.labs, asked.partial, asked.fit,
-        asked.checks, HOLD_MS_MAX,
-    )  # fmt: skip
+        request.transaction_id or "",
+        faculty_id,
+        config.faculty(faculty_id).name,
+        program_id,
+        request.program,
+        config.term if request.term is None else request.term,
+        request.classrooms,
+        request.labs,
+        request.partial,
+        request.fit,
+        request.checks,
+        HOLD_MS_MAX,
+    )

@@ -11,17 +11,19 @@ from projections.rooms.history.store import RequestHistory
 
 def calendar_of(history: RequestHistory, term: str, configured: Mapping[str, TermCalendar]) -> TermCalendar | None:
     """Return a term's current dates or, if it is not open yet, the configured dates that it will get."""
-    opened = history.terms.get(term)
-    return configured.get(term) if opened is None else opened.calendar_at(history.seq)
+    term_history = history.terms.get(term)
+    return configured.get(term) if term_history is None else term_history.calendar_at(history.seq)
 
 
 def calendar_fields(calendar: TermCalendar | None) -> dict[str, Any]:
     """Return the JSON fields of a term's dates, named as in `log export`."""
     first, last, breaks = (None, None, ()) if calendar is None else calendar.to_plain()
-    pauses = [dict(zip(("first", "last", "name"), one, strict=True)) for one in breaks]
+    pauses = [dict(zip(("first", "last", "name"), term_break, strict=True)) for term_break in breaks]
     return {"first": first, "last": last, "pauses": pauses}
 
 
-def break_text(one: Break) -> str:
+def break_text(term_break: Break) -> str:
     """Format a break as `--pause` takes it: `2026-11-23..2026-11-27 Recess`."""
-    return f"{one.first}{'' if one.first == one.last else f'..{one.last}'} {one.name}"
+    return (
+        f"{term_break.first}{'' if term_break.first == term_break.last else f'..{term_break.last}'} {term_break.name}"
+    )

@@ -31,13 +31,13 @@ def is_same_correction(
     if (logged["term"], logged["reason"]) != (command.term, command.reason):
         return False
     counts = {"closed": command.closes, "reopened": command.reopens, "amended": command.amendments}
-    named = {one[:2] for one in command.changes} | {one[:2] for one in command.amendments}
-    chosen = {one[:4] for one in command.changes if one.to not in (None, one.room)}
+    named_sections = {entry[:2] for entry in command.changes} | {entry[:2] for entry in command.amendments}
+    explicit_moves = {entry[:4] for entry in command.changes if entry.to not in (None, entry.room)}
     return (
         Times.during(logged.get("at")) == Times.during(command.at)
-        and all(logged.get(name, 0) <= len(asked) for name, asked in counts.items())
-        and (moves or {one[:2] for one in applied} <= named)
-        and chosen <= {one[:4] for one in applied}
+        and all(logged.get(name, 0) <= len(requested) for name, requested in counts.items())
+        and (moves or {entry[:2] for entry in applied} <= named_sections)
+        and explicit_moves <= {entry[:4] for entry in applied}
         and _has_closures(history, seq, command)
         and _has_amendments(history, seq, command)
     )

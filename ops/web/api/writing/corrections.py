@@ -121,8 +121,8 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
         raise ApiError(409, f"this id was already used for another correction, event {seq}", code=CONFLICT)
     changes = (PlacementChange(*change) for change in reply.changes)
     return CorrectionResult(receipt_of(reply.receipt), [
-        AppliedChange(*one[:3], one.to or "", hour_texts(one.hours) or None, week_texts(one.weeks) or None)
-        for one in changes
+        AppliedChange(*change[:3], change.to or "", hour_texts(change.hours) or None, week_texts(change.weeks) or None)
+        for change in changes
     ])  # fmt: skip
 
 
@@ -132,22 +132,28 @@ def _command(history: RequestHistory, base: CorrectPlacements, body: Correction)
     if body.amendments and (body.first or body.until or body.during):
         raise bad_field("amendments", "amendments cannot be combined with from, until or during")
     try:
-        term = CorrectionBuilder(history, base, CorrectionScope(body.first, body.until, _during(body.during)))
+        builder = CorrectionBuilder(history, base, CorrectionScope(body.first, body.until, _during(body.during)))
     except InvalidCorrection as error:
         is_last = body.first is not None and (body.until is None or error.values.get("day") == body.until != body.first)
         raise bad_field("until" if is_last else "from", error.text(texts_of("en"))) from None
     changes = [
         PlacementChange(
-            one.faculty_id, composed(one.transaction_id), term.named(one.room), one.to and term.named(one.to)
+            change.faculty_id,
+            composed(change.transaction_id),
+            builder.named(change.room),
+            change.to and builder.named(change.to),
         ).simplified()
-        for one in body.changes
-    ]  # fmt: skip
-    closing, named = term.close(valid_names("closes", body.closes), move=body.move), {one[:3] for one in changes}
-    changes += [one for one in closing.changes if one[:3] not in named]
+        for change in body.changes
+    ]
+    closing, named_rooms = (
+        builder.close(valid_names("closes", body.closes), move=body.move),
+        {change[:3] for change in changes},
+    )
+    changes += [change for change in closing.changes if change[:3] not in named_rooms]
     if len(changes) > PLACEMENT_CHANGES_MAX:
         raise bad_field("closes", f"a correction may move at most {PLACEMENT_CHANGES_MAX} sections")
     return closing._replace(
-        reopens=term.reopen(valid_names("reopens", body.reopens)).reopens, changes=tuple(changes),
+        reopens=builder.reopen(valid_names("reopens", body.reopens)).reopens, changes=tuple(changes),
         amendments=tuple(_amendments(body)), allow_unplaced=body.allow_unplaced,
     )  # fmt: skip
 
@@ -162,9 +168,9 @@ def _during(during: str | list[str] | None) -> Hours:
 
 
 def _amendments(body: Correction) -> Iterator[commands.Amendment]:
-    for index, one in enumerate(body.amendments):
+    for index, amendment in enumerate(body.amendments):
         field = f"amendments[{index}]"
-        if one.seats is None and one.hours is None and one.weeks is None:
+        if amendment.seats is None and amendment.hours is None and amendment.weeks is None:
             raise bad_field(field, "give seats, hours or weeks")
-        times = parse_hours(f"{field}.hours", one.hours), parse_weeks(f"{field}.weeks", one.weeks)
-        yield commands.Amendment(one.faculty_id, composed(one.transaction_id), one.seats, *times)
+        times = parse_hours(f"{field}.hours", amendment.hours), parse_weeks(f"{field}.weeks", amendment.weeks)
+        yield commands.Amendment(amendment.faculty_id, composed(amendment.transaction_id), amendment.seats, *times)

@@ -44,7 +44,7 @@ TOO_MANY: Final = "TOO_MANY"
 CHANGED: Final = "CHANGED"
 """A code used only by the pages, for a form that displayed allocations that have changed since."""
 
-Found = TypeVar("Found")
+Result = TypeVar("Result")
 
 
 def operator_of(person: SignedInUser | None) -> Principal | None:
@@ -54,22 +54,22 @@ def operator_of(person: SignedInUser | None) -> Principal | None:
 
 def corrections_of(person: SignedInUser | None, cell: RoomCell, closures: Iterable[RoomClosure] = ()) -> Sequence[str]:
     """Return the corrections that the user may apply to a room, which may be closed for part of the term."""
-    possible = {TAKEN: (MOVE, SWAP, CLOSE), SHARED: (MOVE, SWAP, CLOSE), FREE: (CLOSE,), CLOSED: (REOPEN,)}
-    reopening = (REOPEN,) if cell.state != CLOSED and any(one.room == cell.room.id for one in closures) else ()
-    return () if operator_of(person) is None else (*possible.get(cell.state, ()), *reopening)
+    actions_by_state = {TAKEN: (MOVE, SWAP, CLOSE), SHARED: (MOVE, SWAP, CLOSE), FREE: (CLOSE,), CLOSED: (REOPEN,)}
+    reopening = (REOPEN,) if cell.state != CLOSED and any(closure.room == cell.room.id for closure in closures) else ()
+    return () if operator_of(person) is None else (*actions_by_state.get(cell.state, ()), *reopening)
 
 
-def speaker_for(person: SignedInUser | None, story: RequestLifecycle) -> Principal | None:
+def speaker_for(person: SignedInUser | None, lifecycle: RequestLifecycle) -> Principal | None:
     """Return the identity with which the user may release a request's rooms: an operator, its faculty, or None."""
-    faculty = principals.faculty(story.faculty_id)
-    if story.result != CONFIRMED or person is None:
+    faculty = principals.faculty(lifecycle.faculty_id)
+    if lifecycle.result != CONFIRMED or person is None:
         return None
     return operator_of(person) or (faculty if person.may_be(faculty) else None)
 
 
-def may_change(person: SignedInUser | None, story: RequestLifecycle) -> bool:
+def may_change(person: SignedInUser | None, lifecycle: RequestLifecycle) -> bool:
     """Return whether the user may amend the enrollment or meeting times of a request."""
-    return speaker_for(person, story) is not None
+    return speaker_for(person, lifecycle) is not None
 
 
 def too_large(correction: CorrectPlacements | PlacementsRequest) -> Res | None:
@@ -83,12 +83,12 @@ def displayed_seq(form: FormData, follower: LogFollower) -> int:
 
     Raises HTTPException if the read model does not have that event.
     """
-    posted, newest = str(form.get("visto", "")), follower.chronicle.seq
-    if not posted:
+    posted_seq, newest = str(form.get("visto", "")), follower.chronicle.seq
+    if not posted_seq:
         return newest
-    if not (posted.isdecimal() and len(posted) <= len(str(newest)) and int(posted) <= newest):
+    if not (posted_seq.isdecimal() and len(posted_seq) <= len(str(newest)) and int(posted_seq) <= newest):
         raise HTTPException(400)
-    return int(posted)
+    return int(posted_seq)
 
 
 async def wait_for_number(
@@ -101,9 +101,9 @@ async def wait_for_number(
     try:
         async with asyncio.timeout(READ_WITHIN_S):
             while True:
-                for story in follower.requests.with_id(transaction_id):
-                    if story.faculty_id == faculty_id and (held or story.result != HELD):
-                        return story.number
+                for lifecycle in follower.requests.with_id(transaction_id):
+                    if lifecycle.faculty_id == faculty_id and (held or lifecycle.result != HELD):
+                        return lifecycle.number
                 await asyncio.sleep(0.05)
     except TimeoutError:
         return None
@@ -122,80 +122,80 @@ class CommandSender:
         self._context: Context | None = None
         self._in_flight: dict[Hashable, asyncio.Future[Any]] = {}
 
-    async def ask(self, faculty_id: int, asked: ProgramRequest, begun: Callable[[], None]) -> Res | None:
+    async def ask(self, faculty_id: int, request: ProgramRequest, on_start: Callable[[], None]) -> Res | None:
         """Send a program's request to its faculty and return the result.
 
-        None means that the result is not known yet; retry with the same transaction id. `begun` is called before the
-        request is sent. Raises KeysError, or any exception from `begun`.
+        None means that the result is not known yet; retry with the same transaction id. `on_start` is called before the
+        request is sent. Raises KeysError, or any exception from `on_start`.
         """
 
-        def act(sockets: Context) -> Res:
+        def send(sockets: Context) -> Res:
             security = security_of(self._config, principals.program(faculty_id))
             endpoint, answer_ms = self._config.faculty(faculty_id).endpoint, self._config.timing.answer_ms
-            res, _ = ask_faculty(asked, faculty_id, endpoint, answer_ms, security, sockets)
+            res, _ = ask_faculty(request, faculty_id, endpoint, answer_ms, security, sockets)
             return res
 
-        return await self._send_once((faculty_id, asked), act, begun)
+        return await self._send_once((faculty_id, request), send, on_start)
 
     async def settle(
-        self, speaker: Principal, request: RegistrarRequest, begun: Callable[[], None]
+        self, principal: Principal, request: RegistrarRequest, on_start: Callable[[], None]
     ) -> RegistrarAnswer | None:
-        """Send an administrative command to the servers as `speaker`, and return the reply or None, like `ask`.
+        """Send an administrative command to the servers as `principal`, and return the reply or None, like `ask`.
 
         After a reply, wait briefly for its event to reach the read model, so that the next page shows the change.
         """
         if isinstance(request, PlacementsRequest) and (refusal := too_large(request)):
             return refusal
 
-        def act(sockets: Context) -> RegistrarAnswer | None:
-            answer, _ = ask_primary(self._config, request, speaker, sockets)
+        def send(sockets: Context) -> RegistrarAnswer | None:
+            answer, _ = ask_primary(self._config, request, principal, sockets)
             return None if is_unanswered(answer) else answer
 
-        answer = await self._send_once((speaker, request), act, begun, SETTLE_PATIENCE_S)
+        answer = await self._send_once((principal, request), send, on_start, SETTLE_PATIENCE_S)
         if answer is not None and answer.receipt is not None:
             await self._follower.reads(answer.receipt.seq)
         return answer
 
     async def decide(
-        self, faculty_id: int, request: Reserve | Answer, begun: Callable[[], None]
+        self, faculty_id: int, request: Reserve | Answer, on_start: Callable[[], None]
     ) -> Proposal | Res | None:
         """Ask the servers for a room proposal, or accept or reject one, on behalf of a faculty.
 
         Return the reply, or None if it is not known yet.
         """
 
-        def act(sockets: Context) -> Proposal | Res | None:
+        def send(sockets: Context) -> Proposal | Res | None:
             answer, _ = ask_primary(self._config, request, principals.faculty(faculty_id), sockets)
             return None if is_unanswered(answer) else answer
 
-        return await self._send_once((faculty_id, request), act, begun)
+        return await self._send_once((faculty_id, request), send, on_start)
 
     async def _send_once(
-        self, key: Hashable, act: Callable[[Context], Found], begun: Callable[[], None], wait_s: float = PATIENCE_S
-    ) -> Found | None:
+        self, key: Hashable, send: Callable[[Context], Result], on_start: Callable[[], None], wait_s: float = PATIENCE_S
+    ) -> Result | None:
         """Start a command unless an identical one is in flight, and wait up to `wait_s` for its reply."""
         if key not in self._in_flight:
             if len(self._in_flight) >= AT_ONCE:
                 return None
-            begun()
-            self._in_flight[key] = self._start_thread(act)
+            on_start()
+            self._in_flight[key] = self._start_thread(send)
             self._in_flight[key].add_done_callback(lambda _: self._in_flight.pop(key))
-        answer: asyncio.Future[Found] = self._in_flight[key]
+        answer: asyncio.Future[Result] = self._in_flight[key]
         await asyncio.wait([answer], timeout=max(wait_s, self._wait_s))
         return answer.result() if answer.done() else None
 
-    def _start_thread(self, act: Callable[[Context], Found]) -> asyncio.Future[Found]:
+    def _start_thread(self, send: Callable[[Context], Result]) -> asyncio.Future[Result]:
         loop = asyncio.get_running_loop()
-        answer: asyncio.Future[Found] = loop.create_future()
+        answer: asyncio.Future[Result] = loop.create_future()
         self._context = sockets = self._context or context()
 
         def run() -> None:
             try:
-                found = act(sockets)
+                result = send(sockets)
             except Exception as error:  # noqa: BLE001 - an unresolved future would occupy its slot forever
                 loop.call_soon_threadsafe(answer.set_exception, error)
             else:
-                loop.call_soon_threadsafe(answer.set_result, found)
+                loop.call_soon_threadsafe(answer.set_result, result)
 
         threading.Thread(target=run, daemon=True).start()  # daemon: a pending reply must not delay shutdown
         return answer

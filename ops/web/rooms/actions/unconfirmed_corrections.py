@@ -75,24 +75,24 @@ class CorrectionPreviews:
         if refusal := too_large(command):
             return refusal
         seq, affected = self._history.seq, AffectedSections.of(self._history, command)
-        found = await run_in_threadpool(dry_run_in_child, self._config, command, seq)
-        if found is not None and isinstance(found.answer, Result):
-            return Res(command.transaction_id, found.answer.status, found.answer.code, found.answer.reason)
-        if found is None or affected is None or isinstance(found.answer, Result):
+        result = await run_in_threadpool(dry_run_in_child, self._config, command, seq)
+        if result is not None and isinstance(result.answer, Result):
+            return Res(command.transaction_id, result.answer.status, result.answer.code, result.answer.reason)
+        if result is None or affected is None or isinstance(result.answer, Result):
             return Res(command.transaction_id, UNAVAILABLE, NO_PREVIEW)
-        sections = affected.after(command, found.answer.changes)
-        exact = as_previewed(command, found.answer)
-        key = self.pending.keep(PendingCorrection(origin, exact, seq, affected, sections, found.alternatives))
+        sections = affected.after(command, result.answer.changes)
+        exact_command = as_previewed(command, result.answer)
+        key = self.pending.keep(PendingCorrection(origin, exact_command, seq, affected, sections, result.alternatives))
         return RedirectResponse(f"{PATH}/{key}", 303)
 
     def overtaken(self, url: str, command: CorrectPlacements, seq: int) -> Response | None:
         """Return a redirect to `url` that shows both states, if a correction's sections changed after event `seq`."""
-        if not (found := conflicts(self._history, command, seq)):
+        if not (result := conflicts(self._history, command, seq)):
             return None
-        query = urlencode({"rechazo": CHANGED, "cambios": self._conflicts.keep(found)})
+        query = urlencode({"rechazo": CHANGED, "cambios": self._conflicts.keep(result)})
         return RedirectResponse(f"{url}{'&' if '?' in url else '?'}{query}", 303)
 
     def conflict_rows(self, request: Request) -> list[tuple[str, str, str]]:
         """Return the name, earlier state and current state of each section in the conflict that the URL names."""
-        say, found = texts_in(request), self._conflicts.get(request.query_params.get("cambios", "")) or ()
-        return [(shown.names[0], state_in_words(shown, say), state_in_words(now, say)) for shown, now in found]
+        say, result = texts_in(request), self._conflicts.get(request.query_params.get("cambios", "")) or ()
+        return [(before.names[0], state_in_words(before, say), state_in_words(after, say)) for before, after in result]

@@ -32,58 +32,80 @@ class RoomChoices(NamedTuple):
 
 
 def room_choices(
-    act: str, plan: RoomMap, plans: RoomMapBuilder, term: CorrectionBuilder, leaving: Sequence[Occupant],
+    action: str,
+    current_map: RoomMap,
+    map_builder: RoomMapBuilder,
+    builder: CorrectionBuilder,
+    leaving: Sequence[Occupant],
     say: Translations,
-) -> RoomChoices:  # fmt: skip
+) -> RoomChoices:
     """Return the choices for a kind of correction. `leaving` is the occupants of the room to move or swap."""
-    closures = term.query.closures() if term.query else []
-    dates = {one.room: with_dates(say("correct.closed"), one.when, say) for one in closures if not one.when.is_whole}
-    if act == REOPEN:
-        scope = Times.during(term.base.at)
-        return RoomChoices({one.room: "" for one in closures if one.when.times.overlaps(scope)}, dates, {}, {})
-    rooms = {cell.room.id: cell.room for cell in plan.cells}
-    if act == MOVE:
-        free = _free_rooms(plan, plans, leaving)
-        small = {room: note for room in free if (note := _capacity_warning(leaving, rooms[room], say))}
-        return RoomChoices(dict.fromkeys(free, ""), dates, small, {})
+    closures = builder.query.closures() if builder.query else []
+    dates = {
+        closure.room: with_dates(say("correct.closed"), closure.when, say)
+        for closure in closures
+        if not closure.when.is_whole
+    }
+    if action == REOPEN:
+        scope = Times.during(builder.base.at)
+        return RoomChoices(
+            {closure.room: "" for closure in closures if closure.when.times.overlaps(scope)}, dates, {}, {}
+        )
+    rooms = {cell.room.id: cell.room for cell in current_map.cells}
+    if action == MOVE:
+        free_rooms = _free_rooms(current_map, map_builder, leaving)
+        capacity_warnings = {
+            room: note for room in free_rooms if (note := _capacity_warning(leaving, rooms[room], say))
+        }
+        return RoomChoices(dict.fromkeys(free_rooms, ""), dates, capacity_warnings, {})
     occupants: defaultdict[str, list[Occupant]] = defaultdict(list)
-    for one in term.occupants(rooms):
-        for part in term.parts_of(one.room):
-            occupants[part].append(one)
-    if act == CLOSE:
-        sections = {room: [one.section.request for one in those if one.when.hours] for room, those in occupants.items()}
-        offered = {cell.room.id: "" for cell in plan.cells if cell.state in (FREE, TAKEN, SHARED)}
+    for occupant in builder.occupants(rooms):
+        for part in builder.parts_of(occupant.room):
+            occupants[part].append(occupant)
+    if action == CLOSE:
+        sections = {
+            room: [occupant.section.request for occupant in room_occupants if occupant.when.hours]
+            for room, room_occupants in occupants.items()
+        }
+        offered = {cell.room.id: "" for cell in current_map.cells if cell.state in (FREE, TAKEN, SHARED)}
         return RoomChoices(offered, dates, {}, {room: numbers for room, numbers in sections.items() if numbers})
     if not leaving:
         return RoomChoices({}, dates, {}, {})
     # A swap offers rooms of the same kind, except those with the same programs and sections.
-    here, offered, small = rooms[min(term.parts_of(leaving[0].room))], {}, {}
-    for room, those in occupants.items():
-        if rooms[room].kind == here.kind and _names(those) != _names(leaving):
-            offered[room] = ", ".join(dict.fromkeys(one.section.program for one in those))
-            warnings = _capacity_warning(leaving, rooms[room], say), _capacity_warning(those, here, say)
+    current_room, offered, capacity_warnings = rooms[min(builder.parts_of(leaving[0].room))], {}, {}
+    for room, room_occupants in occupants.items():
+        if rooms[room].kind == current_room.kind and _names(room_occupants) != _names(leaving):
+            offered[room] = ", ".join(dict.fromkeys(occupant.section.program for occupant in room_occupants))
+            warnings = (
+                _capacity_warning(leaving, rooms[room], say),
+                _capacity_warning(room_occupants, current_room, say),
+            )
             if any(warnings):
-                small[room] = "; ".join(filter(None, warnings))
-    return RoomChoices(offered, dates, small, {})
+                capacity_warnings[room] = "; ".join(filter(None, warnings))
+    return RoomChoices(offered, dates, capacity_warnings, {})
 
 
 def _names(occupants: Iterable[Occupant]) -> set[str]:
-    return {one.section.names[0] for one in occupants}
+    return {occupant.section.names[0] for occupant in occupants}
 
 
-def _free_rooms(plan: RoomMap, plans: RoomMapBuilder, leaving: Sequence[Occupant]) -> set[str]:
+def _free_rooms(current_map: RoomMap, map_builder: RoomMapBuilder, leaving: Sequence[Occupant]) -> set[str]:
     """Return the rooms that are free at all the meetings that would move."""
     if not leaving:
         return set()
-    needs_all_week = any(one.when.stored == ALWAYS for one in leaving)
-    periods = union(one.when.times for one in leaving).periods()
-    maps = [plan] if needs_all_week else [plans.plan(plan.term, hours=period.times) for period in periods] or [plan]
-    return set.intersection(*({cell.room.id for cell in one.cells if cell.state == FREE} for one in maps))
+    needs_all_week = any(occupant.when.stored == ALWAYS for occupant in leaving)
+    periods = union(occupant.when.times for occupant in leaving).periods()
+    maps = (
+        [current_map]
+        if needs_all_week
+        else [map_builder.plan(current_map.term, hours=period.times) for period in periods] or [current_map]
+    )
+    return set.intersection(*({cell.room.id for cell in room_map.cells if cell.state == FREE} for room_map in maps))
 
 
 def _capacity_warning(occupants: Sequence[Occupant], room: Room, say: Translations) -> str:
     """Return a warning such as `B02-C05: 25 students, 4 seats`, or "" if the room is large enough for each section."""
-    students = max((one.section.fit.seats for one in occupants), default=0)
+    students = max((occupant.section.fit.seats for occupant in occupants), default=0)
     if students <= room.seats:
         return ""
     return f"{room.id}: {say('correct.students', count=students)}, {say('reason.seats', count=room.seats)}"

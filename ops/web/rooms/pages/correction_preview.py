@@ -69,7 +69,7 @@ class AffectedSectionRow(NamedTuple):
     alternatives: Sequence[Room]
 
 
-def routes(follower: LogFollower, previews: CorrectionPreviews, acts: CommandSender) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandSender) -> Sequence[BaseRoute]:
     """Return the routes of a correction's preview, and of the pages that lead straight to one."""
 
     def pending_of(request: Request) -> PendingCorrection:
@@ -94,37 +94,37 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, acts: CommandSen
         )  # fmt: skip
 
     async def confirm(request: Request) -> Response:
-        pending, form, here = pending_of(request), await form_of(request), request.url.path
+        pending, form, url = pending_of(request), await form_of(request), request.url.path
         reason, person = composed(str(form.get("motivo", "")).strip()), person_of(request)
         if pending.result_seq is not None:
-            return RedirectResponse(here, 303)
+            return RedirectResponse(url, 303)
         if name_fault(reason):
-            return RedirectResponse(f"{here}?mal=motivo", 303)
+            return RedirectResponse(f"{url}?mal=motivo", 303)
         pending.command = pending.command._replace(reason=reason)
         command = _chosen(pending, form)
-        if not pending.is_sent and (conflict := previews.overtaken(here, command, pending.seq)):
+        if not pending.is_sent and (conflict := previews.overtaken(url, command, pending.seq)):
             return conflict
         assert person is not None, "pending_of requires a signed-in user"
-        people: UserSessions = request.state.people
+        sessions: UserSessions = request.state.people
         action = f"corrected a term: {pending.origin.kind}"
-        note = partial(people.note, person, action, term=command.term, subject=pending.origin.subject, reason=reason)
+        note = partial(sessions.note, person, action, term=command.term, subject=pending.origin.subject, reason=reason)
         pending.is_sent = True
-        answer = await acts.settle(principal(command.actor), correction_request(command), note)
+        answer = await sender.settle(principal(command.actor), correction_request(command), note)
         if isinstance(answer, TermChangeReply):
             pending.command, pending.result_seq = command, answer.receipt.seq if answer.receipt else 0
             pending.sections = pending.affected.after(command, answer.changes)
-            return RedirectResponse(here, 303)
+            return RedirectResponse(url, 303)
         assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"
         pending.is_sent = answer is None
-        conflict = previews.overtaken(here, command, pending.seq) if answer and answer.code == OVERTAKEN else None
-        return conflict or refused_at(here, answer, texts_in(request))
+        conflict = previews.overtaken(url, command, pending.seq) if answer and answer.code == OVERTAKEN else None
+        return conflict or refused_at(url, answer, texts_in(request))
 
     async def preview(request: Request, origin: CorrectionOrigin, command: CorrectPlacements) -> Response:
-        found, say = await previews.preview(origin, command), texts_in(request)
-        if not isinstance(found, Res):
-            return found
-        problem = say.table("refused").get(found.code or "") or say("refused.other", code=found.code or found.status)
-        return _impossible(request, origin, f"{problem} {in_words(found.reason, say)}")
+        result, say = await previews.preview(origin, command), texts_in(request)
+        if not isinstance(result, Res):
+            return result
+        problem = say.table("refused").get(result.code or "") or say("refused.other", code=result.code or result.status)
+        return _impossible(request, origin, f"{problem} {in_words(result.reason, say)}")
 
     async def undo(request: Request) -> Response:
         seq, say, operator = request.path_params["seq"], texts_in(request), operator_of(person_of(request))
@@ -138,24 +138,24 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, acts: CommandSen
         try:
             command = inverse_of(follower.chronicle, seq, str(uuid4()), str(operator), reason)
         except UndoRefused as refusal:
-            later = follower.log.event(refusal.conflict or seq)
-            assert later is not None, "the conflict is an event of the same history"
-            problem = say("preview.undo_conflict", seq=str(later.seq), event=what(later, follower, say))
-            return _impossible(request, origin, problem, later.seq)
+            later_event = follower.log.event(refusal.conflict or seq)
+            assert later_event is not None, "the conflict is an event of the same history"
+            problem = say("preview.undo_conflict", seq=str(later_event.seq), event=what(later_event, follower, say))
+            return _impossible(request, origin, problem, later_event.seq)
         return await preview(request, origin, command)
 
     async def find_room(request: Request) -> Response:
         number, say = request.path_params["number"], texts_in(request)
-        if (story := follower.requests.story(number)) is None:
+        if (lifecycle := follower.requests.story(number)) is None:
             raise HTTPException(404, say("request.none_such", number=number))
-        if (speaker := speaker_for(person_of(request), story)) is None:
+        if (actor := speaker_for(person_of(request), lifecycle)) is None:
             raise HTTPException(403)
-        origin = CorrectionOrigin(FIND_ROOM, story.called, f"/solicitudes/{number}")
-        section = PlacementQuery(follower.chronicle, story.term).section(number)
+        origin = CorrectionOrigin(FIND_ROOM, lifecycle.called, f"/solicitudes/{number}")
+        section = PlacementQuery(follower.chronicle, lifecycle.term).section(number)
         if section is None or section.unplaced is None:
-            return _impossible(request, origin, say("preview.lacks_none", section=story.called))
-        base = CorrectPlacements(str(uuid4()), story.term, str(speaker), say("preview.reasons.find_room"))
-        return await preview(request, origin, room_search(base, (story.faculty_id, story.transaction_id)))
+            return _impossible(request, origin, say("preview.lacks_none", section=lifecycle.called))
+        base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), say("preview.reasons.find_room"))
+        return await preview(request, origin, room_search(base, (lifecycle.faculty_id, lifecycle.transaction_id)))
 
     return [
         Route(PATH + "/{key}", show),
@@ -182,7 +182,7 @@ def _chosen(pending: PendingCorrection, form: FormData) -> CorrectPlacements:
     for index, section in enumerate(pending.sections):
         if room := str(form.get(_field(index), "")):
             offered = pending.alternatives.get((section.faculty_id, section.transaction_id), ())
-            if section.unplaced is None or all(one.id != room for one in offered):
+            if section.unplaced is None or all(alternative.id != room for alternative in offered):
                 raise HTTPException(400)
             command = with_alternative(command, section, room)
     return command
@@ -190,7 +190,9 @@ def _chosen(pending: PendingCorrection, form: FormData) -> CorrectPlacements:
 
 def _has_effect(pending: PendingCorrection) -> bool:
     command, before = pending.command, pending.affected.sections
-    is_amended = any(one.fit != before[one.faculty_id, one.transaction_id].fit for one in pending.sections)
+    is_amended = any(
+        section.fit != before[section.faculty_id, section.transaction_id].fit for section in pending.sections
+    )
     has_rooms = command.changes or command.closes or command.reopens or command.closures
     return bool(has_rooms or is_amended or any(pending.alternatives.values()))
 
@@ -233,16 +235,16 @@ def _rows(pending: PendingCorrection, say: Translations) -> Iterator[AffectedSec
         before = pending.affected.sections[key]
         if not (section.moves or section.fit != before.fit or kind in (AMEND, FIND_ROOM)):
             continue
-        left = dict.fromkeys(move.room or say("effects.no_room") for move in section.moves)
-        had = ", ".join(left) or rooms_of_section(before, say)
+        old_rooms = dict.fromkeys(move.room or say("effects.no_room") for move in section.moves)
+        old_text = ", ".join(old_rooms) or rooms_of_section(before, say)
         lacks = "" if section.unplaced is None else dates_in_words(section.unplaced, say)
         if section.unplaced is not None and not lacks:
             lacks = hours_in_words(section.fit.times, say) or say("reason.all_week")
-        small = shortened(section.over_capacity)
+        small_rooms = shortened(section.over_capacity)
         yield AffectedSectionRow(
             before.request, section.name, needs_in_words(section.fit, pending.affected.calendar, say),
-            had if section.fit == before.fit else state_in_words(before, say),
+            old_text if section.fit == before.fit else state_in_words(before, say),
             _new_rooms(section, say), lacks,
-            say("effects.too_small", rooms=small) if small else "", _field(index),
+            say("effects.too_small", rooms=small_rooms) if small_rooms else "", _field(index),
             () if kind in (REOPEN, UNDO) or pending.result_seq is not None else pending.alternatives.get(key, ()),
         )  # fmt: skip

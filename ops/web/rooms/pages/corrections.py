@@ -52,122 +52,158 @@ TITLE_NAMES_MAX: Final = 3
 
 
 def routes(
-    follower: LogFollower, plans: RoomMapBuilder, acts: CommandSender, previews: CorrectionPreviews
+    follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender, previews: CorrectionPreviews
 ) -> Sequence[BaseRoute]:
     """Return the routes of the correction form."""
     selections: Uploads[Sequence[str]] = Uploads()
     history = follower.chronicle
 
     async def choose(request: Request) -> Response:
-        asked, say, given = asked_plan(request, plans), texts_in(request), request.query_params
-        act, chosen = given.get("accion", ""), selections.get(given.get("elegidas", "")) or given.getlist("aula")
-        if act not in ACTS or (act in (MOVE, SWAP) and not chosen):
+        requested_map, say, fields = asked_plan(request, map_builder), texts_in(request), request.query_params
+        action_name, selected_rooms = (
+            fields.get("accion", ""),
+            selections.get(fields.get("elegidas", "")) or fields.getlist("aula"),
+        )
+        if action_name not in ACTS or (action_name in (MOVE, SWAP) and not selected_rooms):
             raise HTTPException(404)
-        plan, base, problem = plans.plan(asked.term), CorrectPlacements("", asked.term, "", ""), ""
-        meeting_at = asked.hours if act == MOVE else ()
+        room_map, base, problem = (
+            map_builder.plan(requested_map.term),
+            CorrectPlacements("", requested_map.term, "", ""),
+            "",
+        )
+        meeting_at = requested_map.hours if action_name == MOVE else ()
         try:
-            term = CorrectionBuilder(history, base, _scope(given, say))
+            builder = CorrectionBuilder(history, base, _scope(fields, say))
         except InvalidCorrection as error:
-            term, problem = CorrectionBuilder(history, base), error.text(say)
-        leaving = term.occupants(chosen[:1], meeting_at) if act in (MOVE, SWAP) else []
+            builder, problem = CorrectionBuilder(history, base), error.text(say)
+        leaving = builder.occupants(selected_rooms[:1], meeting_at) if action_name in (MOVE, SWAP) else []
         if not problem:
             try:
-                if act in (MOVE, SWAP):
-                    term.move(chosen[0], None, meeting_at)
-                if act == SWAP and given.get("destino"):
-                    term.move(given["destino"], None)
+                if action_name in (MOVE, SWAP):
+                    builder.move(selected_rooms[0], None, meeting_at)
+                if action_name == SWAP and fields.get("destino"):
+                    builder.move(fields["destino"], None)
             except InvalidCorrection as error:
                 problem = error.text(say)
-        buildings, checked = drawn(plan, say), frozenset(chosen)
-        about = [shown.title for building in buildings for shown in building.rooms if shown.cell.room.id in checked]
-        who = [(one.section, _describe(one, say)) for one in leaving]
+        buildings, checked = drawn(room_map, say), frozenset(selected_rooms)
+        room_titles = [
+            room_view.title
+            for building in buildings
+            for room_view in building.rooms
+            if room_view.cell.room.id in checked
+        ]
+        descriptions = [(occupant.section, _describe(occupant, say)) for occupant in leaving]
         return page(
-            request, "rooms/correct.html", plan=plan, act=act, chosen=chosen, checked=checked, buildings=buildings,
-            about=about[0] if about else "", choices=room_choices(act, plan, plans, term, leaving, say),
-            id=given.get("id") or str(uuid4()), reason=given.get("motivo", ""), wrong=given.get("mal"),
-            when=given.get("cuando", ""), who=[(section, summary) for section, summary in who if summary],
-            seq=history.seq, calendar=term.calendar, problem=problem, conflicts=previews.conflict_rows(request),
-            limits={name: given.get(name, "") for name in LIMITS},
-        )  # fmt: skip
+            request,
+            "rooms/correct.html",
+            plan=room_map,
+            act=action_name,
+            chosen=selected_rooms,
+            checked=checked,
+            buildings=buildings,
+            about=room_titles[0] if room_titles else "",
+            choices=room_choices(action_name, room_map, map_builder, builder, leaving, say),
+            id=fields.get("id") or str(uuid4()),
+            reason=fields.get("motivo", ""),
+            wrong=fields.get("mal"),
+            when=fields.get("cuando", ""),
+            who=[(section, summary) for section, summary in descriptions if summary],
+            seq=history.seq,
+            calendar=builder.calendar,
+            problem=problem,
+            conflicts=previews.conflict_rows(request),
+            limits={name: fields.get(name, "") for name in LIMITS},
+        )
 
-    def form_url(plan: RoomMap, form: FormData, rooms: Sequence[str], reason: str) -> str:
+    def form_url(room_map: RoomMap, form: FormData, rooms: Sequence[str], reason: str) -> str:
         """Return the URL that shows the form again as it was submitted."""
-        act = str(form["accion"])
-        given = {"periodo": plan.term, "accion": act, "motivo": reason[:500]}
-        if act in (MOVE, SWAP):
-            given |= {"aula": rooms[0], "destino": str(form.get("elegida", ""))[:500]}
+        action_name = str(form["accion"])
+        fields = {"periodo": room_map.term, "accion": action_name, "motivo": reason[:500]}
+        if action_name in (MOVE, SWAP):
+            fields |= {"aula": rooms[0], "destino": str(form.get("elegida", ""))[:500]}
         else:
-            given |= {"elegidas": selections.keep(rooms)}
-        given |= {name: str(form.get(name, "")).strip()[:500] for name in ("cuando", *LIMITS)}
-        given |= {"quedan": "1"} if act == CLOSE and not form.get("mudar") else {}
-        return f"{PATH}?{urlencode({name: value for name, value in given.items() if value})}"
+            fields |= {"elegidas": selections.keep(rooms)}
+        fields |= {name: str(form.get(name, "")).strip()[:500] for name in ("cuando", *LIMITS)}
+        fields |= {"quedan": "1"} if action_name == CLOSE and not form.get("mudar") else {}
+        return f"{PATH}?{urlencode({name: value for name, value in fields.items() if value})}"
 
     async def correct(request: Request) -> Response:
         """Preview the correction if the form has the field `vista`, and otherwise apply it at once."""
         form, say, operator = await form_of(request), texts_in(request), operator_of(person_of(request))
         if operator is None:
             raise HTTPException(403)
-        plan = plans.plan(str(form.get("periodo", ""))) if str(form.get("periodo", "")) in plans.terms() else None
-        reason, act = composed(str(form.get("motivo", "")).strip()), str(form.get("accion", ""))
-        if plan is None or act not in ACTS:
+        room_map = (
+            map_builder.plan(str(form.get("periodo", "")))
+            if str(form.get("periodo", "")) in map_builder.terms()
+            else None
+        )
+        reason, action_name = composed(str(form.get("motivo", "")).strip()), str(form.get("accion", ""))
+        if room_map is None or action_name not in ACTS:
             raise HTTPException(400)
-        rooms = [str(form.get("aula"))] if act in (MOVE, SWAP) else [str(value) for value in form.getlist("elegida")]
-        here, seq = form_url(plan, form, rooms, reason), displayed_seq(form, follower)
+        rooms = (
+            [str(form.get("aula"))]
+            if action_name in (MOVE, SWAP)
+            else [str(value) for value in form.getlist("elegida")]
+        )
+        url, seq = form_url(room_map, form, rooms, reason), displayed_seq(form, follower)
         if form.get("actualizar"):
-            return RedirectResponse(here, 303)
+            return RedirectResponse(url, 303)
         if name_fault(reason):
-            return RedirectResponse(f"{here}&mal=motivo", 303)
-        if act != MOVE and not form.get("elegida"):
-            return RedirectResponse(f"{here}&mal=elegida", 303)
-        base = CorrectPlacements(str(form.get("id") or uuid4()), plan.term, str(operator), reason)
+            return RedirectResponse(f"{url}&mal=motivo", 303)
+        if action_name != MOVE and not form.get("elegida"):
+            return RedirectResponse(f"{url}&mal=elegida", 303)
+        base = CorrectPlacements(str(form.get("id") or uuid4()), room_map.term, str(operator), reason)
         try:
-            term = CorrectionBuilder(history, base, _scope(form, say), seq)
-            command = _command(term, form, rooms, say)
+            builder = CorrectionBuilder(history, base, _scope(form, say), seq)
+            command = _command(builder, form, rooms, say)
         except InvalidCorrection as error:
             # The form finds the problem again and names it, unless the room has got an occupant since.
             is_stale = error.code == "unused" and seq < history.seq
-            return RedirectResponse(f"{here}&rechazo={CHANGED}" if is_stale else here, 303)
-        if act == CLOSE and not form.get("mudar") and (occupants := term.occupants(rooms)):
-            refusal = {"rechazo": IN_USE, "detalle": _list_names([one.section.names[0] for one in occupants], say)}
-            return RedirectResponse(f"{here}&{urlencode(refusal)}", 303)
+            return RedirectResponse(f"{url}&rechazo={CHANGED}" if is_stale else url, 303)
+        if action_name == CLOSE and not form.get("mudar") and (occupants := builder.occupants(rooms)):
+            refusal = {
+                "rechazo": IN_USE,
+                "detalle": _list_names([occupant.section.names[0] for occupant in occupants], say),
+            }
+            return RedirectResponse(f"{url}&{urlencode(refusal)}", 303)
         if not form.get("vista"):
-            return await apply(request, command, act, rooms, here, seq)
+            return await apply(request, command, action_name, rooms, url, seq)
         # The preview lists the sections that find no room, and the user decides. It gets an id of its own, because a
         # form that is submitted again after Back describes another correction.
-        command = command._replace(transaction_id=str(uuid4()), allow_unplaced=act in (MOVE, CLOSE))
-        if act == REOPEN:
-            command = command._replace(changes=return_changes(term, rooms))
-        subject = say("reason.both", some=rooms[0], others=form["elegida"]) if act == SWAP else None
-        origin = CorrectionOrigin(act, subject or _subject(plan, rooms, say), here)
-        found = previews.overtaken(here, command, seq) or await previews.preview(origin, command)
-        return refused_at(here, found, say) if isinstance(found, Res) else found
+        command = command._replace(transaction_id=str(uuid4()), allow_unplaced=action_name in (MOVE, CLOSE))
+        if action_name == REOPEN:
+            command = command._replace(changes=return_changes(builder, rooms))
+        subject = say("reason.both", some=rooms[0], others=form["elegida"]) if action_name == SWAP else None
+        origin = CorrectionOrigin(action_name, subject or _subject(room_map, rooms, say), url)
+        result = previews.overtaken(url, command, seq) or await previews.preview(origin, command)
+        return refused_at(url, result, say) if isinstance(result, Res) else result
 
     async def apply(
-        request: Request, command: CorrectPlacements, act: str, rooms: Sequence[str], here: str, seq: int
+        request: Request, command: CorrectPlacements, action_name: str, rooms: Sequence[str], url: str, seq: int
     ) -> Response:
-        people: UserSessions = request.state.people
-        person, action = person_of(request), f"corrected a term: {act}"
+        sessions: UserSessions = request.state.people
+        person, action = person_of(request), f"corrected a term: {action_name}"
         assert person is not None, "only an operator gets here"
-        note = partial(people.note, person, action, term=command.term, rooms=rooms, reason=command.reason)
-        answer = await acts.settle(principal(command.actor), correction_request(command), note)
+        note = partial(sessions.note, person, action, term=command.term, rooms=rooms, reason=command.reason)
+        answer = await sender.settle(principal(command.actor), correction_request(command), note)
         if answer is None:
-            return refused_at(f"{here}&{urlencode({'id': command.transaction_id})}", None, texts_in(request))
+            return refused_at(f"{url}&{urlencode({'id': command.transaction_id})}", None, texts_in(request))
         if isinstance(answer, Res):
-            conflict = previews.overtaken(here, command, seq) if answer.code == OVERTAKEN else None
-            return conflict or refused_at(here, answer, texts_in(request))
+            conflict = previews.overtaken(url, command, seq) if answer.code == OVERTAKEN else None
+            return conflict or refused_at(url, answer, texts_in(request))
         moved = answer.changes if isinstance(answer, TermChangeReply) else ()
-        shows_log = act == CLOSE or (act == MOVE and len(moved) > 1)
+        shows_log = action_name == CLOSE or (action_name == MOVE and len(moved) > 1)
         if shows_log and moved and answer.receipt is not None:  # the log page lists the new room of each request
             return RedirectResponse(f"/registro?evento={answer.receipt.seq}", 303)
-        room = moved[0].to if moved and act == MOVE else rooms[0]
+        room = moved[0].to if moved and action_name == MOVE else rooms[0]
         return RedirectResponse(f"/aulas?{urlencode({'periodo': command.term, 'aula': room})}", 303)
 
     return [Route(PATH, choose), Route(PATH, correct, methods=["POST"])]
 
 
-def _scope(given: Mapping[str, object], say: Translations) -> CorrectionScope:
+def _scope(fields: Mapping[str, object], say: Translations) -> CorrectionScope:
     """Parse the fields in LIMITS. Raises InvalidCorrection."""
-    first, last, during = (str(given.get(name, "")).strip()[:500] for name in LIMITS)
+    first, last, during = (str(fields.get(name, "")).strip()[:500] for name in LIMITS)
     hours = hours_typed(during, say)
     if hours.problem:
         raise InvalidCorrection("hours", {"problem": hours.problem.removesuffix(".")})
@@ -181,14 +217,14 @@ def _date(text: str) -> date | None:
         raise InvalidCorrection("date", {"text": text[:20]}) from None
 
 
-def _command(term: CorrectionBuilder, form: FormData, rooms: Sequence[str], say: Translations) -> CorrectPlacements:
+def _command(builder: CorrectionBuilder, form: FormData, rooms: Sequence[str], say: Translations) -> CorrectPlacements:
     """Build the correction for the sections that the form displayed. Raises InvalidCorrection."""
-    act, other = form["accion"], str(form.get("elegida", ""))
-    if act == MOVE:
-        return term.move(rooms[0], other or None, hours_typed(str(form.get("cuando", "")), say).hours)
-    if act == SWAP:
-        return term.swap(rooms[0], other)
-    return term.reopen(rooms) if act == REOPEN else term.close(rooms, move=bool(form.get("mudar")))
+    action_name, other = form["accion"], str(form.get("elegida", ""))
+    if action_name == MOVE:
+        return builder.move(rooms[0], other or None, hours_typed(str(form.get("cuando", "")), say).hours)
+    if action_name == SWAP:
+        return builder.swap(rooms[0], other)
+    return builder.reopen(rooms) if action_name == REOPEN else builder.close(rooms, move=bool(form.get("mudar")))
 
 
 def _describe(occupant: Occupant, say: Translations) -> str:
@@ -197,13 +233,15 @@ def _describe(occupant: Occupant, say: Translations) -> str:
     return ": ".join(filter(None, (needs, dates_in_words(occupant.when, say))))
 
 
-def _subject(plan: RoomMap, rooms: Sequence[str], say: Translations) -> str:
+def _subject(room_map: RoomMap, rooms: Sequence[str], say: Translations) -> str:
     """Name rooms for a title: by building if they are whole buildings, else by id, or by number if there are many."""
-    chosen = set(rooms)
-    buildings = dict.fromkeys(cell.room.building for cell in plan.cells if cell.room.id in chosen)
-    is_whole = len(chosen) > 1 and chosen == {cell.room.id for cell in plan.cells if cell.room.building in buildings}
+    selected_rooms = set(rooms)
+    buildings = dict.fromkeys(cell.room.building for cell in room_map.cells if cell.room.id in selected_rooms)
+    is_whole = len(selected_rooms) > 1 and selected_rooms == {
+        cell.room.id for cell in room_map.cells if cell.room.building in buildings
+    }
     names = list(buildings) if is_whole else rooms
-    return ", ".join(names) if len(names) <= TITLE_NAMES_MAX else say("request.rooms", count=len(chosen))
+    return ", ".join(names) if len(names) <= TITLE_NAMES_MAX else say("request.rooms", count=len(selected_rooms))
 
 
 def _list_names(programs: Sequence[str], say: Translations) -> str:

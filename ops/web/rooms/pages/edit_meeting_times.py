@@ -39,65 +39,75 @@ ENROLLMENT, TIMES = "inscritos", "cuando"
 def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRoute]:
     """Return the routes of the form that amends a request."""
 
-    def asked_story(request: Request) -> RequestLifecycle:
-        story = follower.requests.story(request.path_params["number"])
-        if story is None:
+    def requested_lifecycle(request: Request) -> RequestLifecycle:
+        lifecycle = follower.requests.story(request.path_params["number"])
+        if lifecycle is None:
             raise HTTPException(404, texts_in(request)("request.none_such", number=request.path_params["number"]))
-        if speaker_for(person_of(request), story) is None:
+        if speaker_for(person_of(request), lifecycle) is None:
             raise HTTPException(403)
-        return story
+        return lifecycle
 
-    def calendar_for(story: RequestLifecycle) -> TermCalendar | None:
-        return calendar_of(follower.chronicle, story.term, {})
+    def calendar_for(lifecycle: RequestLifecycle) -> TermCalendar | None:
+        return calendar_of(follower.chronicle, lifecycle.term, {})
 
-    def shown(request: Request, story: RequestLifecycle, typed: Mapping[str, str], **errors: str) -> Response:
-        fit, calendar = story.fit or ANY, calendar_for(story)
-        current = {ENROLLMENT: str(fit.seats or ""), TIMES: _editable_times(fit, calendar, texts_in(request))}
+    def render_form(request: Request, lifecycle: RequestLifecycle, typed: Mapping[str, str], **errors: str) -> Response:
+        requirements, calendar = lifecycle.fit or ANY, calendar_for(lifecycle)
+        current = {
+            ENROLLMENT: str(requirements.seats or ""),
+            TIMES: _editable_times(requirements, calendar, texts_in(request)),
+        }
         return page(
-            request, "rooms/hours.html", 400 if errors else 200, story=story, typed=current | dict(typed),
+            request, "rooms/hours.html", 400 if errors else 200, story=lifecycle, typed=current | dict(typed),
             errors=errors, has_dates=calendar is not None,
         )  # fmt: skip
 
-    async def preview(request: Request, story: RequestLifecycle, given: Mapping[str, object]) -> Response:
+    async def preview(request: Request, lifecycle: RequestLifecycle, fields: Mapping[str, object]) -> Response:
         """Redirect to the preview, or show the form again if a value is invalid or no room is free at the new times."""
-        fit, say = story.fit or ANY, texts_in(request)
-        typed = {name: text for name in (ENROLLMENT, TIMES) if (text := str(given.get(name, "")).strip()[:500])}
-        enrollment, times = typed.get(ENROLLMENT, ""), times_typed(typed.get(TIMES, ""), calendar_for(story), say)
+        requirements, say = lifecycle.fit or ANY, texts_in(request)
+        typed = {name: text for name in (ENROLLMENT, TIMES) if (text := str(fields.get(name, "")).strip()[:500])}
+        enrollment, times = typed.get(ENROLLMENT, ""), times_typed(typed.get(TIMES, ""), calendar_for(lifecycle), say)
         if enrollment and not (enrollment.isdecimal() and 1 <= int(enrollment) <= SEATS_MAX):
-            return shown(request, story, typed, inscritos=say("amend.bad_enrollment", most=SEATS_MAX))
+            return render_form(request, lifecycle, typed, inscritos=say("amend.bad_enrollment", most=SEATS_MAX))
         if times.problem:
-            return shown(request, story, typed, cuando=times.problem)
+            return render_form(request, lifecycle, typed, cuando=times.problem)
         seats = int(enrollment) if enrollment else None
-        hours = times.hours if times.hours not in ((), fit.hours) else None
-        weeks = times.weeks if times.weeks not in (0, fit.weeks) else None
+        hours = times.hours if times.hours not in ((), requirements.hours) else None
+        weeks = times.weeks if times.weeks not in (0, requirements.weeks) else None
         if seats is None and hours is None and weeks is None:
-            return RedirectResponse(f"{PATH}/{story.number}", 303)
+            return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
         reason = say("preview.reasons.times" if hours or weeks else "preview.reasons.enrollment")
         command = CorrectPlacements(
-            str(uuid4()), story.term, str(speaker_for(person_of(request), story)), reason,
-            amendments=(Amendment(story.faculty_id, story.transaction_id, seats, hours, weeks),),
+            str(uuid4()), lifecycle.term, str(speaker_for(person_of(request), lifecycle)), reason,
+            amendments=(Amendment(lifecycle.faculty_id, lifecycle.transaction_id, seats, hours, weeks),),
         )  # fmt: skip
-        here = f"{PATH}/{story.number}/cambiar"
-        found = await previews.preview(CorrectionOrigin(AMEND, story.called, here), command)
-        if isinstance(found, Res) and found.code == NOT_FREE:
-            return shown(request, story, typed, cuando=say("amend.no_room"))
-        return refused_at(here, found, say) if isinstance(found, Res) else found
+        url = f"{PATH}/{lifecycle.number}/cambiar"
+        result = await previews.preview(CorrectionOrigin(AMEND, lifecycle.called, url), command)
+        if isinstance(result, Res) and result.code == NOT_FREE:
+            return render_form(request, lifecycle, typed, cuando=say("amend.no_room"))
+        return refused_at(url, result, say) if isinstance(result, Res) else result
 
     async def form(request: Request) -> Response:
         """Show the form or, if the URL has an enrollment, its preview: the start page links there for a larger room."""
-        story = asked_story(request)
+        lifecycle = requested_lifecycle(request)
         if ENROLLMENT in request.query_params:
-            return await preview(request, story, request.query_params)
-        return shown(request, story, {})
+            return await preview(request, lifecycle, request.query_params)
+        return render_form(request, lifecycle, {})
 
     async def change(request: Request) -> Response:
-        return await preview(request, asked_story(request), await form_of(request))
+        return await preview(request, requested_lifecycle(request), await form_of(request))
 
     paths = [f"{PATH}/{{number:int}}/{name}" for name in ("cambiar", "horas")]
     return [route for path in paths for route in (Route(path, form), Route(path, change, methods=["POST"]))]
 
 
-def _editable_times(fit: Requirements, calendar: TermCalendar | None, say: Translations) -> str:
+def _editable_times(requirements: Requirements, calendar: TermCalendar | None, say: Translations) -> str:
     """Format a request's times so that the form can parse them: as a date if it meets once, otherwise as weekly."""
-    is_once = calendar is not None and len(DatedTimes(Times.of(fit.times), fit.times, calendar).occurrences()) == 1
-    return requested_in_words(fit.times, calendar, say) if is_once and fit.weeks else hours_in_words(fit.hours, say)
+    is_once = (
+        calendar is not None
+        and len(DatedTimes(Times.of(requirements.times), requirements.times, calendar).occurrences()) == 1
+    )
+    return (
+        requested_in_words(requirements.times, calendar, say)
+        if is_once and requirements.weeks
+        else hours_in_words(requirements.hours, say)
+    )

@@ -31,68 +31,88 @@ from projections.rooms.history.store import CONFIRMED
 from projections.rooms.queries.requests import RequestLifecycle
 
 
-def routes(follower: LogFollower, acts: CommandSender) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
     """Return the routes for answering proposals and releasing rooms."""
-    stored: Uploads[Collection[str]] = Uploads()
+    selections: Uploads[Collection[str]] = Uploads()
 
-    def asked_story(request: Request) -> RequestLifecycle:
+    def requested_lifecycle(request: Request) -> RequestLifecycle:
         number = request.path_params["number"]
-        story = follower.requests.story(number)
-        if story is None:
+        lifecycle = follower.requests.story(number)
+        if lifecycle is None:
             raise HTTPException(404, texts_in(request)("request.none_such", number=number))
-        return story
+        return lifecycle
 
     async def form(request: Request) -> Response:
-        story, given = asked_story(request), request.query_params
-        if story.result != CONFIRMED:
-            return RedirectResponse(f"{PATH}/{story.number}", 303)
-        chosen = stored.get(given["elegidas"]) or () if "elegidas" in given else given.getlist("aula") or story.rooms
+        lifecycle, fields = requested_lifecycle(request), request.query_params
+        if lifecycle.result != CONFIRMED:
+            return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
+        selected_rooms = (
+            selections.get(fields["elegidas"]) or ()
+            if "elegidas" in fields
+            else fields.getlist("aula") or lifecycle.rooms
+        )
         return page(
-            request, "rooms/release.html", story=story, chosen=[room for room in story.rooms if room in chosen],
-            id=given.get("id") or str(uuid4()), wrong=given.get("mal"), typed=given.get("motivo", ""),
-            when=hours_in_words(story.hours, texts_in(request)),
-        )  # fmt: skip
+            request,
+            "rooms/release.html",
+            story=lifecycle,
+            chosen=[room for room in lifecycle.rooms if room in selected_rooms],
+            id=fields.get("id") or str(uuid4()),
+            wrong=fields.get("mal"),
+            typed=fields.get("motivo", ""),
+            when=hours_in_words(lifecycle.hours, texts_in(request)),
+        )
 
     async def release(request: Request) -> Response:
-        story, person = asked_story(request), person_of(request)
-        speaker = speaker_for(person, story)
+        lifecycle, person = requested_lifecycle(request), person_of(request)
+        principal = speaker_for(person, lifecycle)
         form = await form_of(request)
-        reason, chosen = composed(str(form.get("motivo", "")).strip()), {str(room) for room in form.getlist("aula")}
-        if speaker is None or person is None:
+        reason, selected_rooms = (
+            composed(str(form.get("motivo", "")).strip()),
+            {str(room) for room in form.getlist("aula")},
+        )
+        if principal is None or person is None:
             raise HTTPException(403)
-        given = {"motivo": reason[:500]} | ({"elegidas": stored.keep(chosen)} if chosen else {})
-        here = f"{request.url.path}?{urlencode(given)}"
+        fields = {"motivo": reason[:500]} | ({"elegidas": selections.keep(selected_rooms)} if selected_rooms else {})
+        url = f"{request.url.path}?{urlencode(fields)}"
         if name_fault(reason):
-            return RedirectResponse(f"{here}&mal=motivo", 303)
-        if not chosen and len(story.rooms) > 1:
-            return RedirectResponse(f"{here}&mal=aula", 303)
-        people: UserSessions = request.state.people
-        note = partial(people.note, person, "released rooms", transaction=story.transaction_id, reason=reason)
-        asked: RegistrarRequest = ReleaseRequest(story.transaction_id, story.faculty_id, reason)
-        again = here
-        if chosen and chosen != set(story.rooms):  # the servers refuse a room that the request has left since
-            back = tuple(Change(story.faculty_id, story.transaction_id, room, "") for room in sorted(chosen))
-            base = CorrectPlacements(str(form.get("id", "")) or str(uuid4()), story.term, str(speaker), reason)
-            asked = correction_request(base._replace(changes=back))
-            again = f"{here}&id={quote(asked.transaction_id)}"
-        answer = await acts.settle(speaker, asked, note)
+            return RedirectResponse(f"{url}&mal=motivo", 303)
+        if not selected_rooms and len(lifecycle.rooms) > 1:
+            return RedirectResponse(f"{url}&mal=aula", 303)
+        sessions: UserSessions = request.state.people
+        note = partial(sessions.note, person, "released rooms", transaction=lifecycle.transaction_id, reason=reason)
+        command: RegistrarRequest = ReleaseRequest(lifecycle.transaction_id, lifecycle.faculty_id, reason)
+        retry_url = url
+        if selected_rooms and selected_rooms != set(
+            lifecycle.rooms
+        ):  # the servers refuse a room that the request has left since
+            releases = tuple(
+                Change(lifecycle.faculty_id, lifecycle.transaction_id, room, "") for room in sorted(selected_rooms)
+            )
+            base = CorrectPlacements(str(form.get("id", "")) or str(uuid4()), lifecycle.term, str(principal), reason)
+            command = correction_request(base._replace(changes=releases))
+            retry_url = f"{url}&id={quote(command.transaction_id)}"
+        answer = await sender.settle(principal, command, note)
         if isinstance(answer, TermChangeReply) or (isinstance(answer, Res) and answer.code == RELEASED):
-            return RedirectResponse(f"{PATH}/{story.number}", 303)
+            return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
         assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"
-        return refused_at(here if answer else again, answer, texts_in(request))
+        return refused_at(url if answer else retry_url, answer, texts_in(request))
 
     async def answer(request: Request) -> Response:
         """Accept or reject a proposal, then redirect to the request's page, which also shows any earlier answer."""
-        story, person = asked_story(request), person_of(request)
+        lifecycle, person = requested_lifecycle(request), person_of(request)
         accept = (await form_of(request)).get("respuesta") == "si"
-        if person is None or not person.may_be(principals.faculty(story.faculty_id)):
+        if person is None or not person.may_be(principals.faculty(lifecycle.faculty_id)):
             raise HTTPException(403)
-        people: UserSessions = request.state.people
-        note = partial(people.note, person, "answered a proposal", transaction=story.transaction_id, accept=accept)
-        reply = await acts.decide(story.faculty_id, Answer(story.transaction_id, story.faculty_id, accept), note)
+        sessions: UserSessions = request.state.people
+        note = partial(
+            sessions.note, person, "answered a proposal", transaction=lifecycle.transaction_id, accept=accept
+        )
+        reply = await sender.decide(
+            lifecycle.faculty_id, Answer(lifecycle.transaction_id, lifecycle.faculty_id, accept), note
+        )
         if isinstance(reply, Res) and reply.receipt is not None:
             await follower.reads(reply.receipt.seq)
-        return RedirectResponse(f"{PATH}/{story.number}", 303)
+        return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
 
     path = PATH + "/{number:int}/liberar"
     return [

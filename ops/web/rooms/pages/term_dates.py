@@ -32,21 +32,24 @@ from projections.rooms.domain.term_calendar import InvalidCalendar, InvalidDates
 PATH: Final = "/periodos/fechas"
 
 
-def routes(plans: RoomMapBuilder, sender: CommandSender) -> Sequence[BaseRoute]:
+def routes(map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[BaseRoute]:
     """Return the routes of the page that edits a term's dates."""
 
     def term_in(request: Request) -> str:
         if operator_of(person_of(request)) is None:
             raise HTTPException(403)
-        term = request.query_params.get("periodo", plans.usual)
-        if term not in plans.terms():
+        term = request.query_params.get("periodo", map_builder.usual)
+        if term not in map_builder.terms():
             raise HTTPException(404, texts_in(request)("rooms.no_term", term=term))
         return term
 
     async def show(request: Request, error: str | None = None, typed: FormData | None = None) -> Response:
         term, say = term_in(request), texts_in(request)
-        calendar = plans.calendar(term)
-        breaks = [(one, range_in_words(one.first, one.last, say)) for one in (calendar.breaks if calendar else ())]
+        calendar = map_builder.calendar(term)
+        breaks = [
+            (term_break, range_in_words(term_break.first, term_break.last, say))
+            for term_break in (calendar.breaks if calendar else ())
+        ]
         return page(
             request, "rooms/term_dates.html", 200 if error is None else 400, term=term, calendar=calendar,
             breaks=breaks, error=error, typed=typed or {}, is_saved="hecho" in request.query_params and not error,
@@ -58,11 +61,11 @@ def routes(plans: RoomMapBuilder, sender: CommandSender) -> Sequence[BaseRoute]:
         assert person is not None and operator is not None, "checked by term_in"
         change = _requested_change(term, form)
         try:  # The servers check this too, but explain it only in English.
-            changed_calendar(plans.calendar(term), SetTermDates(change.transaction_id, term, "", *change[2:]))
+            changed_calendar(map_builder.calendar(term), SetTermDates(change.transaction_id, term, "", *change[2:]))
         except InvalidDates as error:
             return await show(request, _problem(error, say), form)
-        people: UserSessions = request.state.people
-        answer = await sender.settle(operator, change, partial(people.note, person, "set term dates", term=term))
+        sessions: UserSessions = request.state.people
+        answer = await sender.settle(operator, change, partial(sessions.note, person, "set term dates", term=term))
         if answer is None:
             return await show(request, say("terms.unknown"), form)
         if isinstance(answer, Res):

@@ -64,60 +64,71 @@ class CatalogUpload(NamedTuple):
 
 
 def routes(
-    follower: LogFollower, plans: RoomMapBuilder, acts: CommandSender, faculties: Callable[[], Mapping[int, str]],
+    follower: LogFollower,
+    map_builder: RoomMapBuilder,
+    sender: CommandSender,
+    faculties: Callable[[], Mapping[int, str]],
     store: FileStore,
 ) -> Sequence[BaseRoute]:
     """Return the routes of the term pages. `faculties` returns the current faculty names by id."""
     uploads: Uploads[CatalogUpload] = Uploads()
     chooser = ColumnChooser(ROOM_FILES)
 
-    async def terms(request: Request, status: int = 200, **more: object) -> Response:
-        shown = {"error": None, "columns": None, "sheets": (), "typed": ""} | more
-        shown["files"] = [one for one in await run_in_threadpool(store.files) if may_download(person_of(request), one)]
-        known = [_term(name, follower, plans) for name in reversed(plans.terms())]
+    async def terms(request: Request, status: int = 200, **extra_context: object) -> Response:
+        context = {"error": None, "columns": None, "sheets": (), "typed": ""} | extra_context
+        context["files"] = [
+            entry for entry in await run_in_threadpool(store.files) if may_download(person_of(request), entry)
+        ]
+        term_rows = [_term(name, follower, map_builder) for name in reversed(map_builder.terms())]
         return page(
-            request, "rooms/terms.html", status, terms=known, date_range=partial(range_in_words, say=texts_in(request)),
-            usual=plans.usual, is_sample=plans.has_sample_rooms(plans.usual),
-            is_operator=operator_of(person_of(request)) is not None, **shown,
-        )  # fmt: skip
+            request,
+            "rooms/terms.html",
+            status,
+            terms=term_rows,
+            date_range=partial(range_in_words, say=texts_in(request)),
+            usual=map_builder.usual,
+            is_sample=map_builder.has_sample_rooms(map_builder.usual),
+            is_operator=operator_of(person_of(request)) is not None,
+            **context,
+        )
 
-    async def look(request: Request) -> Response:
+    async def upload_list(request: Request) -> Response:
         """Parse an uploaded room list and redirect to its preview."""
         form, say = await form_of(request), texts_in(request)
         term, file = composed(str(form.get("periodo", "")).strip()), await chooser.file_in(request, form)
-        again = partial(terms, request, 400, typed=term, sheets=sheets_in(form), columns=form.get("columnas"))
+        show_again = partial(terms, request, 400, typed=term, sheets=sheets_in(form), columns=form.get("columnas"))
         if name_fault(term):
-            return await again(error=say("terms.wrong_name"))
+            return await show_again(error=say("terms.wrong_name"))
         if file is None:
-            return await again(error=say("lists.no_file"))
+            return await show_again(error=say("lists.no_file"))
         try:
-            found = await run_in_threadpool(
+            room_import = await run_in_threadpool(
                 read_rooms, file.data, columns=file.columns, sheets=file.sheets, faculties=faculties()
             )
         except InvalidImportFile as invalid:
             error = f"{file.name}: {refused(invalid, say)}"
-            return await chooser.after_error(request, file, invalid) or await again(error=error)
-        key = uploads.keep(CatalogUpload(term, file.name, found, str(uuid4()), chooser.review(file, found)))
+            return await chooser.after_error(request, file, invalid) or await show_again(error=error)
+        key = uploads.keep(CatalogUpload(term, file.name, room_import, str(uuid4()), chooser.review(file, room_import)))
         return RedirectResponse(f"{PATH}/lista/{key}", 303)
 
     async def preview(request: Request) -> Response:
         upload, say = uploads.get(request.path_params["key"]), texts_in(request)
         if upload is None:
             raise HTTPException(404, say("lists.gone"))
-        history, found = follower.chronicle, upload.found
+        history, room_import = follower.chronicle, upload.found
         before = history.terms[upload.term].catalog.offered if upload.term in history.terms else ()
-        effects = None if found.catalog is None else preview_of(history, upload.term, found.catalog)
-        losing = () if found.catalog is None else losing_requests(history, upload.term, found.catalog)
+        effects = None if room_import.catalog is None else preview_of(history, upload.term, room_import.catalog)
+        losing = () if room_import.catalog is None else losing_requests(history, upload.term, room_import.catalog)
         return page(
-            request, "rooms/room_list.html", upload=upload, columns=held(found.columns, say),
-            buildings=_buildings(found.rooms), effects=effects, seq=history.seq,
+            request, "rooms/room_list.html", upload=upload, columns=held(room_import.columns, say),
+            buildings=_buildings(room_import.rooms), effects=effects, seq=history.seq,
             losing=list(map(follower.requests.story, losing)),
-            changes=_changes(before, found.rooms, effects.renamed if effects else {}) if before else (),
-            notes=told(found.notes, say), problems=told(found.problems, say),
+            changes=_changes(before, room_import.rooms, effects.renamed if effects else {}) if before else (),
+            notes=told(room_import.notes, say), problems=told(room_import.problems, say),
             is_operator=operator_of(person_of(request)) is not None,
         )  # fmt: skip
 
-    async def give(request: Request) -> Response:
+    async def apply_list(request: Request) -> Response:
         form, upload, person = await request.form(), uploads.get(request.path_params["key"]), person_of(request)
         operator = operator_of(person)
         if upload is None or upload.found.catalog is None:
@@ -125,23 +136,23 @@ def routes(
         if operator is None or person is None:
             raise HTTPException(403)
         names = [str(pair).partition(SEPARATOR) for pair in form.getlist("renombra")]
-        renamed = tuple((old, now) for old, _, now in names if old and now)
+        renamed = tuple((old, new) for old, _, new in names if old and new)
         losing = partial(losing_requests, follower.chronicle, upload.term, upload.found.catalog, renamed)
         displayed = losing(displayed_seq(form, follower))
         if not set(losing()) <= set(displayed):
             return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
         rooms = tuple(upload.found.catalog.offered)
-        asked = OpenRequest(upload.transaction_id, upload.term, rooms, renamed, keeps_allocations=not displayed)
-        people: UserSessions = request.state.people
-        note = partial(people.note, person, "gave a term its rooms", term=asked.term)
-        answer = await acts.settle(operator, asked, note)
+        command = OpenRequest(upload.transaction_id, upload.term, rooms, renamed, keeps_allocations=not displayed)
+        sessions: UserSessions = request.state.people
+        note = partial(sessions.note, person, "gave a term its rooms", term=command.term)
+        answer = await sender.settle(operator, command, note)
         if answer is None or isinstance(answer, Res):
             return refused_at(request.url.path, answer, texts_in(request))
         return RedirectResponse(f"/aulas?periodo={upload.term}", 303)
 
-    async def closing(request: Request) -> Response:
+    async def close_form(request: Request) -> Response:
         name = request.query_params.get("periodo", "")
-        term = _term(name, follower, plans) if name in follower.chronicle.terms else None
+        term = _term(name, follower, map_builder) if name in follower.chronicle.terms else None
         if term is None:
             raise HTTPException(404, texts_in(request)("rooms.no_term", term=name))
         return page(
@@ -155,34 +166,34 @@ def routes(
         operator = operator_of(person)
         if operator is None or person is None:
             raise HTTPException(403)
-        here = request.url.include_query_params(periodo=name, id=str(form.get("id", "")))
+        url = request.url.include_query_params(periodo=name, id=str(form.get("id", "")))
         if typed != name:
-            return RedirectResponse(str(here.include_query_params(mal=1)), 303)
-        people: UserSessions = request.state.people
-        asked = CloseRequest(str(form.get("id", "")) or str(uuid4()), name)
-        answer = await acts.settle(operator, asked, partial(people.note, person, "closed a term", term=name))
+            return RedirectResponse(str(url.include_query_params(mal=1)), 303)
+        sessions: UserSessions = request.state.people
+        command = CloseRequest(str(form.get("id", "")) or str(uuid4()), name)
+        answer = await sender.settle(operator, command, partial(sessions.note, person, "closed a term", term=name))
         if answer is None or isinstance(answer, Res):
-            return refused_at(str(here), answer, texts_in(request))
+            return refused_at(str(url), answer, texts_in(request))
         return RedirectResponse(PATH, 303)
 
     return [
         Route(PATH, terms),
         Route(f"{PATH}/lista", terms),  # reached by a login or language switch on the upload error page
-        Route(f"{PATH}/lista", look, methods=["POST"]),
+        Route(f"{PATH}/lista", upload_list, methods=["POST"]),
         Route(PATH + "/lista/{key}", preview),
-        Route(PATH + "/lista/{key}", give, methods=["POST"]),
+        Route(PATH + "/lista/{key}", apply_list, methods=["POST"]),
         chooser.route(),
-        Route(f"{PATH}/cerrar", closing),
+        Route(f"{PATH}/cerrar", close_form),
         Route(f"{PATH}/cerrar", close, methods=["POST"]),
     ]
 
 
-def _term(name: str, follower: LogFollower, plans: RoomMapBuilder) -> TermRow:
-    opened = follower.chronicle.terms.get(name)
-    counts = plans.plan(name).counts()
-    state = "not_begun" if opened is None else "open" if opened.closed_seq is None else "closed"
+def _term(name: str, follower: LogFollower, map_builder: RoomMapBuilder) -> TermRow:
+    term_history = follower.chronicle.terms.get(name)
+    counts = map_builder.plan(name).counts()
+    state = "not_begun" if term_history is None else "open" if term_history.closed_seq is None else "closed"
     total = sum(counts[room_state] for room_state in STATES if room_state != CLOSED)
-    return TermRow(name, total, counts[TAKEN] + counts[SHARED], state, plans.calendar(name))
+    return TermRow(name, total, counts[TAKEN] + counts[SHARED], state, map_builder.calendar(name))
 
 
 def _buildings(rooms: Iterable[Room]) -> Sequence[tuple[str, int, int, int, str]]:
@@ -198,9 +209,7 @@ def _buildings(rooms: Iterable[Room]) -> Sequence[tuple[str, int, int, int, str]
     ]
 
 
-def _changes(
-    before: Iterable[Room], after: Iterable[Room], names: Mapping[str, str]
-) -> Sequence[tuple[str, int, str]]:
+def _changes(before: Iterable[Room], after: Iterable[Room], names: Mapping[str, str]) -> Sequence[tuple[str, int, str]]:
     """Summarize the renamed, new, missing and changed rooms as (category, count, first ids).
 
     `names` maps old room ids to new ones.
