@@ -69,7 +69,9 @@ def why_forbidden(peer: Principal, request: ServerRequest, faculty_id: int | Non
             return f"the key of faculty {peer.name} may only release its own rooms"
         return None
     if isinstance(request, PlacementsRequest):
-        is_own = all(str(entry[0]) == peer.name for entry in (*request.changes, *request.amendments))
+        is_own = all(
+            str(entry[0]) == peer.name for entry in (*request.changes, *request.amendments, *request.dismisses)
+        )
         if peer.kind == "faculty" and (not is_own or request.closes or request.reopens or request.closures):
             return f"the key of faculty {peer.name} may only change its own requests, and may not close or reopen rooms"
         return None

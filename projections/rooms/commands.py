@@ -329,10 +329,19 @@ class RaiseAlert(NamedTuple):
 Command = Reserve | Answer | Release | CloseTerm | OpenTerm | Correct | CorrectPlacements | SetTermDates | RaiseAlert
 
 
+class Days(NamedTuple):
+    """The days of a message, which the server repeats in its reply. An older release ignores them and repeats none."""
+
+    since: str = ""
+    first: str = ""
+    last: str = ""
+
+
+@added_fields("days")
 class Proposal(NamedTuple):
     """Rooms that the server offers for a request and holds until `deadline_us`.
 
-    The three tuples of room ids are disjoint. `fit` echoes the request's requirements.
+    The three tuples of room ids are disjoint. `fit` echoes the request's requirements. The frontend adds `days`.
     """
 
     transaction_id: str
@@ -341,6 +350,7 @@ class Proposal(NamedTuple):
     mobile: tuple[str, ...]
     deadline_us: int
     fit: Requirements | None = None
+    days: Days | None = None
 
 
 class Result(NamedTuple):

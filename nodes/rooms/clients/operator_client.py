@@ -17,6 +17,7 @@ from nodes.rooms.clients.auth_monitor import REFUSED_US, AuthMonitor, not_reache
 from nodes.rooms.clients.interrupts import interruptible
 from nodes.rooms.clients.program_client import NOT_LET_IN, THERE_WITHIN_US
 from nodes.rooms.wire.messages import NOT_RETRIED
+from nodes.rooms.wire.older_releases import too_old_refusal
 from nodes.rooms.wire.schema import (
     CorrectRequest,
     DroppedMessage,
@@ -109,7 +110,7 @@ def correction_request(command: CorrectPlacements) -> CorrectRequest | Placement
 
     The command's actor is not sent. It matters because a faculty can only release rooms with CAM.
     """
-    request = PlacementsRequest(command.transaction_id, command.term, *command[3:12])
+    request = PlacementsRequest(**{name: getattr(command, name) for name in PlacementsRequest._fields})
     changes = tuple(Change(*change[:4]) for change in command.changes)
     is_allowed = is_operator(command.actor) or all(change.to == "" for change in changes)
     if command.is_plain and is_allowed and len(changes) <= CHANGES_MAX:
@@ -139,6 +140,8 @@ def _send_with_retries(
             )
         is_final_round = elapsed_us + int(PAUSE_S * 1_000_000) + ROUND_US > within_us
         is_final_round |= _final_refusal(servers) is not None
+        if _old_server_refusal(servers) is not None:
+            is_final_round |= not any(server.may_have_executed for server in servers)
         if is_final_round or all(server.should_give_up(elapsed_us) for server in servers):
             return _failure_reply(servers, request, elapsed_us)
         with interruptible():
@@ -148,7 +151,8 @@ def _send_with_retries(
 def _send_round(servers: Sequence[_ServerConnection], until_us: int) -> ServerAnswer | None:
     """Send to all servers and return the first answer other than UNAVAILABLE, or None on timeout.
 
-    `until_us` is in µs since boot. Servers that reply UNAVAILABLE or reject the key are not waited for.
+    `until_us` is in µs since boot. Servers that reply UNAVAILABLE or reject the key are not waited for. A server that
+    is too old for the request refuses it even as a backup, so its answer says nothing about the primary's.
     """
     poller = zmq.Poller()
     for server in servers:
@@ -168,7 +172,8 @@ def _send_round(servers: Sequence[_ServerConnection], until_us: int) -> ServerAn
                 poller.unregister(server.socket)
                 pending_servers.discard(server)
                 answer = server.receive_answer()
-                if answer is not None and (not isinstance(answer, Res) or answer.status != UNAVAILABLE):
+                is_unavailable = isinstance(answer, Res) and answer.status == UNAVAILABLE
+                if answer is not None and not is_unavailable and not server.is_too_old:
                     return answer
     return None
 
@@ -179,13 +184,18 @@ def _final_refusal(servers: Sequence[_ServerConnection]) -> Res | None:
     return next((answer for answer in answers if answer.code in NOT_RETRIED), None)
 
 
+def _old_server_refusal(servers: Sequence[_ServerConnection]) -> Res | None:
+    """Return the refusal of a server that is too old for the request, if there is one."""
+    return next((server.answer for server in servers if server.is_too_old and isinstance(server.answer, Res)), None)
+
+
 def _failure_reply(servers: Sequence[_ServerConnection], request: Request, elapsed_us: int) -> ServerReply | NoReply:
     """Return UNAVAILABLE with a reason if the request was certainly not executed, otherwise NoReply."""
     for server in servers:
         server.disconnect()  # closing reveals whether the request may have been delivered
     if any(server.is_in_doubt for server in servers):
         return NoReply(elapsed_us)
-    if (refusal := _final_refusal(servers)) is not None:
+    if (refusal := _final_refusal(servers) or _old_server_refusal(servers)) is not None:
         return ServerReply(refusal, elapsed_us)
     answers = [server.answer for server in servers if isinstance(server.answer, Res)]
     if rejecting_servers := [server.label for server in servers if server.is_refused]:
@@ -201,7 +211,7 @@ class _ServerConnection:
     """The connection to one server, which is reopened for each retry of the request.
 
     Until a connection is established, libzmq keeps retrying, which reveals whether the key is rejected. `answer` is the
-    server's latest answer; all earlier ones were UNAVAILABLE.
+    server's latest answer; all earlier ones were refusals.
     """
 
     def __init__(self, name: str, endpoint: str, request: Request, context: Context, security: SocketSecurity) -> None:
@@ -213,7 +223,7 @@ class _ServerConnection:
         self.events: Socket
         self.monitor: AuthMonitor
         self.answer: ServerAnswer | None = None
-        self.is_in_doubt = False
+        self.is_in_doubt = self.is_too_old = False
 
     @property
     def label(self) -> str:
@@ -224,6 +234,11 @@ class _ServerConnection:
     def is_refused(self) -> bool:
         """Whether the server has rejected the key and never accepted it."""
         return self.monitor.is_refused and not self._was_authenticated
+
+    @property
+    def may_have_executed(self) -> bool:
+        """Whether this or an earlier attempt may have reached the server and got no reply."""
+        return self.is_in_doubt or (self.monitor.was_let_in and not self._is_answered)
 
     def should_give_up(self, elapsed_us: int) -> bool:
         """Return whether to give up on this server, because it keeps rejecting the key or is not listening."""
@@ -247,8 +262,9 @@ class _ServerConnection:
                 not isinstance(message, InvalidMessage | DroppedMessage)
                 and message.transaction_id == self._request.transaction_id
             ):
-                self.answer, self._is_answered = message, True
-                return message
+                refusal = too_old_refusal(self._request, message)
+                self.answer, self._is_answered, self.is_too_old = refusal or message, True, refusal is not None
+                return self.answer
         return None
 
     def disconnect(self) -> None:
@@ -260,4 +276,4 @@ class _ServerConnection:
         self.monitor.close()
         self._was_listening |= self.monitor.was_there
         self._was_authenticated |= self.monitor.was_let_in
-        self.is_in_doubt |= self.monitor.was_let_in and not self._is_answered
+        self.is_in_doubt = self.may_have_executed

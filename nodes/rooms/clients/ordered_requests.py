@@ -18,6 +18,7 @@ from nodes.rooms import principals, wire
 from nodes.rooms.clients.concurrent_requests import ASKS_MAX, SLACK_US, RequestToSend
 from nodes.rooms.clients.send_queue import SendQueue
 from nodes.rooms.wire.messages import NOT_RETRIED
+from nodes.rooms.wire.older_releases import too_old_refusal
 from nodes.rooms.wire.schema import UNKNOWN, Res
 from nodes.transport import sockets
 from nodes.transport.encoding import Encoding
@@ -160,6 +161,7 @@ class _OrderedPipeline:
         if sent_request is None:
             return  # a duplicate reply to a resent request
         self._queue.finish(sent_request.position)
+        res = too_old_refusal(self._requests[sent_request.position].request, res) or res
         if res.status == UNKNOWN:
             self._in_doubt.add(sent_request.position)
         elif res.status == UNAVAILABLE and sent_request.position in self._in_doubt:

@@ -11,6 +11,7 @@ from nodes.process.loop import read_clock
 from nodes.rooms import wire
 from nodes.rooms.clients.auth_monitor import not_reached
 from nodes.rooms.clients.request_attempt import attempt
+from nodes.rooms.wire.older_releases import too_old_refusal
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context, SocketSecurity
@@ -112,6 +113,7 @@ class RequestRetryState:
     ) -> None:
         self.transaction_id = str(uuid4()) if request.transaction_id is None else request.transaction_id
         self.payload = wire.encode(request._replace(transaction_id=self.transaction_id), encoding)
+        self._request = request
         self._timeout = limit
         self._timeout_us = limit.us
         self._started_us = now_us
@@ -135,7 +137,8 @@ class RequestRetryState:
             if isinstance(message, Res) and message.transaction_id == self.transaction_id:
                 elapsed_us = now_us - self._started_us
                 self._timeout.observe(elapsed_us)
-                return ProgramReply(self._mark_unknown_after_retry(message), elapsed_us, self._attempts)
+                res = too_old_refusal(self._request, message) or self._mark_unknown_after_retry(message)
+                return ProgramReply(res, elapsed_us, self._attempts)
         return None
 
     def _mark_unknown_after_retry(self, res: Res) -> Res:

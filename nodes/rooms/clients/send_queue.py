@@ -8,12 +8,13 @@ from __future__ import annotations
 
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Sequence
+from datetime import date
 from typing import Final
 
 from nodes.config.cluster import FacultyConfig
 from nodes.rooms.clients.concurrent_requests import RequestToSend
 from nodes.rooms.wire.schema import ProgramRequest
-from projections.rooms.domain.meeting_times import SLOTS_A_WEEK, meetings
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, SLOTS_A_WEEK, meetings
 
 LOOKAHEAD: Final = 64
 """How many blocked requests a later one may overtake. This bounds the cost of `SendQueue.take`."""
@@ -86,12 +87,15 @@ class SendQueue:
 def _slots_of(request: ProgramRequest) -> int:
     """Return a bitmask of the weekly time slots in which a request can affect others or be affected by them.
 
-    Term weeks and dates only narrow these slots, so ignoring them is safe. The checks for suspected mistakes compare a
-    request with earlier ones at any time of the week.
+    Term weeks and a first or last day only narrow these slots, so ignoring them is safe. The checks for suspected
+    mistakes compare a request with earlier ones at any time of the week.
     """
-    if request.fit is None or not request.fit.hours or request.checks:
+    if request.fit is None or not (request.fit.hours or request.fit.dates) or request.checks:
         return _WHOLE_WEEK
     slots = 0
     for start, end in meetings(request.fit.hours):
         slots |= (1 << end) - (1 << start)
+    for day, start, end in request.fit.dates:
+        midnight = date.fromisoformat(day).weekday() * SLOTS_A_DAY
+        slots |= ((1 << end // SLOT_MINUTES) - (1 << start // SLOT_MINUTES)) << midnight
     return slots

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from es.replication.clock_reading import ClockReading
 from nodes.rooms.faculty.effects import RecordLatency
 from nodes.rooms.wire.schema import Receipt, Res
-from projections.rooms.commands import ACK_TIMEOUT, Answer, Proposal, Reserve
+from projections.rooms.commands import ACK_TIMEOUT, Answer, Days, Proposal, Reserve
 
 
 @dataclass(slots=True)
@@ -20,6 +20,7 @@ class Transaction:
     unanswered           messages that may still get a response, including those of earlier requests with the id
     stale_refusals       how many of the next refusals may belong to a different request with the id
     stored_result        the last request with the id that had a stored result, and its receipt
+    days                 the days that the proposal repeated, which the reply to its acceptance lacks
     """
 
     reserve: Reserve
@@ -39,6 +40,7 @@ class Transaction:
     unanswered: int = 0
     stale_refusals: int = 0
     stored_result: tuple[Reserve, Receipt] | None = None
+    days: Days | None = None
     refusal: Res | None = field(default=None, repr=False)
 
     def latency_record(

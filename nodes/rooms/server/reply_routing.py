@@ -12,7 +12,7 @@ from nodes.rooms import wire
 from nodes.rooms.server.worker_protocol import tagged
 from nodes.rooms.wire.schema import RegistrarAnswer
 from nodes.transport.encoding import Encoding, Payload, join
-from projections.rooms.commands import Proposal
+from projections.rooms.commands import Days, Proposal
 
 S = TypeVar("S", bound=Hashable)
 """Session type: the connection on which a payload arrived and its replies are sent. The core only compares sessions."""
@@ -77,10 +77,11 @@ class ClientExchange(Generic[S]):
         return messages
 
 
-Waiter: TypeAlias = tuple[ClientExchange[S], int | None, str, str]
+Waiter: TypeAlias = tuple[ClientExchange[S], int | None, str, str, Days | None]
 """Context submitted with a command and returned by the replica with its answer.
 
-The fields are the exchange, the faculty id, the transaction stage (or administrative operation) and the transaction id.
+The fields are the exchange, the faculty id, the transaction stage (or administrative operation), the transaction id and
+the days that the reply repeats.
 """
 
 

@@ -37,6 +37,7 @@ from projections.rooms.commands import (
     Amendment,
     Answer,
     Change,
+    Days,
     DetailedReason,
     PlacementChange,
     Proposal,
@@ -74,6 +75,9 @@ _REQUIREMENTS_INDEX: Final = {
 }
 """Index of the optional field `fit` (the request's room requirements), by message type tag."""
 
+_DAYS_INDEX: Final = {tag: message._fields.index("days") for tag, message in _TAGS.items() if "days" in message._fields}
+"""Index of a reply's last field, `days`, which the tuple leaves out unless it is set."""
+
 _TAG_OF: Final = {message: tag for tag, message in _TAGS.items()}
 
 pack = msgpack.Packer(use_bin_type=True).pack
@@ -97,7 +101,9 @@ def untagged(tagged_message: tuple[Any, ...]) -> Any:
     tag, *fields = tagged_message
     index = _REQUIREMENTS_INDEX.get(tag)
     if index is not None and fields[index] is not None:
-        fields[index] = Requirements(*fields[index])
+        fields[index] = Requirements.from_stored(fields[index])
+    if len(fields) - 1 == _DAYS_INDEX.get(tag):
+        fields[-1] = Days(*fields[-1])
     if tag == "res" and type(fields[3]) is tuple:
         fields[3] = DetailedReason.of(*fields[3])
     if tag == "res" and fields[7] is not None:

@@ -1,11 +1,10 @@
-"""The field types of term dates (FEC) and of limited corrections and amendments (COR)."""
+"""The field types of term dates (FEC), and of limited corrections, amendments and dismissals (COR)."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from typing import Any, Final
+from collections.abc import Mapping
+from typing import Any, Final, NamedTuple
 
-from es.name_validation import is_name
 from nodes.rooms.wire.field_types import HOURS, ID, WEEKS
 from nodes.rooms.wire.fields import (
     BOOL,
@@ -18,16 +17,25 @@ from nodes.rooms.wire.fields import (
     declare,
     integer,
     is_nonempty,
+    list_of,
     read,
     write,
+)
+from nodes.rooms.wire.requirement_fields import (
+    CANCELLED_DAYS,
+    CHANGED_DETAILS,
+    DATE,
+    DATED_SPANS,
+    EARLIER_SEATS,
+    ORIGIN,
+    SCHEDULE,
 )
 from nodes.transport.encoding import DEPTH_MAX
 from projections.rooms.commands import Amendment, PlacementChange, RoomPeriod
 from projections.rooms.decisions.requested_changes import PLACEMENT_CHANGES_MAX
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.periods import PERIODS_MAX, Period
-from projections.rooms.domain.requirements import FURTHER_NAMES_MAX
-from projections.rooms.domain.term_calendar import BREAKS_MAX, parse_date
+from projections.rooms.domain.term_calendar import BREAKS_MAX
 
 ALL: Final = "todas"
 """The value of `horario` or `semanas` with which an amendment asks for all hours or all weeks."""
@@ -48,23 +56,6 @@ def _nonempty(field_type: FieldType, *, allows_all: bool = False) -> FieldType:
     return FieldType(read_value, write_value, field_type.words)
 
 
-def _list_of(
-    read_item: Callable[[Any], Any], noun: str, min_length: int, max_length: int
-) -> Callable[[Any], tuple[Any, ...]]:
-    def read_list(value: Any) -> tuple[Any, ...]:
-        if type(value) is not list or not min_length <= len(value) <= max_length:
-            raise ValueError(f"must be a list of {min_length} to {max_length} {noun}s")
-        items = []
-        for number, item in enumerate(value, start=1):
-            try:
-                items.append(read_item(item))
-            except (FieldError, ValueError) as error:
-                raise ValueError(f"{noun} {number}: {' '.join(error.args)}") from None
-        return tuple(items)
-
-    return read_list
-
-
 def _read_map(schema: MessageSchema, value: Any) -> Any:
     if type(value) is not dict:
         raise ValueError("must be a map")
@@ -76,6 +67,7 @@ def _check_period(period: Period | RoomPeriod, _fields: Mapping[str, Any]) -> No
         raise FieldError("needs hours (horario), weeks (semanas) or both")
 
 
+_DATE_OR_EMPTY: Final = FieldType(lambda value: "" if value == "" else DATE.read(value))
 _TIMES: Final = Field("horario", "hours", _nonempty(HOURS), ()), Field("semanas", "weeks", _nonempty(WEEKS), 0)
 _OWNER: Final = Field("faculty_id", "faculty_id", ID), Field("transaccion", "transaction_id", NONEMPTY)
 _PERIOD: Final = declare(Period, None, *_TIMES, rule=_check_period)
@@ -91,46 +83,58 @@ _AMENDMENT: Final = declare(
     Field("puestos", "seats", integer(0, SEATS_MAX), None),
     Field("horario", "hours", _nonempty(HOURS, allows_all=True), None),
     Field("semanas", "weeks", _nonempty(WEEKS, allows_all=True), None),
+    added=(
+        Field("desde", "first", _DATE_OR_EMPTY, None),
+        Field("hasta", "last", _DATE_OR_EMPTY, None),
+        Field("fechas", "dates", DATED_SPANS, None),
+        Field("cancela", "cancels", BOOL, False),
+        Field("serie", "skips_breaks", BOOL, None),
+        Field("detalles", "details", CHANGED_DETAILS, None),
+        Field("origen", "origin", ORIGIN, None),
+        Field("calendario", "schedule", SCHEDULE, None),
+        Field("hoy", "since", _DATE_OR_EMPTY, None),
+        Field("inicio", "term_start", _DATE_OR_EMPTY, None),
+        Field("canceladas", "cancelled", CANCELLED_DAYS, None),
+        Field("puestos_antes", "earlier_seats", EARLIER_SEATS, None),
+    ),
 )  # fmt: skip
 
+
+class _Dismissal(NamedTuple):
+    faculty_id: int
+    transaction_id: str
+
+
+_DISMISSAL: Final = declare(_Dismissal, None, *_OWNER)
+
 PERIODS: Final = FieldType(
-    _list_of(lambda value: _read_map(_PERIOD, value), "period", 1, PERIODS_MAX),
+    list_of(lambda value: _read_map(_PERIOD, value), "period", 1, PERIODS_MAX),
     lambda periods: [write(_PERIOD, period) for period in periods],
 )
 PLACEMENT_CHANGES: Final = FieldType(
     # One change can result in several, so a reply may have more than a request.
-    _list_of(lambda value: _read_map(_CHANGE, value).simplified(), "change", 0, 8 * PLACEMENT_CHANGES_MAX),
+    list_of(lambda value: _read_map(_CHANGE, value).simplified(), "change", 0, 8 * PLACEMENT_CHANGES_MAX),
     lambda changes: [write(_CHANGE, PlacementChange(*change)) for change in changes],
 )
 CLOSURES: Final = FieldType(
-    _list_of(lambda value: _read_map(_CLOSURE, value), "closure", 0, PLACEMENT_CHANGES_MAX),
+    list_of(lambda value: _read_map(_CLOSURE, value), "closure", 0, PLACEMENT_CHANGES_MAX),
     lambda closures: [write(_CLOSURE, closure) for closure in closures],
 )
 AMENDMENTS: Final = FieldType(
-    _list_of(lambda value: _read_map(_AMENDMENT, value), "amendment", 0, PLACEMENT_CHANGES_MAX),
+    list_of(lambda value: _read_map(_AMENDMENT, value), "amendment", 0, PLACEMENT_CHANGES_MAX),
     lambda amendments: [write(_AMENDMENT, amendment) for amendment in amendments],
 )
-
-
-def _read_date(value: Any) -> str:
-    return str(parse_date(value))
+DISMISSALS: Final = FieldType(
+    list_of(lambda value: tuple(_read_map(_DISMISSAL, value)), "request", 0, PLACEMENT_CHANGES_MAX),
+    lambda dismissals: [write(_DISMISSAL, dismissal) for dismissal in dismissals],
+)
 
 
 def _read_break(value: Any) -> tuple[str, str, str]:
     if type(value) is not list or len(value) != 3 or not is_nonempty(value[2]):
         raise ValueError("must be a list of the first day, the last day and a name")
-    return _read_date(value[0]), _read_date(value[1]), value[2]
+    return DATE.read(value[0]), DATE.read(value[1]), value[2]
 
 
-def _read_name(value: Any) -> str:
-    if type(value) is not str or not is_name(value):
-        raise ValueError("must be printable and composed (Unicode NFC) text")
-    return value
-
-
-DATE: Final = FieldType(_read_date)
-DATES: Final = FieldType(_list_of(_read_date, "date", 0, BREAKS_MAX))
-BREAKS: Final = FieldType(_list_of(_read_break, "break", 0, BREAKS_MAX))
-FURTHER_NAMES: Final = FieldType(
-    _list_of(_read_name, "name", 0, FURTHER_NAMES_MAX), words=f"up to {FURTHER_NAMES_MAX} [names](#names)"
-)
+DATES: Final = FieldType(list_of(DATE.read, "date", 0, BREAKS_MAX))
+BREAKS: Final = FieldType(list_of(_read_break, "break", 0, BREAKS_MAX))

@@ -19,6 +19,7 @@ from projections.rooms.commands import (
     Amendment,
     Answer,
     Change,
+    Days,
     PlacementChange,
     Proposal,
     Reserve,
@@ -82,12 +83,13 @@ class Receipt(NamedTuple):
     copies: int
 
 
+@added_fields("days")
 class Res(NamedTuple):
     """The result of a transaction as sent to clients (wire type RES).
 
-    All fields except `receipt` and `active` are those of `Result`. `receipt` is set if the result was logged, which is
-    always the case for ACCEPTED. With NOT_ACTIVE, `active` is the endpoint of the active server, if known. If `reason`
-    is a `DetailedReason`, its code and values are sent as `motivo` and `valores`.
+    All fields except `receipt`, `active` and `days` are those of `Result`. `receipt` is set if the result was logged,
+    which is always the case for ACCEPTED. With NOT_ACTIVE, `active` is the endpoint of the active server, if known. If
+    `reason` is a `DetailedReason`, its code and values are sent as `motivo` and `valores`.
     """
 
     transaction_id: str
@@ -102,17 +104,22 @@ class Res(NamedTuple):
     fit: Requirements | None = None
     now: tuple[str, ...] | None = None
     known: str | None = None
+    days: Days | None = None
 
 
+@added_fields("since", "first", "by_import")
 class ReleaseRequest(NamedTuple):
     """A request to release a transaction's confirmed rooms (wire type LIB).
 
-    The connection's key identifies the sender.
+    See `projections.rooms.commands.Release`. The connection's key identifies the sender.
     """
 
     transaction_id: str
     faculty_id: int
     reason: str
+    since: str = ""
+    first: str = ""
+    by_import: bool = False
 
 
 class CloseRequest(NamedTuple):
@@ -161,6 +168,7 @@ class CorrectRequest(NamedTuple):
     changes: tuple[Change, ...] = ()
 
 
+@added_fields("since", "first", "last", "dismisses")
 class PlacementsRequest(NamedTuple):
     """A correction that can be limited to dates and hours, and can amend requests (wire type COR).
 
@@ -179,6 +187,10 @@ class PlacementsRequest(NamedTuple):
     allow_unplaced: bool = False
     exact: bool = False
     closures: tuple[RoomPeriod, ...] = ()
+    since: str = ""
+    first: str = ""
+    last: str = ""
+    dismisses: tuple[tuple[int, str], ...] = ()
 
 
 class DatesRequest(NamedTuple):
@@ -192,6 +204,7 @@ class DatesRequest(NamedTuple):
     drops: tuple[str, ...] = ()
 
 
+@added_fields("days")
 class TermChangeReply(NamedTuple):
     """The reply to a successful request to open, date or correct a term (wire type HEC).
 
@@ -202,6 +215,7 @@ class TermChangeReply(NamedTuple):
     term: str
     receipt: Receipt | None
     changes: tuple[Change | PlacementChange, ...] = ()
+    days: Days | None = None
 
 
 class InvalidMessage(NamedTuple):

@@ -25,10 +25,14 @@ def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[
         assert fields[length:] == added, f"{added} are not the last fields of {tuple_type.__name__}"
         defaults = tuple_type._added_defaults = tuple(tuple_type._field_defaults[name] for name in added)
         released_lengths = list(accumulate(map(len, (names, *later)), initial=length))[:-1]
-        omissible = [(end, defaults[end - length :]) for end in released_lengths]
+        # For each length that an instance may have: the shorter ones, and the defaults that they leave out.
+        omissible = {
+            size: [(end, defaults[end - length : size - length]) for end in released_lengths if end < size]
+            for size in (*released_lengths, len(fields))
+        }
 
         def shortest(cls: Any, values: tuple[Any, ...]) -> Any:
-            for end, omitted in omissible:
+            for end, omitted in omissible[len(values)]:
                 if values[end:] == omitted:
                     return tuple.__new__(cls, values[:end])
             return tuple.__new__(cls, values)
@@ -43,9 +47,7 @@ def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[
             values = tuple(values)
             if len(values) == length:
                 return tuple.__new__(cls, values)
-            if len(values) in released_lengths:
-                values += defaults[len(values) - length :]
-            return shortest(cls, values) if len(values) == len(fields) else make(values)
+            return shortest(cls, values) if len(values) in omissible else make(values)
 
         def _asdict(self: Any) -> dict[str, Any]:
             return dict(zip(fields, all_fields(self), strict=True))

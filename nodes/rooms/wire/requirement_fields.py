@@ -1,0 +1,238 @@
+"""The wire fields of `Requirements`, in requests and in the replies that repeat them.
+
+Older releases ignore unknown fields, and would book a request with dates for the whole term. A request therefore has
+its dates inside `horario`, which they refuse unless it is a list. A reply has them beside `horario`, because older
+faculties and clients must be able to read it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Any, Final
+
+from es.name_validation import is_name
+from nodes.rooms.wire.field_types import HOURS, LABELS, WEEKS
+from nodes.rooms.wire.fields import (
+    BOOL,
+    NAME,
+    Field,
+    FieldError,
+    FieldType,
+    MessageSchema,
+    declare,
+    integer,
+    is_text,
+    list_of,
+    or_null,
+    read,
+    write,
+)
+from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.domain.limits import (
+    DATES_MAX,
+    DETAILS_BYTES_MAX,
+    DETAILS_MAX,
+    ORIGIN_BYTES_MAX,
+    ORIGIN_VALUES_MAX,
+    SCHEDULE_MAX,
+    TEXT_CHARS_MAX,
+    WEEKS_MAX,
+)
+from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Span, hours_of, weeks_of
+from projections.rooms.domain.requirements import (
+    ANY,
+    FURTHER_NAMES_MAX,
+    DatedSpan,
+    NamedTexts,
+    Requirements,
+    dated_span_text,
+    span_text,
+)
+from projections.rooms.domain.term_calendar import parse_date
+
+# --- Values
+
+
+def _text_format(parse: Callable[[str], Any], example: str) -> Callable[[Any], Any]:
+    """Return a reader for texts that `parse` accepts, whose error message shows an example."""
+
+    def read_value(value: Any) -> Any:
+        try:
+            if is_text(value):
+                return parse(value)
+        except ValueError:
+            pass
+        raise ValueError(f"must be a text such as {example}")
+
+    return read_value
+
+
+def _parse_dated_span(text: str) -> DatedSpan:
+    day, times = text.split(" ")
+    start, end = hours_of([f"{DAYS[0]} {times}"])
+    return str(parse_date(day)), start * SLOT_MINUTES, end * SLOT_MINUTES
+
+
+def _parse_span(text: str) -> Span:
+    meeting, week_ranges = text.rsplit(" ", 1)
+    start, end = hours_of([meeting])
+    weeks = 0
+    for week_range in week_ranges.split(","):  # a schedule may have more ranges than `weeks_of` allows at once
+        weeks |= weeks_of([week_range])
+    return start, end, weeks
+
+
+def _parse_earlier_seats(text: str) -> tuple[str, int]:
+    day, seats = text.split(" ")
+    if not (seats.isascii() and seats.isdigit() and int(seats) <= SEATS_MAX):
+        raise ValueError(seats)
+    return str(parse_date(day)), int(seats)
+
+
+def _list_type(
+    read_item: Callable[[Any], Any], write_item: Callable[[Any], str], noun: str, max_length: int
+) -> FieldType:
+    return FieldType(list_of(read_item, noun, 0, max_length), lambda items: list(map(write_item, items)))
+
+
+def _named_texts(count_max: int, bytes_max: int) -> FieldType:
+    """Return the type of a map from names to texts.
+
+    A text that is longer than TEXT_CHARS_MAX is sent as a list of pieces, because older releases drop a reply with a
+    longer one.
+    """
+    rule = f"must be a map of up to {count_max} names to texts of up to {TEXT_CHARS_MAX} characters"
+
+    def read_value(value: Any) -> NamedTexts:
+        if type(value) is not dict or len(value) > count_max:
+            raise ValueError(rule)
+        pairs = []
+        for name, text in value.items():
+            pieces = text if type(text) is list else [text]
+            if type(name) is not str or not is_name(name) or not all(map(is_text, pieces)):
+                raise ValueError(rule)
+            pairs.append((name, "".join(pieces)))
+        if sum(len(f"{name}{text}".encode()) for name, text in pairs) > bytes_max:
+            raise ValueError(f"must have at most {bytes_max} bytes in all")
+        return tuple(sorted(pairs))
+
+    return FieldType(read_value, _write_named_texts, f"a map of up to {count_max} texts")
+
+
+def _write_named_texts(pairs: NamedTexts) -> dict[str, str | list[str]]:
+    fields: dict[str, str | list[str]] = dict(pairs)
+    for name, text in pairs:
+        if len(text) > TEXT_CHARS_MAX:
+            fields[name] = [text[start : start + TEXT_CHARS_MAX] for start in range(0, len(text), TEXT_CHARS_MAX)]
+    return fields
+
+
+def _read_further_name(value: Any) -> str:
+    if type(value) is not str or not is_name(value):
+        raise ValueError("must be printable and composed (Unicode NFC) text")
+    return value
+
+
+_DAYS_MAX: Final = WEEKS_MAX * len(DAYS)
+
+DATE: Final = FieldType(lambda value: str(parse_date(value)), words="date")
+DATED_SPANS: Final = _list_type(
+    _text_format(_parse_dated_span, "2026-10-14 08:00-09:50, in five-minute steps"),
+    dated_span_text,
+    "meeting",
+    DATES_MAX,
+)
+SCHEDULE: Final = _list_type(_text_format(_parse_span, "MO 08:00-09:50 1-7,9"), span_text, "meeting", SCHEDULE_MAX)
+CANCELLED_DAYS: Final = _list_type(DATE.read, str, "date", _DAYS_MAX)
+EARLIER_SEATS: Final = _list_type(
+    _text_format(_parse_earlier_seats, "2026-10-14 40"), lambda step: f"{step[0]} {step[1]}", "enrollment", _DAYS_MAX
+)
+DETAILS: Final = _named_texts(DETAILS_MAX, DETAILS_BYTES_MAX)
+CHANGED_DETAILS: Final = _named_texts(2 * DETAILS_MAX, 2 * DETAILS_BYTES_MAX)
+"""The details of an amendment, which may remove all existing ones and add as many."""
+
+ORIGIN: Final = _named_texts(ORIGIN_VALUES_MAX, ORIGIN_BYTES_MAX)
+FURTHER_NAMES: Final = FieldType(
+    list_of(_read_further_name, "name", 0, FURTHER_NAMES_MAX), words=f"up to {FURTHER_NAMES_MAX} [names](#names)"
+)
+
+# --- Requirements: several wire fields that decode to one `Requirements` value, or to None if none is set
+
+_BASIC_FIELDS: Final = (
+    Field("puestos", "seats", or_null(integer(1, SEATS_MAX), 0), 0, "the minimum capacity of each room"),
+    Field("requiere", "needs", LABELS, (), "features that each room must have"),
+    Field("prefiere", "wishes", LABELS, (), "rooms with more of these are preferred"),
+    Field("horario", "hours", HOURS, (), "weekly meeting times, or [a map with dates](#dates); defaults to all week"),
+    Field("grupo", "group", or_null(NAME, ""), "", "distinguishes a program's requests, such as course sections"),
+    Field("semanas", "weeks", WEEKS, 0, "the weeks of the term in which the meetings take place, numbered from 1"),
+    Field("tambien", "also", FURTHER_NAMES, (), "further names of cross-listed sections that share the rooms"),
+)
+_ADDED_FIELDS: Final = (
+    Field("detalles", "details", DETAILS, (), "[details](#details) such as `title`, which never affect allocation"),
+    Field("serie", "skips_breaks", BOOL, False, "`true`: the meetings in `semanas` skip the term's breaks"),
+    Field("hoy", "since", DATE, "", "your current date; in a running term, weekly meetings [begin then](#dates)"),
+    Field("inicio", "term_start", DATE, "", "in a term without dates, the day from which you counted weeks"),
+    Field("origen", "origin", ORIGIN, (), "the values of the list row that made the request; servers only store them"),
+    Field("desde", "first", DATE, ""),
+    Field("hasta", "last", DATE, ""),
+    Field("fechas", "dates", DATED_SPANS, ()),
+)
+_PRIMARY_FIELDS: Final = (
+    Field("calendario", "schedule", SCHEDULE, ()),
+    Field("canceladas", "cancelled", CANCELLED_DAYS, ()),
+    Field("puestos_antes", "earlier_seats", EARLIER_SEATS, ()),
+)
+_STATED_DATES: Final = ("desde", "hasta", "fechas")
+_WEEKLY: Final = "semanal"
+
+FIT: Final = declare(Requirements, None, *_BASIC_FIELDS, added=_ADDED_FIELDS)
+"""The requirements that a sender sets."""
+
+_RESOLVED: Final = declare(Requirements, None, *_BASIC_FIELDS, added=(*_ADDED_FIELDS, *_PRIMARY_FIELDS))
+
+
+def _read_requirements(schema: MessageSchema, fields: Mapping[str, Any]) -> Requirements | None:
+    if schema.names.isdisjoint(fields):
+        return None
+    requirements: Requirements = read(schema, {name: fields[name] for name in fields.keys() & schema.names})
+    if requirements.weeks and not requirements.hours:
+        raise FieldError("semanas", "can only be given together with hours (horario)")
+    return None if requirements == ANY else requirements
+
+
+def _read_requested(fields: Mapping[str, Any]) -> Requirements | None:
+    if FIT.names.isdisjoint(fields):
+        return None
+    for name in _STATED_DATES:
+        if name in fields:
+            raise FieldError(name, "must be inside the map horario, because older releases would ignore it here")
+    times = fields.get("horario")
+    if type(times) is not dict:
+        return _read_requirements(FIT, fields)
+    if not times.keys() <= {_WEEKLY, *_STATED_DATES}:
+        raise FieldError("horario", f"as a map, may contain only {_WEEKLY}, desde, hasta and fechas")
+    if times.get("fechas") == [] or not (times.get(_WEEKLY) or "fechas" in times):  # must never mean all week
+        raise FieldError("horario", f"as a map, needs at least one meeting in {_WEEKLY} or fechas")
+    try:
+        return _read_requirements(FIT, {**fields, **times, "horario": times.get(_WEEKLY, [])})
+    except FieldError as error:
+        name, rule = error.args
+        raise FieldError(_WEEKLY if name == "horario" else name, rule) from None
+
+
+def _write_requested(requirements: Requirements) -> dict[str, Any]:
+    fields = write(FIT, requirements)
+    if requirements.is_extended and (dates := {name: fields.pop(name) for name in _STATED_DATES if name in fields}):
+        fields["horario"] = {_WEEKLY: fields["horario"], **dates} if requirements.hours else dates
+    return fields
+
+
+def _field_names(schema: MessageSchema) -> tuple[str, ...]:
+    return tuple(str(field.name) for field in schema.fields)
+
+
+REQUESTED: Final = Field(_field_names(FIT), "fit", FieldType(_read_requested, _write_requested), None)
+RESOLVED: Final = Field(
+    _field_names(_RESOLVED), "fit", FieldType(partial(_read_requirements, _RESOLVED), partial(write, _RESOLVED)), None
+)
