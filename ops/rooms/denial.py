@@ -22,7 +22,7 @@ def explain_denial(cluster: ClusterOptions, faculty_id: int, request: ProgramReq
     """Return the lines that follow a denial. The free rooms are counted only if a log on this machine has the event."""
     transaction_id = denial.transaction_id
     denied_seq = None if denial.receipt is None else denial.receipt.seq
-    requested = f"requested    {_rooms(request.classrooms, request.labs, request.labs > 0)}"
+    requested_line = f"requested    {_rooms(request.classrooms, request.labs, request.labs > 0)}"
 
     def read(history: RequestHistory) -> tuple[ResultExplanation, str] | None:
         for lifecycle in RequestQuery(history).with_id(transaction_id):
@@ -31,21 +31,21 @@ def explain_denial(cluster: ClusterOptions, faculty_id: int, request: ProgramReq
                 return reason_of(history, lifecycle.number), abbreviations[transaction_id]
         return None
 
-    found = None
+    explanation = None
     # The result must be printed even if there is no readable log, or the user will not wait for a long one.
     with suppress(CommandExit, LogError, OSError, KeyboardInterrupt):
-        found = from_longest_log(cluster, RequestHistory(), read, quiet=True)
-    if found is None:
+        explanation = from_longest_log(cluster, RequestHistory(), read, quiet=True)
+    if explanation is None:
         command = pasteable_command("explain", [transaction_id])
-        return requested, printable(f"details      on a server, run: {command}")
-    reason, short_id = found
+        return requested_line, printable(f"details      on a server, run: {command}")
+    reason, short_id = explanation
     # A retry gets the original result whatever its arguments, so the requested numbers come from the log too.
     has_labs = reason.asked_labs > 0
-    suitable = "" if reason.fit is None else " that meet the requirements"
+    qualifier = "" if reason.fit is None else " that meet the requirements"
     command = pasteable_command("explain", [transaction_id if terminal_width() is None else short_id], cluster.where)
     return (
         f"requested    {_rooms(reason.asked_classrooms, reason.asked_labs, has_labs)}",
-        f"free         {_rooms(reason.free_classrooms, reason.free_labs, has_labs)}{suitable}",
+        f"free         {_rooms(reason.free_classrooms, reason.free_labs, has_labs)}{qualifier}",
         printable(f"details      {command}"),
     )
 

@@ -21,6 +21,7 @@ from ops.terminal.wrapping import echo
 from ops.text.changed_rows import changes_in_words, cross_listing_in_words, notable_changes
 from ops.text.dates import requested_in_words
 from ops.text.import_plans import (
+    FullSlotText,
     cause_in_words,
     could_moves_help,
     full_slots_in_words,
@@ -73,14 +74,22 @@ def print_plan(preview: ListPreview) -> None:
         echo(f"--ignore-order would assign {gain} more, but some earlier rows would lose their rooms.")
     if could_moves_help(preview):
         echo("--move may assign more by moving existing allocations to other rooms.")
-    if denied := sum(row.is_known and row.result.status != ACCEPTED for row in preview.rows):
-        echo(f"{count(denied, 'row')} got no room when sent before; --again tries again.")
+    if denied_count := sum(row.is_known and row.result.status != ACCEPTED for row in preview.rows):
+        echo(f"{count(denied_count, 'row')} got no room when sent before; --again tries again.")
     print_moves(preview)
     if changes := changes_in_words(preview, say):
         echo(f"\n{changes}")
     for change in notable_changes(preview, say):
         echo(f"  {printable(change)}")
-    if slots := list(full_slots_in_words(preview, say)):
+    slots = list(full_slots_in_words(preview, say))
+    _print_full_slots(slots)
+    _print_unassigned(preview)
+    if preview.moves or changes or slots or not all(row.has_room for row in preview.rows):
+        click.echo()
+
+
+def _print_full_slots(slots: Sequence[FullSlotText]) -> None:
+    if slots:
         echo(f"\n{count(len(slots), 'full time slot')}:")
     for sentence, rows in slots:
         names = "; ".join(f"{section_name(row.wish.program, row.wish.fit)} (line {row.wish.line})" for row in rows)
@@ -88,29 +97,34 @@ def print_plan(preview: ListPreview) -> None:
         echo(f"  {printable(sentence)}")
         width = get_terminal_size().columns - 1
         click.echo(click.wrap_text(printable(lines if rows[NAMED_MAX:] else names), width, "    ", "    "))
-    unassigned = preview.unassigned
-    if without := [(row, unassigned.get(index)) for index, row in enumerate(preview.rows) if not row.has_room]:
-        echo(f"\n{count(len(without), 'section')} without a room:")
-    for row, why in without:
-        fit = row.wish.fit or ANY
-        when = requested_in_words(fit.times, preview.calendar, say) if fit.weeks else hours_in_short(fit.times)
-        asked = [*([count(fit.seats, "seat")] if fit.seats else ()), *fit.needs, when]
-        echo(printable(f"  line {row.wish.line}: {section_name(row.wish.program, fit)} ({', '.join(asked)})"))
-        cause = cause_in_words(row, why, say) or outcome_of(row.result)
+
+
+def _print_unassigned(preview: ListPreview) -> None:
+    """Print each section without a room, the cause, and the other times at which a room is free."""
+    say, shortages = texts_of(LANGUAGE), preview.unassigned
+    rows = [(row, shortages.get(index)) for index, row in enumerate(preview.rows) if not row.has_room]
+    if rows:
+        echo(f"\n{count(len(rows), 'section')} without a room:")
+    for row, shortage in rows:
+        requirements = row.wish.fit or ANY
+        times = requirements.times
+        when = requested_in_words(times, preview.calendar, say) if requirements.weeks else hours_in_short(times)
+        seats = [count(requirements.seats, "seat")] if requirements.seats else []
+        description = ", ".join((*seats, *requirements.needs, when))
+        echo(printable(f"  line {row.wish.line}: {section_name(row.wish.program, requirements)} ({description})"))
+        cause = cause_in_words(row, shortage, say) or outcome_of(row.result)
         echo(printable(f"    {cause}"))
-        if times := other_times_in_words(why, say, preview.calendar):
-            echo(printable(f"    {say('plan.other_times')} {'; '.join(times)}"))
-    if preview.moves or changes or slots or without:
-        click.echo()
+        if other_times := other_times_in_words(shortage, say, preview.calendar):
+            echo(printable(f"    {say('plan.other_times')} {'; '.join(other_times)}"))
 
 
-def print_cross_listings(found: RequestImport) -> None:
+def print_cross_listings(parsed_file: RequestImport) -> None:
     """Print the cross-listed sections that are combined, and offer to combine any others."""
     say = texts_of(LANGUAGE)
-    if found.combined:
-        echo(say("cross_listed.combined", count=len(found.combined)))
-        echo("".join(f"  {printable(cross_listing_in_words(group, say))}\n" for group in found.combined))
-    if groups := found.combinable:
+    if parsed_file.combined:
+        echo(say("cross_listed.combined", count=len(parsed_file.combined)))
+        echo("".join(f"  {printable(cross_listing_in_words(group, say))}\n" for group in parsed_file.combined))
+    if groups := parsed_file.combinable:
         sections, example = sum(len(group.members) for group in groups), cross_listing_in_words(groups[0], say)
         echo(f"{sections} sections appear to be taught together, such as {printable(example)}.")
         echo(f"--cross-listed would combine them into {count(len(groups), 'request')}.\n")
@@ -119,8 +133,13 @@ def print_cross_listings(found: RequestImport) -> None:
 def print_moves(preview: ListPreview) -> None:
     """Print the existing allocations that the plan moves, if any."""
     rows = [
-        {"section": section_name(program, fit), "hours": hours_in_short(fit.times), "from": move.room, "to": move.to}
-        for move, program, fit in preview.moves
+        {
+            "section": section_name(program, requirements),
+            "hours": hours_in_short(requirements.times),
+            "from": move.room,
+            "to": move.to,
+        }
+        for move, program, requirements in preview.moves
     ]
     if rows:
         columns = "section", "hours", "from", "to"
@@ -130,37 +149,40 @@ def print_moves(preview: ListPreview) -> None:
 
 def print_mismatches(mismatches: Sequence[PreviewMismatch], causes: Sequence[MismatchCause]) -> None:
     """Print on stderr each result that differs from the preview, and why."""
-    for (wish, shown, got, _), cause in zip(mismatches, causes, strict=True):
-        differs = f"got {outcome_of(got)}, not {outcome_of(shown)} as shown: {cause.in_words(texts_of(LANGUAGE))}"
-        echo(printable(f"line {wish.line}: {section_name(wish.program, wish.fit)} {differs}"), err=True)
+    for (request, previewed_result, actual_result, _), cause in zip(mismatches, causes, strict=True):
+        difference = f"got {outcome_of(actual_result)}, not {outcome_of(previewed_result)} as shown"
+        difference += f": {cause.in_words(texts_of(LANGUAGE))}"
+        echo(printable(f"line {request.line}: {section_name(request.program, request.fit)} {difference}"), err=True)
 
 
-def _as_amended(res: Res, wish: ImportedRequest) -> Res:
+def _as_amended(res: Res, request: ImportedRequest) -> Res:
     """Return a result with the row's requirements and current classrooms, since servers repeat the original ones."""
     if res.status != ACCEPTED:
         return res
-    if res.now is not None and not wish.labs:
+    if res.now is not None and not request.labs:
         res = res._replace(classrooms=res.now, now=None)
-    return res._replace(fit=wish.fit)
+    return res._replace(fit=request.fit)
 
 
-def print_results(sent: BulkSubmission, wishes: Sequence[ImportedRequest], output: str, elapsed_s: float) -> None:
+def print_results(
+    submission: BulkSubmission, requests: Sequence[ImportedRequest], output: str, elapsed_s: float
+) -> None:
     """Print the results in file order as JSON, or their totals and the rows that got no rooms."""
-    results = [(wish, sent.results.get(wish.transaction_id)) for wish in wishes]
+    results = [(request, submission.results.get(request.transaction_id)) for request in requests]
     if output == JSON:
-        for wish, res in results:
+        for request, res in results:
             if res is not None:
-                res = _as_amended(res, wish) if wish.transaction_id in sent.amended else res
-                print_json({"line": wish.line, "faculty_id": wish.faculty_id, **fields_of(res)})
+                res = _as_amended(res, request) if request.transaction_id in submission.amended else res
+                print_json({"line": request.line, "faculty_id": request.faculty_id, **fields_of(res)})
         return
     counts = Counter("not asked" if res is None else res.status for _, res in results)
     summary = ", ".join(f"{number} {status}" for status, number in counts.most_common())
-    moved = f"; {count(len(sent.moved), 'allocation')} moved" if sent.moved else ""
-    amended = f"; {count(len(sent.amended), 'request')} changed" if sent.amended else ""
-    echo(f"{summary} in {elapsed_s:.1f} s{moved}{amended}")
+    moved_text = f"; {count(len(submission.moved), 'allocation')} moved" if submission.moved else ""
+    amended_text = f"; {count(len(submission.amended), 'request')} changed" if submission.amended else ""
+    echo(f"{summary} in {elapsed_s:.1f} s{moved_text}{amended_text}")
     rows = [
-        {"line": wish.line, "program": section_name(wish.program, wish.fit), "why": outcome_of(res)}
-        for wish, res in results if res is not None and res.status != ACCEPTED
+        {"line": request.line, "program": section_name(request.program, request.fit), "why": outcome_of(res)}
+        for request, res in results if res is not None and res.status != ACCEPTED
     ]  # fmt: skip
     if rows:
         print_table(rows, ("line", "program", "why"))

@@ -18,36 +18,38 @@ from ops.terminal.output import count
 from projections.rooms.domain.catalog import LAB
 
 
-def first_rooms(file: Path, reading: dict[str, Any], faculties: Mapping[int, str], *, quiet: bool) -> RoomImport:
+def first_rooms(file: Path, read_options: dict[str, Any], faculties: Mapping[int, str], *, quiet: bool) -> RoomImport:
     """Read a room file and print a summary unless `quiet`. Raise CommandExit if the file has errors.
 
-    `reading` holds the values of `room_list_options`.
+    `read_options` holds the values of `room_list_options`.
     """
-    found = rooms_in(file, faculties=faculties, **reading)
+    room_import = rooms_in(file, faculties=faculties, **read_options)
     if not quiet:
-        single = [room for room in found.rooms if not room.parts]
-        labs = sum(room.kind == LAB for room in single)
-        buildings = count(len({room.building for room in single}), "building")
-        kinds = f"{count(len(single) - labs, 'classroom')} and {count(labs, 'lab')}"
+        single_rooms = [room for room in room_import.rooms if not room.parts]
+        labs = sum(room.kind == LAB for room in single_rooms)
+        buildings = count(len({room.building for room in single_rooms}), "building")
+        kinds = f"{count(len(single_rooms) - labs, 'classroom')} and {count(labs, 'lab')}"
         click.echo(f"{file}: {kinds} in {buildings}")
-        if found.catalog is None:
-            print_remarks((), found.problems)
-        elif found.notes:
-            click.echo(f"`aulario room check` shows {count(len(found.notes), 'note')} on how the file was read")
-    if found.catalog is None:
-        raise CommandExit(f"{file}: {count(len(found.problems), 'problem')}; the cluster was not started", REFUSED)
-    return found
-
-
-def refuse_others(config: ClusterConfig, found: RoomImport, file: Path, directory: Path) -> None:
-    """Raise CommandExit if the cluster was created with different rooms, which only `aulario term open` can replace."""
-    began = configured_catalog(config)
-    if found.catalog is not None and found.catalog.catalog_id != began.catalog_id:
-        where = pasteable_option("--dir", directory)
-        start = pasteable_command("up", (), where)
-        give = pasteable_command("term open", [config.term], pasteable_option("--rooms", file), where)
+        if room_import.catalog is None:
+            print_remarks((), room_import.problems)
+        elif room_import.notes:
+            click.echo(f"`aulario room check` shows {count(len(room_import.notes), 'note')} on how the file was read")
+    if room_import.catalog is None:
         raise CommandExit(
-            f"the cluster in {directory} was created with other rooms: start it with `{start}`, then load these with "
-            f"`{give}`",
+            f"{file}: {count(len(room_import.problems), 'problem')}; the cluster was not started", REFUSED
+        )
+    return room_import
+
+
+def refuse_others(config: ClusterConfig, room_import: RoomImport, file: Path, directory: Path) -> None:
+    """Raise CommandExit if the cluster was created with different rooms, which only `aulario term open` can replace."""
+    initial_catalog = configured_catalog(config)
+    if room_import.catalog is not None and room_import.catalog.catalog_id != initial_catalog.catalog_id:
+        where = pasteable_option("--dir", directory)
+        start_command = pasteable_command("up", (), where)
+        open_command = pasteable_command("term open", [config.term], pasteable_option("--rooms", file), where)
+        raise CommandExit(
+            f"the cluster in {directory} was created with other rooms: start it with `{start_command}`, "
+            f"then load these with `{open_command}`",
             REFUSED,
         )

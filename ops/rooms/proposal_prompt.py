@@ -26,30 +26,32 @@ def program_number(cluster: ClusterOptions, faculty_id: int, program: str) -> in
 
     Raise CommandExit if the program is unknown, because only its faculty can assign an id.
     """
-    found = from_longest_log(cluster, RequestHistory(), lambda history: known_program_id(history, faculty_id, program))
-    if found is None:
-        known = f"{printable(program)} of faculty {faculty_id} has never asked for rooms"
-        raise CommandExit(f"{known}: send its first request without --review", REFUSED)
-    return found
+    program_id = from_longest_log(
+        cluster, RequestHistory(), lambda history: known_program_id(history, faculty_id, program)
+    )
+    if program_id is None:
+        problem = f"{printable(program)} of faculty {faculty_id} has never asked for rooms"
+        raise CommandExit(f"{problem}: send its first request without --review", REFUSED)
+    return program_id
 
 
-def reviewed(
-    config: ClusterConfig, faculty_id: int, program_id: int, asked: ProgramRequest, sockets: Context
+def review_proposal(
+    config: ClusterConfig, faculty_id: int, program_id: int, request: ProgramRequest, sockets: Context
 ) -> tuple[Res, int]:
     """Hold rooms for a few minutes and ask the user whether to accept them. This needs the faculty's own key.
 
     Return the result and the time spent waiting for the servers, in µs.
     """
-    reserve, speaker = hold_request(config, faculty_id, program_id, asked), principals.faculty(faculty_id)
-    proposal, elapsed_us = ask_primary(config, reserve, speaker, sockets)
+    reserve, principal = hold_request(config, faculty_id, program_id, request), principals.faculty(faculty_id)
+    proposal, elapsed_us = ask_primary(config, reserve, principal, sockets)
     if not isinstance(proposal, Proposal):
         return proposal, elapsed_us
     for title, rooms in zip(("classrooms", "labs", "mobile labs"), proposal[1:4], strict=True):
         if rooms:
             click.echo(f"{title:<12} {len(rooms)}: {room_list(rooms, err=True)}", err=True)
-    if lacks_hours(asked.fit, proposal.fit):
+    if lacks_hours(request.fit, proposal.fit):
         click.echo(FOR_WHOLE_WEEK, err=True)
     accept = is_yes(f"They are held for {HOLD_MS_MAX // 60_000} minutes. Take them?")
-    result, answered_us = ask_primary(config, Answer(reserve.transaction_id, faculty_id, accept), speaker, sockets)
+    result, answer_us = ask_primary(config, Answer(reserve.transaction_id, faculty_id, accept), principal, sockets)
     assert not isinstance(result, Proposal), "an answer ends a proposal"
-    return result, elapsed_us + answered_us
+    return result, elapsed_us + answer_us

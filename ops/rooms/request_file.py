@@ -7,7 +7,6 @@ import sys
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import redirect_stdout
-from datetime import date
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -15,7 +14,6 @@ from typing import Any, Final
 import click
 
 from es.replication.fold import Fold
-from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.imports.sections import SkippedRow
 from nodes.rooms.catalog_file import rooms_of
@@ -31,12 +29,13 @@ from ops.rooms.import_output import (
 )
 from ops.rooms.operator_requests import OPERATOR
 from ops.rooms.options.import_files import print_columns, print_remarks, read_list
+from ops.rooms.options.request_options import FileOptions
 from ops.rooms.options.unknown_faculties import FacultiesToAdd
 from ops.rooms.services.bulk_submit import (
     BulkSubmission,
     ImportTarget,
     outcome_of,
-    rehearsed,
+    preview_import,
     rooms_now,
 )
 from ops.rooms.services.import_limits import exceeded_limit
@@ -47,10 +46,11 @@ from ops.rooms.services.term_for_import import term_details
 from ops.terminal.confirmation import confirmed
 from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.listing import print_listing
+from ops.terminal.options import ClusterOptions
 from ops.terminal.output import JSON, count, print_table, printable
 from ops.terminal.wrapping import echo
 from ops.text.changed_rows import difference_in_words
-from ops.text.import_plans import section_name
+from ops.text.import_plans import import_notes, section_name
 from ops.text.room_ranges import room_list
 from ops.text.translations import texts_of
 from projections.rooms.commands import ACCEPTED
@@ -73,73 +73,70 @@ _SAY: Final = texts_of(LANGUAGE)
 
 
 def request_all(
-    file: Path,
-    sender: ImportTarget,
-    *,
-    faculty_id: int | None,
-    columns: str | None,
-    sheets: Sequence[str] = (),
-    again: bool,
-    apart: bool = False,
-    first_day: date | None = None,
-    replaces: bool | None = None,
-    in_order: bool = False,
-    ignore_order: bool = False,
-    move: bool = False,
-    add_faculties: bool = False,
-    confirmed_faculties: Sequence[str] = (),
-    cross_listed: bool = False,
-    yes: bool,
-    output: str,
+    file: Path, cluster: ClusterOptions, term: str | None, faculty_id: int | None, options: FileOptions, output: str
 ) -> None:
     """Preview the result of each row, ask for confirmation and submit all requests.
 
-    `replaces` says whether changed rows change their sections' existing requests; None asks the user. Raise click's
-    Exit with the exit status, or CommandExit.
+    Raise click's Exit with the exit status, or CommandExit.
     """
-    new_faculties = FacultiesToAdd(sender.cluster, sender.config, add_faculties, confirmed_faculties, yes=yes)
+    if options.in_order and (options.ignore_order or options.move):
+        raise click.UsageError("--in-order cannot be combined with --ignore-order or --move")
+    target, yes = ImportTarget(cluster.configuration(), cluster, term), options.yes
+    new_faculties = FacultiesToAdd(cluster, target.config, options.add_faculties, options.confirmed_faculties, yes=yes)
     read = partial(
-        read_requests, term=sender.term, faculty_id=faculty_id, columns=columns, sheets=sheets, apart=apart,
-        first_day=first_day, details=_term_details(sender),
+        read_requests, term=target.term, faculty_id=faculty_id, columns=options.columns, sheets=options.sheets,
+        apart=options.apart, first_day=options.first and options.first.date(), details=_term_details(target),
     )  # fmt: skip
-    found = read_list(file, partial(new_faculties.read, read), ask=not yes)
-    sender = sender._replace(config=new_faculties.config)
-    found = found.with_combined(found.combinable) if cross_listed else found
-    preview = None
-    if found.requests and not found.problems:
-        options = ImportOptions(again, replaces, in_order, ignore_order, move)
-        preview = _dry_run(found.requests, sender, options)
-        is_undecided = preview is not None and replaces is None and any(row.former for row in preview.rows)
-        if preview is not None and is_undecided and not _asks_to_replace(preview, yes=yes):
-            preview = _dry_run(found.requests, sender, options._replace(replaces=False))
+    parsed_file = read_list(file, partial(new_faculties.read, read), ask=not yes)
+    target = target._replace(config=new_faculties.config)
+    if options.cross_listed:
+        parsed_file = parsed_file.with_combined(parsed_file.combinable)
+    preview = _first_preview(parsed_file, target, options)
     if output != JSON:
-        _print_preview(file, found, preview, sender.config.faculty_names())
+        _print_preview(file, parsed_file, preview, target.config.faculty_names())
     elif preview is not None:
         with redirect_stdout(sys.stderr):
             print_moves(preview)
     new_faculties.print_offer()
-    if found.problems:
-        raise CommandExit(f"{file}: {count(len(found.problems), 'problem')}; nothing was sent", REFUSED)
-    if not found.requests:
-        raise CommandExit(f"{file}: no row could be interpreted; nothing was sent", REFUSED)
-    if (exceeded := exceeded_limit(found.requests, None if preview is None else preview.rows)) is not None:
-        raise CommandExit(f"{file}: {exceeded}; nothing was sent", REFUSED)
-    requests = f"{count(len(found.requests), 'request')} for term {printable(sender.term)}"
-    confirmed(f"{new_faculties.question} {requests}{_consequences(preview) if found.has_hours else ''}?", yes)
+    _require_sendable(file, parsed_file, preview)
+    summary = f"{count(len(parsed_file.requests), 'request')} for term {printable(target.term)}"
+    confirmed(f"{new_faculties.question} {summary}{_consequences(preview) if parsed_file.has_hours else ''}?", yes)
     new_faculties.add()
-    exit_code = _send_all(
-        found.requests if preview is None else preview.wishes, sender, preview, yes=yes, output=output
-    )
-    if found.left_out:
-        rows = count(len(found.left_out), "row")
+    requests = parsed_file.requests if preview is None else preview.wishes
+    exit_code = _send_all(requests, target, preview, yes=yes, output=output)
+    if parsed_file.left_out:
+        rows = count(len(parsed_file.left_out), "row")
         echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
-    raise click.exceptions.Exit(exit_code or (REFUSED if found.left_out else OK))
+    raise click.exceptions.Exit(exit_code or (REFUSED if parsed_file.left_out else OK))
 
 
-def _term_details(sender: ImportTarget) -> TermDetails:
-    details = partial(term_details, config=sender.config, term=sender.term)
+def _first_preview(parsed_file: RequestImport, target: ImportTarget, options: FileOptions) -> ListPreview | None:
+    """Preview a file that has no problems, and ask what to do with its changed rows unless the options say so."""
+    if not parsed_file.requests or parsed_file.problems:
+        return None
+    plan_options = ImportOptions(options.again, options.replaces, options.in_order, options.ignore_order, options.move)
+    preview = _dry_run(parsed_file.requests, target, plan_options)
+    if preview is None or options.replaces is not None or not any(row.former for row in preview.rows):
+        return preview
+    if _asks_to_replace(preview, yes=options.yes):
+        return preview
+    return _dry_run(parsed_file.requests, target, plan_options._replace(replaces=False))
+
+
+def _require_sendable(file: Path, parsed_file: RequestImport, preview: ListPreview | None) -> None:
+    """Raise CommandExit if the file has problems or no requests, or would exceed a limit."""
+    if parsed_file.problems:
+        raise CommandExit(f"{file}: {count(len(parsed_file.problems), 'problem')}; nothing was sent", REFUSED)
+    if not parsed_file.requests:
+        raise CommandExit(f"{file}: no row could be interpreted; nothing was sent", REFUSED)
+    if (limit := exceeded_limit(parsed_file.requests, None if preview is None else preview.rows)) is not None:
+        raise CommandExit(f"{file}: {limit}; nothing was sent", REFUSED)
+
+
+def _term_details(target: ImportTarget) -> TermDetails:
+    details = partial(term_details, config=target.config, term=target.term)
     try:
-        return from_longest_log(sender.cluster, RequestHistory(), details, quiet=True)
+        return from_longest_log(target.cluster, RequestHistory(), details, quiet=True)
     except CommandExit:  # no log on this machine, which the dry run reports
         return details(None)
 
@@ -150,35 +147,41 @@ def _asks_to_replace(preview: ListPreview, *, yes: bool) -> bool:
     Raise CommandExit if the user cannot be asked, because `yes` is set or there is no terminal.
     """
     for row in preview.changed:
-        name, had = section_name(row.wish.program, row.wish.fit), difference_in_words(row, preview.calendar, _SAY)
-        echo(printable(f"line {row.wish.line}: {name} has {had}"), err=True)
+        name, difference = (
+            section_name(row.wish.program, row.wish.fit),
+            difference_in_words(row, preview.calendar, _SAY),
+        )
+        echo(printable(f"line {row.wish.line}: {name} has {difference}"), err=True)
     sections = f"{count(len(preview.changed), 'section')} of changed rows already had rooms"
     if yes or not sys.stdin.isatty():
         raise CommandExit(f"{sections}: pass --replace to change the requests, or --add to make new ones", REFUSED)
     question = f"{sections}: replace them, or add the new ones?"
-    chosen: str = click.prompt(question, type=click.Choice(["replace", "add"]), err=True)
-    return chosen == "replace"
+    choice: str = click.prompt(question, type=click.Choice(["replace", "add"]), err=True)
+    return choice == "replace"
 
 
 def _dry_run(
-    wishes: Sequence[ImportedRequest], sender: ImportTarget, options: ImportOptions, earlier: ListPreview | None = None
+    requests: Sequence[ImportedRequest],
+    target: ImportTarget,
+    options: ImportOptions,
+    earlier: ListPreview | None = None,
 ) -> ListPreview | None:
     """Plan and dry-run the requests against the newest local log. Return None if this machine has no log."""
     line = ProgressLine()
 
     def preview(state: Fold) -> ListPreview:
         with line.erased_afterwards():
-            return rehearsed(
-                state, wishes, sender.config, sender.term, options,
+            return preview_import(
+                state, requests, target.config, target.term, options,
                 lambda phase, assigned: line.show(_SAY(f"plan.phases.{phase}", count=assigned)), earlier,
             )  # fmt: skip
 
     try:
-        return from_longest_log(sender.cluster, Fold([rooms_of(sender.config)]), preview, quiet=True)
-    except CommandExit as stopped:
+        return from_longest_log(target.cluster, Fold([rooms_of(target.config)]), preview, quiet=True)
+    except CommandExit as error:
         if options.again or options.ignore_order or options.move:
             raise
-        echo(f"cannot preview the results, so rows are decided in file order: {stopped}", err=True)
+        echo(f"cannot preview the results, so rows are decided in file order: {error}", err=True)
         return None
 
 
@@ -193,126 +196,148 @@ def _consequences(preview: ListPreview | None) -> str:
 
 
 def _send_all(
-    wishes: Sequence[ImportedRequest], sender: ImportTarget, preview: ListPreview | None, *, yes: bool, output: str
+    requests: Sequence[ImportedRequest], target: ImportTarget, preview: ListPreview | None, *, yes: bool, output: str
 ) -> int:
     """Submit all requests, print the results and return the exit status."""
-    line, began_s = ProgressLine(), time.monotonic()
-    sent = BulkSubmission(
-        wishes, sender, preview, waits=not yes or bool(preview and preview.plan), operator=OPERATOR,
-        progress=lambda done: line.show(f"Sent {done} of {len(wishes)}"),
+    line, start_s = ProgressLine(), time.monotonic()
+    submission = BulkSubmission(
+        requests, target, preview, pauses_on_mismatch=not yes or bool(preview and preview.plan), operator=OPERATOR,
+        progress=lambda sent_count: line.show(f"Sent {sent_count} of {len(requests)}"),
     )  # fmt: skip
-    differing = 0
+    mismatch_count = 0
     for attempt in itertools.count(1):
         with line.erased_afterwards():
-            sent.send()
-        causes = _causes(sent.others, sender)
-        print_mismatches(sent.others, causes)
-        differing += len(sent.others)
-        if sent.moves_refused is not None:
-            echo(f"could not change existing allocations: {printable(sent.moves_refused)}", err=True)
+            submission.send()
+        causes = _causes(submission.mismatches, target)
+        print_mismatches(submission.mismatches, causes)
+        mismatch_count += len(submission.mismatches)
+        if submission.moves_refused is not None:
+            echo(f"could not change existing allocations: {printable(submission.moves_refused)}", err=True)
         replaces = bool(preview and preview.changed)
-        options = prepare_replan(sent, causes, attempt, replaces=replaces, is_unattended=yes)
-        if options is None or not _continues(sent, sender, options, yes=yes):
+        options = prepare_replan(submission, causes, attempt, replaces=replaces, is_unattended=yes)
+        if options is None or not _confirm_remaining(submission, target, options, yes=yes):
             break
-    print_results(sent, sent.wishes, output, time.monotonic() - began_s)
-    if differing:
-        echo(f"{count(differing, 'request')} did not get the previewed result", err=True)
-    return _exit_status(sent)
+    print_results(submission, submission.requests, output, time.monotonic() - start_s)
+    if mismatch_count:
+        echo(f"{count(mismatch_count, 'request')} did not get the previewed result", err=True)
+    return _exit_status(submission)
 
 
-def _causes(mismatches: Sequence[PreviewMismatch], sender: ImportTarget) -> Sequence[MismatchCause]:
+def _causes(mismatches: Sequence[PreviewMismatch], target: ImportTarget) -> Sequence[MismatchCause]:
     if not mismatches:
         return ()
     return from_longest_log(
-        sender.cluster, RequestHistory(), lambda history: [cause_of(history, one) for one in mismatches], quiet=True
+        target.cluster,
+        RequestHistory(),
+        lambda history: [cause_of(history, mismatch) for mismatch in mismatches],
+        quiet=True,
     )
 
 
-def _continues(sent: BulkSubmission, sender: ImportTarget, options: ImportOptions, *, yes: bool) -> bool:
+def _confirm_remaining(submission: BulkSubmission, target: ImportTarget, options: ImportOptions, *, yes: bool) -> bool:
     """Preview the unsent requests again, print what changes for them, and ask whether to send them."""
-    preview = _dry_run(sent.wishes, sender, options, sent.preview)
-    left = {wish.transaction_id for wish in sent.left}
+    preview = _dry_run(submission.requests, target, options, submission.preview)
+    unresolved_ids = {request.transaction_id for request in submission.unresolved}
     if preview is None:
         return False
-    for wish, result, *_ in preview.rows:
-        if wish.transaction_id in left and rooms_now(result) != (before := rooms_now(sent.shown[wish.transaction_id])):
+    for request, result, *_ in preview.rows:
+        if request.transaction_id in unresolved_ids and rooms_now(result) != (
+            before := rooms_now(submission.previewed_results[request.transaction_id])
+        ):
             new, old = (room_list(rooms, err=True) or "nothing" for rooms in (rooms_now(result), before))
             change = f"now gets {new} instead of {old}"
-            echo(printable(f"line {wish.line}: {section_name(wish.program, wish.fit)} {change}"), err=True)
+            echo(printable(f"line {request.line}: {section_name(request.program, request.fit)} {change}"), err=True)
     with redirect_stdout(sys.stderr):
         print_moves(preview)
-    asked = f"Rooms have changed since the list was shown. Send the other {count(len(left), 'request')}, too?"
-    if not yes and not click.confirm(asked, err=True):
+    question = (
+        f"Rooms have changed since the list was shown. Send the other {count(len(unresolved_ids), 'request')}, too?"
+    )
+    if not yes and not click.confirm(question, err=True):
         return False
-    sent.follow(preview)
+    submission.follow(preview)
     return True
 
 
-def _exit_status(sent: BulkSubmission) -> int:
+def _exit_status(submission: BulkSubmission) -> int:
     """Return the exit status, after printing a note on ignored requirements and on unanswered requests."""
-    results = [(wish, sent.results.get(wish.transaction_id)) for wish in sent.wishes]
-    if sent.takes_whole_week:
+    results = [(request, submission.results.get(request.transaction_id)) for request in submission.requests]
+    if submission.takes_whole_week:
         echo(FOR_WHOLE_WEEK, err=True)
-    elif any(res and res.status == ACCEPTED and ignored_note(wish.fit, res.fit) for wish, res in results):
+    elif any(res and res.status == ACCEPTED and ignored_note(request.fit, res.fit) for request, res in results):
         echo(NOT_LOOKED_AT, err=True)
-    if unanswered := len(sent.left):
-        click.echo(f"{count(unanswered, 'request')} without an answer: run the same command again; no row is booked "
-                   "twice", err=True)  # fmt: skip
-        if sent.is_halted:
-            is_refused = sent.takes_whole_week or sent.others or sent.moves_refused is not None
+    if unanswered_count := len(submission.unresolved):
+        click.echo(
+            f"{count(unanswered_count, 'request')} without an answer: run the same command again; no row is booked "
+            "twice",
+            err=True,
+        )
+        if submission.is_halted:
+            is_refused = submission.takes_whole_week or submission.mismatches or submission.moves_refused is not None
             return REFUSED if is_refused else UNREACHABLE
         return INTERRUPTED if any(res is None for _, res in results) else UNREACHABLE
     return OK if all(res is not None and res.status == ACCEPTED for _, res in results) else REFUSED
 
 
-def _print_preview(file: Path, found: RequestImport, preview: ListPreview | None, faculties: Mapping[int, str]) -> None:
-    trials = None if preview is None else preview.rows
-    echo(f"{file}: {count(len(found.requests), 'request')}")
-    if preview is not None and found.has_hours:
+def _print_preview(
+    file: Path, parsed_file: RequestImport, preview: ListPreview | None, faculties: Mapping[int, str]
+) -> None:
+    echo(f"{file}: {count(len(parsed_file.requests), 'request')}")
+    if preview is not None and parsed_file.has_hours:
         print_plan(preview)
-    print_cross_listings(found)
-    print_columns(found.columns)
-    if found.left_out:
-        echo(f"{count(len(found.left_out), 'row')} left out:")
-        print_table(list(map(_left_out, found.left_out)), ("line", "program", "group", "hours", "why"))
-    rows = [_row(wish, faculties, preview and preview.calendar) for wish in found.requests]
-    if trials is not None:
+    print_cross_listings(parsed_file)
+    print_columns(parsed_file.columns)
+    if parsed_file.left_out:
+        echo(f"{count(len(parsed_file.left_out), 'row')} left out:")
+        print_table(list(map(_skipped_row, parsed_file.left_out)), ("line", "program", "group", "hours", "why"))
+    _print_requests(parsed_file, preview, faculties)
+    preview_rows = () if preview is None else preview.rows
+    print_remarks(import_notes(parsed_file, preview_rows), parsed_file.problems)
+    for program, similar_names in {row.wish.program: row.alike for row in preview_rows if row.alike}.items():
+        echo(f"note     {printable(program)} may be the same program as {printable(', '.join(similar_names))}")
+
+
+def _print_requests(parsed_file: RequestImport, preview: ListPreview | None, faculties: Mapping[int, str]) -> None:
+    """Print the table of requests, without the sections that the plan has already listed as lacking a room."""
+    rows = [_row(request, faculties, preview and preview.calendar) for request in parsed_file.requests]
+    if preview is not None:
         rows = [
-            {**row, "current": trial.had, "room": _previewed_result(trial)}
-            for row, trial in zip(rows, trials, strict=True)
-            if (trial.has_room and not trial.is_refused) or not found.has_hours
+            {**row, "current": preview_row.had, "room": _previewed_result(preview_row)}
+            for row, preview_row in zip(rows, preview.rows, strict=True)
+            if (preview_row.has_room and not preview_row.is_refused) or not parsed_file.has_hours
         ]
-    passed = _SAME_FOR_ALL if found.has_hours and {wish[4:6] for wish in found.requests} <= {(1, 0)} else ()
-    shown = [column for column in COLUMNS if column not in passed and any(row.get(column) is not None for row in rows)]
+    columns = [column for column in COLUMNS if any(row.get(column) is not None for row in rows)]
+    if parsed_file.has_hours and all((request.classrooms, request.labs) == (1, 0) for request in parsed_file.requests):
+        columns = [column for column in columns if column not in _SAME_FOR_ALL]
     if rows:
-        kept = "line", "program", "group", "classrooms", "labs", "seats", "hours", "room", "dates"
-        print_listing(rows, shown, keep=kept, optional=("needs", "wishes", "current", "also"))
-    notes = Diagnostics(found.notes)
-    for trial in trials or ():
-        notes.extend(Diagnostic("gone", (label,), (trial.wish.line,)) for label in trial.gone)
-        notes.extend([Diagnostic("other_features", (), (trial.wish.line,))] if trial.has_other_features else ())
-    print_remarks(notes.all(), found.problems)
-    for program, alike in {trial.wish.program: trial.alike for trial in trials or () if trial.alike}.items():
-        echo(f"note     {printable(program)} may be the same program as {printable(', '.join(alike))}")
+        required_columns = "line", "program", "group", "classrooms", "labs", "seats", "hours", "room", "dates"
+        print_listing(rows, columns, keep=required_columns, optional=("needs", "wishes", "current", "also"))
 
 
-def _left_out(row: SkippedRow) -> Mapping[str, Any]:
-    why = "; ".join(str(remark._replace(lines=(), sheet=None)) for remark in row.why)
-    return {"line": row.row.line, "program": row.program, "group": row.group, "hours": row.typed, "why": why}
+def _skipped_row(row: SkippedRow) -> Mapping[str, Any]:
+    reasons = "; ".join(str(remark._replace(lines=(), sheet=None)) for remark in row.why)
+    return {"line": row.row.line, "program": row.program, "group": row.group, "hours": row.typed, "why": reasons}
 
 
-def _row(wish: ImportedRequest, faculties: Mapping[int, str], calendar: TermCalendar | None) -> Mapping[str, Any]:
-    fit = wish.fit or ANY
-    seats, needs, preferred, hours, group, weeks, *_ = fit
-    dates = calendar.occurrences(Times.of(fit.times)) if calendar and weeks.bit_count() == 1 else ()
+def _row(request: ImportedRequest, faculties: Mapping[int, str], calendar: TermCalendar | None) -> Mapping[str, Any]:
+    requirements = request.fit or ANY
+    seats, needs, preferences, hours, group, weeks, *_ = requirements
+    dates = calendar.occurrences(Times.of(requirements.times)) if calendar and weeks.bit_count() == 1 else ()
     return {
-        "line": wish.line, "faculty": faculties[wish.faculty_id], "program": wish.program, "group": group or None,
-        "classrooms": wish.classrooms, "labs": wish.labs, "seats": seats or None,
-        "hours": hours_in_short(hours) or None, "weeks": ", ".join(week_texts(weeks)) or None,
-        "needs": ", ".join(needs) or None, "wishes": ", ".join(preferred) or None,
-        "dates": ", ".join(dict.fromkeys(str(one.day) for one in dates)) or None, "also": ", ".join(fit.also) or None,
-    }  # fmt: skip
+        "line": request.line,
+        "faculty": faculties[request.faculty_id],
+        "program": request.program,
+        "group": group or None,
+        "classrooms": request.classrooms,
+        "labs": request.labs,
+        "seats": seats or None,
+        "hours": hours_in_short(hours) or None,
+        "weeks": ", ".join(week_texts(weeks)) or None,
+        "needs": ", ".join(needs) or None,
+        "wishes": ", ".join(preferences) or None,
+        "dates": ", ".join(dict.fromkeys(str(meeting.day) for meeting in dates)) or None,
+        "also": ", ".join(requirements.also) or None,
+    }
 
 
-def _previewed_result(trial: PreviewRow) -> str:
-    return f"{'before: ' if trial.is_known else ''}{outcome_of(trial.result)}"
+def _previewed_result(preview_row: PreviewRow) -> str:
+    return f"{'before: ' if preview_row.is_known else ''}{outcome_of(preview_row.result)}"

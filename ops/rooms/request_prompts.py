@@ -21,22 +21,26 @@ def is_yes(question: str, *, default: bool = False) -> bool:
         return click.confirm(question, default=default, err=True)
 
 
-def request_instead(asked: ProgramRequest, res: Res) -> ProgramRequest | None:
+def request_instead(request: ProgramRequest, res: Res) -> ProgramRequest | None:
     """Handle a server's warning of a mistyped name or repeated request, asking the user if there is a terminal.
 
     Return the request to send instead, under a new transaction id, or None if the result is final.
     """
     if res.code not in (SIMILAR_NAME, REPEATED) or res.known is None:
         return None
-    as_typed = asked._replace(checks=False, transaction_id=str(uuid4()))
+    unchecked_request = request._replace(checks=False, transaction_id=str(uuid4()))
     if not sys.stdin.isatty():
         echo(f"note: {printable(res.reason or '')}; sending the request anyway", err=True)
-        return as_typed
+        return unchecked_request
     echo(printable(res.reason or ""), err=True)
     if res.code == REPEATED:
-        return as_typed if is_yes("Send the same request again?") else None
+        return unchecked_request if is_yes("Send the same request again?") else None
     if not is_yes(f"Did you mean {printable(res.known)}?", default=True):
-        return as_typed
-    is_program = are_alike(asked.program, res.known)  # otherwise the match is the term, possibly the faculty's default
-    meant = as_typed._replace(program=res.known) if is_program else as_typed._replace(term=res.known)
-    return meant._replace(checks=True)
+        return unchecked_request
+    is_program = are_alike(
+        request.program, res.known
+    )  # otherwise the match is the term, possibly the faculty's default
+    corrected_request = (
+        unchecked_request._replace(program=res.known) if is_program else unchecked_request._replace(term=res.known)
+    )
+    return corrected_request._replace(checks=True)

@@ -37,14 +37,14 @@ def check(
       aulario room check rooms.csv --columns room,type,seats,-,accessible --kind "Workshop=lab"
       aulario room check rooms.xlsx --sheet "Building A" --sheet "Building B"
     """
-    found = rooms_in(file, columns, kinds, sheets, faculties_of(cluster.directory, cluster.config_file))
+    room_import = rooms_in(file, columns, kinds, sheets, faculties_of(cluster.directory, cluster.config_file))
     if output == JSON:
         print_json({
-            "rooms": [one._asdict() | {"kept_for": list(map(str, one.kept_for))} for one in found.rooms],
-            "columns": [column._asdict() for column in found.columns],
-            "notes": remarks_fields(found.notes),
-            "problems": remarks_fields(found.problems),
+            "rooms": [room._asdict() | {"kept_for": list(map(str, room.kept_for))} for room in room_import.rooms],
+            "columns": [column._asdict() for column in room_import.columns],
+            "notes": remarks_fields(room_import.notes),
+            "problems": remarks_fields(room_import.problems),
         })  # fmt: skip
     else:
-        print_rooms(file, found)
-    raise click.exceptions.Exit(OK if found.catalog is not None else REFUSED)
+        print_rooms(file, room_import)
+    raise click.exceptions.Exit(OK if room_import.catalog is not None else REFUSED)

@@ -23,18 +23,18 @@ _EFFECTS: Final = "refused", "too_small", "moves", "stays"
 def former_in_words(row: PreviewRow, calendar: TermCalendar | None, say: Translations) -> str:
     """Describe a section's rooms and times before the imported row changes them."""
     return "; ".join(
-        f"{', '.join(old.rooms) or say('plan.no_room')} {requested_in_words(old.hours, calendar, say)}"
-        for old in row.former
+        f"{', '.join(allocation.rooms) or say('plan.no_room')} {requested_in_words(allocation.hours, calendar, say)}"
+        for allocation in row.former
     )
 
 
 def difference_in_words(row: PreviewRow, calendar: TermCalendar | None, say: Translations) -> str:
     """Like `former_in_words`, followed by the enrollment and times to which the row changes them."""
-    fit, changes = row.wish.fit or ANY, []
-    if any(old.hours != fit.times for old in row.former):
-        changes.append(say("changes.times", times=requested_in_words(fit.times, calendar, say)))
-    if len(row.former) == 1 and row.former[0].seats != fit.seats:
-        changes.append(say("changes.enrollment", before=row.former[0].seats, after=fit.seats))
+    requirements, changes = row.wish.fit or ANY, []
+    if any(allocation.hours != requirements.times for allocation in row.former):
+        changes.append(say("changes.times", times=requested_in_words(requirements.times, calendar, say)))
+    if len(row.former) == 1 and row.former[0].seats != requirements.seats:
+        changes.append(say("changes.enrollment", before=row.former[0].seats, after=requirements.seats))
     return former_in_words(row, calendar, say) + (f" ({', '.join(changes)})" if changes else "")
 
 
@@ -46,7 +46,7 @@ def _rooms(row: PreviewRow) -> Sequence[str]:
 def _effect(row: PreviewRow) -> str:
     if row.is_refused or row.too_small:
         return "refused" if row.is_refused else "too_small"
-    return "stays" if set(_rooms(row)) == {room for old in row.former for room in old.rooms} else "moves"
+    return "stays" if set(_rooms(row)) == {room for allocation in row.former for room in allocation.rooms} else "moves"
 
 
 def changes_in_words(preview: ListPreview, say: Translations) -> str:
@@ -66,8 +66,10 @@ def change_in_words(row: PreviewRow, calendar: TermCalendar | None, say: Transla
     if effect == "too_small":
         students = (row.wish.fit or ANY).seats
         return say("changes.over", rooms=listed(row.too_small, say), count=len(row.too_small), students=students)
-    before = ", ".join(dict.fromkeys(room for old in row.former for room in old.rooms)) or say("plan.no_room")
-    return say("changes.move", before=before, rooms=rooms) if effect == "moves" else ""
+    former_rooms = ", ".join(dict.fromkeys(room for allocation in row.former for room in allocation.rooms)) or say(
+        "plan.no_room"
+    )
+    return say("changes.move", before=former_rooms, rooms=rooms) if effect == "moves" else ""
 
 
 def notable_changes(preview: ListPreview, say: Translations) -> Sequence[str]:
@@ -81,7 +83,9 @@ def notable_changes(preview: ListPreview, say: Translations) -> Sequence[str]:
 
 def cross_listing_in_words(group: CrossListing, say: Translations) -> str:
     """Name cross-listed sections, with their enrollments and that of their combined request."""
-    names = " + ".join(f"{section_name(one.program, one.fit)} ({(one.fit or ANY).seats})" for one in group.members)
+    names = " + ".join(
+        f"{section_name(member.program, member.fit)} ({(member.fit or ANY).seats})" for member in group.members
+    )
     seats = (group.request.fit or ANY).seats
-    is_capped = seats < sum((one.fit or ANY).seats for one in group.members)
+    is_capped = seats < sum((member.fit or ANY).seats for member in group.members)
     return say("cross_listed.capped" if is_capped else "cross_listed.one", names=names, count=seats)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
+from nodes.imports.requests import RequestImport
 from ops.text.dates import requested_in_words
 from ops.text.meeting_times import days_in_words, listed
 from ops.text.translations import Translations
@@ -12,7 +14,7 @@ from projections.rooms.commands import ACCEPTED, DENIED
 from projections.rooms.domain.meeting_times import weeks_in
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.planning.planner import Cause, Unassigned
+from projections.rooms.planning.planner import Cause, Plan, Unassigned
 from projections.rooms.planning.preview import ListPreview, PreviewRow
 
 
@@ -23,9 +25,9 @@ class FullSlotText(NamedTuple):
     rows: Sequence[PreviewRow]
 
 
-def section_name(program: str, fit: Requirements | None) -> str:
+def section_name(program: str, requirements: Requirements | None) -> str:
     """Return a course's name, followed by the section if there is one, and by any cross-listed sections."""
-    return " / ".join((f"{program} {(fit or ANY).group}".rstrip(), *(fit or ANY).also))
+    return " / ".join((f"{program} {(requirements or ANY).group}".rstrip(), *(requirements or ANY).also))
 
 
 def outcome_in_words(preview: ListPreview, say: Translations) -> str:
@@ -47,18 +49,36 @@ def quality_in_words(preview: ListPreview, say: Translations) -> Iterator[str]:
         yield say("plan.moves_refused", reason=preview.moves_refused)
     if sum(preview.rows[index].has_room for index in preview.sections) != plan.assigned:
         return  # the servers would refuse planned requests, for example in a closed term, so the figures do not apply
-    if plan.unassigned and (preview.first or any(row.is_known and not row.has_room for row in preview.rows)):
-        yield say("plan.partial", count=len(preview.sections))
-    if plan.unassigned and not plan.is_optimal:
-        yield say("plan.bound", count=preview.assigned + plan.upper_bound - plan.assigned)
-    elif plan.unassigned:
-        can_move = preview.may_move and not preview.options.move
-        in_order = plan.assigned_ignoring_order > plan.assigned
-        yield say("plan.optimal_in_order" if in_order else "plan.optimal_unmoved" if can_move else "plan.optimal")
+    if plan.unassigned:
+        yield from _optimality_in_words(preview, plan, say)
     if plan.assigned > plan.assigned_in_order and not preview.first:
         yield say("plan.gain", count=plan.assigned - plan.assigned_in_order)
     if plan.timed_out and not plan.is_optimal:
         yield say("plan.timed_out")
+
+
+def _optimality_in_words(preview: ListPreview, plan: Plan, say: Translations) -> Iterator[str]:
+    """Say whether another plan could give a room to more sections."""
+    if preview.first or any(row.is_known and not row.has_room for row in preview.rows):
+        yield say("plan.partial", count=len(preview.sections))
+    if not plan.is_optimal:
+        yield say("plan.bound", count=preview.assigned + plan.upper_bound - plan.assigned)
+    elif plan.assigned_ignoring_order > plan.assigned:
+        yield say("plan.optimal_in_order")
+    elif preview.may_move and not preview.options.move:
+        yield say("plan.optimal_unmoved")
+    else:
+        yield say("plan.optimal")
+
+
+def import_notes(parsed_file: RequestImport, preview_rows: Sequence[PreviewRow]) -> Sequence[Diagnostic]:
+    """Return the notes on how a file was read, and those that its preview adds."""
+    notes = Diagnostics(parsed_file.notes)
+    for row in preview_rows:
+        notes.extend(Diagnostic("gone", (label,), (row.wish.line,)) for label in row.gone)
+        if row.has_other_features:
+            notes.extend([Diagnostic("other_features", (), (row.wish.line,))])
+    return notes.all()
 
 
 def gain_of_ignoring_order(preview: ListPreview) -> int:
@@ -68,7 +88,7 @@ def gain_of_ignoring_order(preview: ListPreview) -> int:
 
 def could_moves_help(preview: ListPreview) -> bool:
     """Return whether a section lacks a room although it fits one, and existing allocations could be moved."""
-    causes = {why.cause for why in preview.unassigned.values()} - {Cause.NO_SUITABLE_ROOM}
+    causes = {shortage.cause for shortage in preview.unassigned.values()} - {Cause.NO_SUITABLE_ROOM}
     return preview.may_move and not preview.options.move and bool(causes)
 
 
@@ -87,13 +107,18 @@ def full_slots_in_words(preview: ListPreview, say: Translations) -> Iterator[Ful
         yield FullSlotText(sentence, [preview.rows[preview.sections[index]] for index in slot.sections])
 
 
-def cause_in_words(row: PreviewRow, why: Unassigned | None, say: Translations) -> str | None:
+def cause_in_words(row: PreviewRow, shortage: Unassigned | None, say: Translations) -> str | None:
     """Say why a row has no room. Return None if it has one, or if its result's own reason says it best."""
     if row.result.status == ACCEPTED and not row.has_room:
         return say("plan.causes.released")
-    return say(f"plan.causes.{why.cause}") if why is not None and row.result.status == DENIED else None
+    return say(f"plan.causes.{shortage.cause}") if shortage is not None and row.result.status == DENIED else None
 
 
-def other_times_in_words(why: Unassigned | None, say: Translations, calendar: TermCalendar | None) -> Sequence[str]:
+def other_times_in_words(
+    shortage: Unassigned | None, say: Translations, calendar: TermCalendar | None
+) -> Sequence[str]:
     """Describe the other times at which a room is free for an unassigned section."""
-    return [f"{requested_in_words(hours, calendar, say)} ({room})" for hours, room in (why.other_times if why else ())]
+    return [
+        f"{requested_in_words(hours, calendar, say)} ({room})"
+        for hours, room in (shortage.other_times if shortage else ())
+    ]

@@ -40,7 +40,7 @@ def test_a_list_that_was_imported_from_a_file_writes_no_events(api, writer, tmp_
         table.writerows(rows)
     faculties = api.cluster.config.faculty_names()
     from_file = read_requests(file.read_bytes(), writer.term, faculties)
-    from_rows = parse_list([Section(**one) for one in rows], writer.term, faculties, TermDetails()).found
+    from_rows = parse_list([Section(**one) for one in rows], writer.term, faculties, TermDetails()).parsed_file
     assert [one[1:] for one in from_rows.requests] == [
         one[1:] for one in from_file.with_combined(from_file.combinable).requests
     ]  # fmt: skip
@@ -143,7 +143,7 @@ def test_the_rest_of_a_list_is_planned_again_if_a_room_is_taken_meanwhile(api, w
 @pytest.mark.parametrize("hours", [["soon"], [""], ["8-10"], ["TBA", "Mo 8"], ["²"], ["Mo 8-10", "Mo 99"]])
 def test_rows_without_clear_times_request_nothing(hours):
     parsed = parse_list([Section(1, "Art", text, group="A") for text in hours], "t", {1: "Arts"}, TermDetails())
-    assert not parsed.found.requests and len(parsed.unclear) == len(hours)
+    assert not parsed.parsed_file.requests and len(parsed.unclear) == len(hours)
 
 
 def test_identical_calls_attach_to_a_running_import_and_at_most_four_run(monkeypatch):

@@ -94,21 +94,23 @@ def read_list(path: Path, read: Callable[..., _Read], *, ask: bool = False) -> _
     """
     data = path.read_bytes()
     try:
-        found = read(data)
-        if ask and found.similar_sheets and sys.stdin.isatty():
-            sheets = printable(", ".join(found.similar_sheets))
-            question = f"Other sheets have the same columns as {printable(found.sheets[0])}: {sheets}. Read them too?"
+        parsed_file = read(data)
+        if ask and parsed_file.similar_sheets and sys.stdin.isatty():
+            sheets = printable(", ".join(parsed_file.similar_sheets))
+            question = (
+                f"Other sheets have the same columns as {printable(parsed_file.sheets[0])}: {sheets}. Read them too?"
+            )
             if click.confirm(question, err=True):
-                found = read(data, sheets=(ALL_SHEETS,))
-    except InvalidImportFile as invalid:
-        raise import_error(path, invalid) from None
-    print_warnings(found.notes)
-    return found
+                parsed_file = read(data, sheets=(ALL_SHEETS,))
+    except InvalidImportFile as error:
+        raise import_error(path, error) from None
+    print_warnings(parsed_file.notes)
+    return parsed_file
 
 
-def import_error(path: Path, invalid: InvalidImportFile) -> CommandExit:
+def import_error(path: Path, error: InvalidImportFile) -> CommandExit:
     """Return the error for a file without a usable table, with an option that may help."""
-    return CommandExit(f"{path}: {printable(str(invalid))}{_help(invalid)}", REFUSED)
+    return CommandExit(f"{path}: {printable(str(error))}{_help(error)}", REFUSED)
 
 
 def print_warnings(notes: Iterable[Diagnostic]) -> None:
@@ -119,43 +121,43 @@ def print_warnings(notes: Iterable[Diagnostic]) -> None:
             echo(f"warning  {printable(str(note))}{remedy}", err=True)
 
 
-def _help(invalid: InvalidImportFile) -> str:
-    undecoded = "" if invalid.first_non_utf8_line is None else f" (line {invalid.first_non_utf8_line} is not UTF-8)"
-    sheets = f"; other sheets, for --sheet: {printable(', '.join(invalid.sheets))}" if invalid.sheets else ""
-    if invalid.columns is None:
-        return undecoded + sheets
-    columns = f"--columns {printable(invalid.columns)}"
-    match invalid.diagnostic.code:
+def _help(error: InvalidImportFile) -> str:
+    encoding_hint = "" if error.first_non_utf8_line is None else f" (line {error.first_non_utf8_line} is not UTF-8)"
+    sheets = f"; other sheets, for --sheet: {printable(', '.join(error.sheets))}" if error.sheets else ""
+    if error.columns is None:
+        return encoding_hint + sheets
+    columns = f"--columns {printable(error.columns)}"
+    match error.diagnostic.code:
         case "no_column":
-            return f"{undecoded}{sheets}; write {invalid.diagnostic.about[0]} in its place in {columns}"
+            return f"{encoding_hint}{sheets}; write {error.diagnostic.about[0]} in its place in {columns}"
         case "no_faculty":
-            by_sheet = "; if each sheet is a faculty, add --all-sheets" if invalid.similar_sheets else ""
+            by_sheet = "; if each sheet is a faculty, add --all-sheets" if error.similar_sheets else ""
             return f"; give one for all rows with --faculty ID, or write faculty in its place in {columns}{by_sheet}"
-        case "no_days" if DAYS not in invalid.columns.split(","):
+        case "no_days" if DAYS not in error.columns.split(","):
             return f"; add a Days column, or write days in its place in {columns}"
-    return f"{undecoded}{sheets}; name the columns, as in {columns}"
+    return f"{encoding_hint}{sheets}; name the columns, as in {columns}"
 
 
-def print_rooms(path: Path, found: RoomImport) -> None:
+def print_rooms(path: Path, parsed_file: RoomImport) -> None:
     """Print how a room file was interpreted: its columns, totals per building and diagnostics."""
-    echo(f"{path}: {count(len(found.rooms), 'room')}")
-    print_columns(found.columns)
-    print_table(_buildings(found.rooms), ("building", CLASSROOM + "s", LAB + "s", "joined", "seats"))
-    print_remarks(found.notes, found.problems)
+    echo(f"{path}: {count(len(parsed_file.rooms), 'room')}")
+    print_columns(parsed_file.columns)
+    print_table(_buildings(parsed_file.rooms), ("building", CLASSROOM + "s", LAB + "s", "joined", "seats"))
+    print_remarks(parsed_file.notes, parsed_file.problems)
 
 
 def print_columns(columns: Sequence[Column]) -> None:
     """Print the field that each column was mapped to."""
     meanings = [
-        (title or str(number), label or holds.removeprefix(IGNORED))
-        for number, (title, holds, label) in enumerate(columns, 1)
+        (title or str(number), label or field.removeprefix(IGNORED))
+        for number, (title, field, label) in enumerate(columns, 1)
     ]
     if terminal_width() is None:
         print_table([{"column": title, "meaning": meaning} for title, meaning in meanings], ("column", "meaning"))
         return
     echo(printable("columns  " + ", ".join(f"{title} = {meaning}" for title, meaning in meanings if meaning)))
-    if ignored := [title for title, meaning in meanings if not meaning]:
-        echo(printable(f"ignored  {', '.join(ignored)}"))
+    if ignored_titles := [title for title, meaning in meanings if not meaning]:
+        echo(printable(f"ignored  {', '.join(ignored_titles)}"))
 
 
 def print_remarks(notes: Iterable[Diagnostic], problems: Iterable[Diagnostic]) -> None:
@@ -167,7 +169,10 @@ def print_remarks(notes: Iterable[Diagnostic], problems: Iterable[Diagnostic]) -
 
 def remarks_fields(remarks: Iterable[Diagnostic]) -> list[dict[str, Any]]:
     """Convert import diagnostics to JSON-serializable dicts."""
-    return [{"code": one.code, "about": one.about, "lines": one.lines, "sentence": str(one)} for one in remarks]
+    return [
+        {"code": remark.code, "about": remark.about, "lines": remark.lines, "sentence": str(remark)}
+        for remark in remarks
+    ]
 
 
 def _buildings(rooms: Iterable[Room]) -> Iterable[Mapping[str, Any]]:

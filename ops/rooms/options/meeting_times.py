@@ -15,11 +15,11 @@ def hours_typed(when: str | None, weeks: Weeks = 0, *, option: str = "--when", i
 
     try:
         hours = MeetingTimeParser([when]).read(when)
-    except TimeParseError as unclear:
-        raise click.UsageError(f"{option} {when}: {unclear}") from None
-    every = f"weeks {', '.join(week_texts(weeks))}" if weeks else "every week"
+    except TimeParseError as error:
+        raise click.UsageError(f"{option} {when}: {error}") from None
+    label = f"weeks {', '.join(week_texts(weeks))}" if weeks else "every week"
     if not is_quiet:
-        click.echo(f"{every}   {hours_in_short(hours)}", err=True)
+        click.echo(f"{label}   {hours_in_short(hours)}", err=True)
     return hours
 
 

@@ -27,12 +27,18 @@ class FacultiesToAdd:
     """
 
     def __init__(
-        self, cluster: ClusterOptions, config: ClusterConfig, is_requested: bool, confirmed: Sequence[str], *, yes: bool
+        self,
+        cluster: ClusterOptions,
+        config: ClusterConfig,
+        is_requested: bool,
+        confirmed_names: Sequence[str],
+        *,
+        yes: bool,
     ) -> None:
         self.config = self._current = config
         self._cluster = cluster
-        self._is_requested = is_requested or bool(confirmed)
-        self._confirmed = confirmed
+        self._is_requested = is_requested or bool(confirmed_names)
+        self._confirmed = confirmed_names
         self._may_ask = not yes and sys.stdin.isatty()
         self._offer = FacultyOffer((), {})
         self._is_accepted = False
@@ -43,11 +49,11 @@ class FacultiesToAdd:
         Raise CommandExit if they were requested but cannot be added.
         """
         self.config = self._current
-        found = read(data, faculties=self.config.faculty_names(), **options)
-        self._offer = offer_faculties(self._cluster, self.config, found.unknown_faculties, self._confirmed)
+        parsed_file = read(data, faculties=self.config.faculty_names(), **options)
+        self._offer = offer_faculties(self._cluster, self.config, parsed_file.unknown_faculties, self._confirmed)
         self._is_accepted = bool(self._offer.names) and self._accepts()
         if not self._is_accepted:
-            return found
+            return parsed_file
         self.config = replace(self.config, faculties=(*self.config.faculties, *self._offer.planned))
         return read(data, faculties=self.config.faculty_names(), **options)
 
@@ -79,11 +85,13 @@ class FacultiesToAdd:
 
     def _lines(self) -> Iterator[str]:
         offer = self._offer
-        for name, meant in offer.typos.items():
+        for name, suggestion in offer.typos.items():
             remedy = f"correct the file, or create it with --add-faculty {quote(name)}"
-            yield printable(f"faculty {name} looks like a typo of {meant}: {remedy}")
+            yield printable(f"faculty {name} looks like a typo of {suggestion}: {remedy}")
         if self._is_accepted:
-            yield printable(f"faculties to add: {', '.join(f'{new.name} (id {new.id})' for new in offer.planned)}")
+            yield printable(
+                f"faculties to add: {', '.join(f'{faculty.name} (id {faculty.id})' for faculty in offer.planned)}"
+            )
         elif offer.error is not None:
             yield printable(f"cannot add the file's unknown faculties: {offer.error}")
         elif offer.names:

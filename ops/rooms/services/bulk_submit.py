@@ -85,30 +85,35 @@ def rooms_now(result: Result | Res) -> Sequence[str]:
 class BulkSubmission:
     """Submit the requests of an import in the steps of its preview, and collect their results.
 
-    Without a preview, the requests are sent in file order. A result that differs from the preview is added to `others`;
-    with `waits`, submission then pauses until `send` is called again. `operator` is the identity that moves,
-    amends and releases; without one, each faculty amends and releases its own requests.
+    Without a preview, the requests are sent in file order. A result that differs from the preview is added to
+    `mismatches`; with `pauses_on_mismatch`, submission then pauses until `send` is called again. `operator` is the
+    identity that moves, amends and releases; without one, each faculty amends and releases its own requests.
     """
 
     def __init__(
         self,
-        wishes: Sequence[ImportedRequest],
-        sender: ImportTarget,
+        requests: Sequence[ImportedRequest],
+        target: ImportTarget,
         preview: ListPreview | None,
         *,
-        waits: bool = True,
+        pauses_on_mismatch: bool = True,
         operator: Principal | None = None,
         progress: Callable[[int], None] = lambda _done: None,
     ) -> None:
-        self._sender, self.waits, self._operator, self._progress = sender, waits, operator, progress
-        self._security: Callable[[int], SocketSecurity] = cache(
-            lambda faculty_id: security_of(sender.config, principals.program(faculty_id))
+        self._target, self.pauses_on_mismatch, self._operator, self._progress = (
+            target,
+            pauses_on_mismatch,
+            operator,
+            progress,
         )
-        self._unanswered = self._changed_seq = 0
+        self._security: Callable[[int], SocketSecurity] = cache(
+            lambda faculty_id: security_of(target.config, principals.program(faculty_id))
+        )
+        self._unanswered_count = self._changed_seq = 0
         self._supports_hours: set[int] = set()
         self.takes_whole_week = False
         """True if a result lacked the requested meeting times, because an older faculty or server ignored them."""
-        self.others: list[PreviewMismatch] = []
+        self.mismatches: list[PreviewMismatch] = []
         """The results of the latest call of `send` that differ from the preview."""
         self.results: dict[str, Res] = {}
         self.moved: list[PreviewMove] = []
@@ -116,7 +121,7 @@ class BulkSubmission:
         """The transaction ids of the requests that have been amended."""
         self.amendment_seqs: list[int] = []
         """The events that amended them."""
-        self._refused: Sequence[str] = ()
+        self._refused_ids: Sequence[str] = ()
         self.moves_refused: str | None = None
         """Why the servers refused moves or amendments. Nothing more is sent; preview the import again."""
         self.is_halted = False
@@ -124,32 +129,32 @@ class BulkSubmission:
         self._steps: Sequence[Sequence[ImportedRequest]]
         self.follow(preview or ListPreview((), ImportOptions(), ()))
         if preview is None:
-            self._requests, self._steps = {wish.transaction_id: wish for wish in wishes}, [wishes]
+            self._requests, self._steps = {request.transaction_id: request for request in requests}, [requests]
 
     def follow(self, preview: ListPreview) -> None:
         """Send the remaining requests as in this preview, which must cover the whole import."""
-        wishes, self.preview = preview.wishes, preview
-        self._requests = {wish.transaction_id: wish for wish in wishes}
-        self._steps = [[wishes[index] for index in step] for step in (preview.first, preview.planned, preview.last)]
-        self._planned = preview.planned_rooms
-        self.shown = {row.wish.transaction_id: row.result for row in preview.rows}
+        requests, self.preview = preview.wishes, preview
+        self._requests = {request.transaction_id: request for request in requests}
+        self._steps = [[requests[index] for index in step] for step in (preview.first, preview.planned, preview.last)]
+        self._planned_rooms = preview.planned_rooms
+        self.previewed_results = {row.wish.transaction_id: row.result for row in preview.rows}
         self._moves, self._moves_id = preview.moves, str(uuid4())
         self._originals = {row.wish.transaction_id: row.original for row in preview.rows if row.original}
         self._amendments = {str(uuid4()): tuple(batch) for batch in preview.amendments}
         self._replacements = deque(preview.replacements)
-        for transaction_id in self._refused:
+        for transaction_id in self._refused_ids:
             self.results.pop(transaction_id, None)
         refusals = {row.wish.transaction_id: res_of(row.result, None) for row in preview.rows if row.is_refused}
-        self._refused = list(refusals)
+        self._refused_ids = list(refusals)
         self.results |= refusals
 
     @property
-    def wishes(self) -> Sequence[ImportedRequest]:
+    def requests(self) -> Sequence[ImportedRequest]:
         """All requests, in file order."""
         return list(self._requests.values())
 
     @property
-    def left(self) -> Sequence[ImportedRequest]:
+    def unresolved(self) -> Sequence[ImportedRequest]:
         """The requests that have no definite result yet."""
         return self._unresolved(self._requests.values())
 
@@ -158,28 +163,30 @@ class BulkSubmission:
         """The newest event that a reply has named, or 0."""
         return max(self._changed_seq, *(res.receipt.seq for res in self.results.values() if res.receipt), 0)
 
-    def _unresolved(self, wishes: Iterable[ImportedRequest]) -> Sequence[ImportedRequest]:
-        return [wish for wish in wishes if _is_unresolved(self.results.get(wish.transaction_id))]
+    def _unresolved(self, requests: Iterable[ImportedRequest]) -> Sequence[ImportedRequest]:
+        return [request for request in requests if _is_unresolved(self.results.get(request.transaction_id))]
 
     @property
     def _should_halt(self) -> bool:
         """Whether to stop submitting, because a result differs from the preview or too many requests are unanswered."""
-        is_stuck = self.takes_whole_week or self.moves_refused is not None or self._unanswered >= SILENT_MAX
-        return is_stuck or (self.waits and bool(self.others))
+        is_stuck = self.takes_whole_week or self.moves_refused is not None or self._unanswered_count >= SILENT_MAX
+        return is_stuck or (self.pauses_on_mismatch and bool(self.mismatches))
 
     def send(self, *, stops_on_signals: bool = True) -> None:
         """Change and move allocations as previewed, and submit the remaining requests.
 
         Raise CommandExit if a faculty or the servers are unreachable or a release fails, or KeysError.
         """
-        self._unanswered, self.is_halted, self.moves_refused = 0, False, None
-        self.others.clear()
-        for faculty_id in {wish.faculty_id for wish in self.left}:  # a missing key must fail before anything changes
+        self._unanswered_count, self.is_halted, self.moves_refused = 0, False, None
+        self.mismatches.clear()
+        for faculty_id in {
+            request.faculty_id for request in self.unresolved
+        }:  # a missing key must fail before anything changes
             self._security(faculty_id)
         if self._moves:
-            security_of(self._sender.config, self._mover)
-        for faculty_id in {old.faculty_id for row in self.preview.changed for old in row.former}:
-            security_of(self._sender.config, self._speaker(faculty_id))
+            security_of(self._target.config, self._mover)
+        for faculty_id in {allocation.faculty_id for row in self.preview.changed for allocation in row.former}:
+            security_of(self._target.config, self._principal_for(faculty_id))
         if not (self._amend() and self._replace_allocations(stops_on_signals)):
             self.is_halted = True
             return
@@ -187,21 +194,23 @@ class BulkSubmission:
         for number, step in enumerate(self._steps):
             self._send(self._unresolved(step), stops_on_signals)
             # A failover can reorder the requests in flight. If a later step overtook one, it could take a planned room.
-            if left := self._unresolved(step):
-                is_stalled = any(self._steps[number + 1 :]) and all(w.transaction_id in self.results for w in left)
+            if unresolved := self._unresolved(step):
+                is_stalled = any(self._steps[number + 1 :]) and all(
+                    row.transaction_id in self.results for row in unresolved
+                )
                 break
             if self._moves and not self._should_halt:
                 self._move(stops_on_signals)
-        self.is_halted = (self._should_halt or is_stalled) and bool(self.left)
+        self.is_halted = (self._should_halt or is_stalled) and bool(self.unresolved)
 
-    def _speaker(self, faculty_id: int) -> Principal:
+    def _principal_for(self, faculty_id: int) -> Principal:
         return self._operator or principals.faculty(faculty_id)
 
-    def _ask_primary(self, request: RegistrarRequest, speaker: Principal, sockets: Context) -> RegistrarAnswer:
+    def _ask_primary(self, request: RegistrarRequest, principal: Principal, sockets: Context) -> RegistrarAnswer:
         """Send a command to the servers and return the reply. Raise CommandExit if there is none, or KeysError."""
-        answer, _ = ask_primary(self._sender.config, request, speaker, sockets)
+        answer, _ = ask_primary(self._target.config, request, principal, sockets)
         if is_unanswered(answer):
-            raise CommandExit(f"no primary answered {speaker}: run the same command again", UNREACHABLE)
+            raise CommandExit(f"no primary answered {principal}: run the same command again", UNREACHABLE)
         self._changed_seq = max(self._changed_seq, answer.receipt.seq if answer.receipt else 0)
         return answer
 
@@ -209,9 +218,9 @@ class BulkSubmission:
         """Send the remaining amendments, and return whether all were applied."""
         with context() as sockets:
             for correction_id, batch in list(self._amendments.items()):
-                speaker, term = self._speaker(batch[0].faculty_id), self._sender.term
-                command = CorrectPlacements(correction_id, term, str(speaker), ROW_CHANGED, amendments=batch)
-                answer = self._ask_primary(correction_request(command), speaker, sockets)
+                principal, term = self._principal_for(batch[0].faculty_id), self._target.term
+                command = CorrectPlacements(correction_id, term, str(principal), ROW_CHANGED, amendments=batch)
+                answer = self._ask_primary(correction_request(command), principal, sockets)
                 if isinstance(answer, Res):
                     self.moves_refused = answer.reason or answer.status
                     return False
@@ -225,21 +234,21 @@ class BulkSubmission:
         """Request each replacement, and then release what it replaces. Return whether all of them have a result."""
         rows = self.preview.rows
         while self._replacements and not self._should_halt:
-            index, released = self._replacements[0]
+            index, replaced_allocations = self._replacements[0]
             self._send(self._unresolved([rows[index].wish]), stops_on_signals)
             if self._unresolved([rows[index].wish]):
                 return False
-            for old in released:
-                successors = [self.results.get(row.wish.transaction_id) for row in rows if old in row.former]
+            for allocation in replaced_allocations:
+                successors = [self.results.get(row.wish.transaction_id) for row in rows if allocation in row.former]
                 if all(res is not None and res.status == ACCEPTED for res in successors):
-                    self._release(old.transaction_id, old.faculty_id)
+                    self._release(allocation.transaction_id, allocation.faculty_id)
             self._replacements.popleft()
         return not self._replacements
 
     def _release(self, transaction_id: str, faculty_id: int) -> None:
         request = ReleaseRequest(transaction_id, faculty_id, ROW_CHANGED)
         with context() as sockets:
-            answer = self._ask_primary(request, self._speaker(faculty_id), sockets)
+            answer = self._ask_primary(request, self._principal_for(faculty_id), sockets)
         if not isinstance(answer, Res) or answer.code != RELEASED:
             raise CommandExit(f"could not release {transaction_id}: {answer}", REFUSED)
 
@@ -251,84 +260,92 @@ class BulkSubmission:
     def _move(self, stops_on_signals: bool) -> None:
         """Apply all moves in one correction, and refresh the results that they outdate."""
         changes = tuple(move.change for move in self._moves)
-        asked = CorrectRequest(self._moves_id, self._sender.term, MOVED_FOR_LIST, changes=changes)
+        correction = CorrectRequest(self._moves_id, self._target.term, MOVED_FOR_LIST, changes=changes)
         with context() as sockets:
-            answer = self._ask_primary(asked, self._mover, sockets)
+            answer = self._ask_primary(correction, self._mover, sockets)
         if isinstance(answer, Res):
             self.moves_refused = answer.reason or answer.status
             return
         self.moved += self._moves
         self._moves = ()
-        outdated = [change.transaction_id for change in changes if change.transaction_id in self.results]
-        self._send([self._requests[transaction_id] for transaction_id in outdated], stops_on_signals)
+        outdated_ids = [change.transaction_id for change in changes if change.transaction_id in self.results]
+        self._send([self._requests[transaction_id] for transaction_id in outdated_ids], stops_on_signals)
 
-    def _send(self, left: Sequence[ImportedRequest], stops_on_signals: bool) -> None:
+    def _send(self, unresolved: Sequence[ImportedRequest], stops_on_signals: bool) -> None:
         """Submit requests in order, sending each faculty's first one on its own."""
-        config = self._sender.config
-        firsts = {wish.faculty_id: wish for wish in reversed(left)}
+        config = self._target.config
+        first_requests = {request.faculty_id: request for request in reversed(unresolved)}
         with context() as sockets:
-            for first, wishes in groupby(left, lambda wish: wish if wish is firsts[wish.faculty_id] else None):
+            for first, requests in groupby(
+                unresolved, lambda request: request if request is first_requests[request.faculty_id] else None
+            ):
                 if self._should_halt:
                     return
                 if first is not None:
                     self._send_first(first, sockets)
                 else:
-                    line = [
-                        concurrent_requests.RequestToSend(config.faculty(wish.faculty_id), self._request(wish))
-                        for wish in wishes
+                    batch = [
+                        concurrent_requests.RequestToSend(config.faculty(request.faculty_id), self._request(request))
+                        for request in requests
                     ]
                     ask_in_order(
-                        line, config.timing.answer_ms, sockets, self._security, self._at_once_max, self._record,
+                        batch, config.timing.answer_ms, sockets, self._security, self._at_once_max, self._record,
                         stops_on_signals=stops_on_signals, keeps_order=self._keeps_order,
                     )  # fmt: skip
-                    if any(wish.request.transaction_id not in self.results for wish in line):
+                    if any(request.request.transaction_id not in self.results for request in batch):
                         return
 
-    def _send_first(self, wish: ImportedRequest, sockets: Context) -> None:
+    def _send_first(self, request: ImportedRequest, sockets: Context) -> None:
         """Send a faculty's first request, to fail early with CommandExit if the faculty is unreachable."""
-        faculty, answer_ms = self._sender.config.faculty(wish.faculty_id), self._sender.config.timing.answer_ms
+        faculty, answer_ms = self._target.config.faculty(request.faculty_id), self._target.config.timing.answer_ms
         security = self._security(faculty.id)
-        res, _ = ask_faculty(self._request(wish), faculty.id, faculty.endpoint, answer_ms, security, sockets)
+        res, _ = ask_faculty(self._request(request), faculty.id, faculty.endpoint, answer_ms, security, sockets)
         if res.code in (NOT_REACHED, NOT_LET_IN):
             raise CommandExit(f"{res.reason}", UNREACHABLE)
         self._record(faculty.id, res)
 
-    def _request(self, wish: ImportedRequest) -> ProgramRequest:
-        wish = self._originals.get(wish.transaction_id, wish)
-        asked = wish.program, wish.classrooms, wish.labs, self._sender.term, wish.transaction_id
-        return ProgramRequest(*asked, fit=wish.fit, planned=self._planned.get(wish.transaction_id))
+    def _request(self, request: ImportedRequest) -> ProgramRequest:
+        request = self._originals.get(request.transaction_id, request)
+        correction = request.program, request.classrooms, request.labs, self._target.term, request.transaction_id
+        return ProgramRequest(*correction, fit=request.fit, planned=self._planned_rooms.get(request.transaction_id))
 
-    def _at_once_max(self, wish: concurrent_requests.RequestToSend) -> int:
+    def _at_once_max(self, request: concurrent_requests.RequestToSend) -> int:
         """Return how many requests may be in flight.
 
         A request with meeting times goes alone until a result has shown that its faculty supports them, because an
         older faculty takes the rooms for the whole week.
         """
-        is_understood = wish.faculty.id in self._supports_hours or not (wish.request.fit or ANY).hours
+        is_understood = request.faculty.id in self._supports_hours or not (request.request.fit or ANY).hours
         return AT_ONCE_MAX if is_understood else 1
 
     def _keeps_order(self, faculty: FacultyConfig) -> bool:
         """Return whether a faculty's requests share one connection to the server and bypass its worker pool."""
-        return faculty.pattern == "async" and self._sender.config.workers_for == "lbb"
+        return faculty.pattern == "async" and self._target.config.workers_for == "lbb"
 
     def _record(self, faculty_id: int, res: Res) -> bool:
         """Record a result and return whether to continue submitting."""
-        self._unanswered = self._unanswered + 1 if _is_unresolved(res) else 0
+        self._unanswered_count = self._unanswered_count + 1 if _is_unresolved(res) else 0
         self.results[res.transaction_id] = res
         self._progress(len(self.results))
-        wish, shown = self._requests[res.transaction_id], self.shown.get(res.transaction_id)
-        if res.status == ACCEPTED and wish.fit is not None and wish.fit.hours:
-            if lacks_hours(wish.fit, res.fit):
+        request, previewed_result = self._requests[res.transaction_id], self.previewed_results.get(res.transaction_id)
+        if res.status == ACCEPTED and request.fit is not None and request.fit.hours:
+            if lacks_hours(request.fit, res.fit):
                 self.takes_whole_week = True
             else:
                 self._supports_hours.add(faculty_id)
         is_amended = res.transaction_id in self.amended
-        if shown and not _is_unresolved(res) and _rooms_shown(res, is_amended) != _rooms_shown(shown, is_amended):
-            self.others.append(PreviewMismatch(wish, shown, res, self._planned.get(res.transaction_id)))
+        if (
+            previewed_result
+            and not _is_unresolved(res)
+            and _comparable_rooms(res, is_amended) != _comparable_rooms(previewed_result, is_amended)
+        ):
+            self.mismatches.append(
+                PreviewMismatch(request, previewed_result, res, self._planned_rooms.get(res.transaction_id))
+            )
         return not self._should_halt
 
 
-def _rooms_shown(result: Result | Res, is_amended: bool) -> tuple[object, ...]:
+def _comparable_rooms(result: Result | Res, is_amended: bool) -> tuple[object, ...]:
     return result.status, result.classrooms, result.labs, result.mobile, is_amended and set(rooms_now(result))
 
 
@@ -337,20 +354,20 @@ def _is_unresolved(res: Res | None) -> bool:
     return res is None or res.status == UNKNOWN or (res.status == UNAVAILABLE and res.code not in NOT_RETRIED)
 
 
-def rehearsed(
+def preview_import(
     state: Fold,
-    wishes: Sequence[ImportedRequest],
+    requests: Sequence[ImportedRequest],
     config: ClusterConfig,
     term: str,
     options: ImportOptions,
     progress: Progress = lambda _phase, _assigned: None,
-    earlier: ListPreview | None = None,
+    earlier_preview: ListPreview | None = None,
 ) -> ListPreview:
     """Plan and dry-run the requests against `state`, the state rebuilt from the log. See `ImportPreview.run`."""
     machine = state.machines[NAME]
     assert isinstance(machine, RoomsMachine)
-    wishes = with_known_spellings(wishes, machine.inventory, term)
+    requests = with_known_spellings(requests, machine.inventory, term)
     faculties = {faculty.id: faculty.name for faculty in config.faculties}
     preview = ImportPreview(machine, state.seq, time.time_ns() // 1_000, faculties)
     deadline_s = time.process_time() + PLANNING_LIMIT_S
-    return preview.run(wishes, term, options, lambda: time.process_time() > deadline_s, progress, earlier)
+    return preview.run(requests, term, options, lambda: time.process_time() > deadline_s, progress, earlier_preview)

@@ -23,23 +23,27 @@ class ExceededLimit(NamedTuple):
         return f"{self.requests} of the requests would exceed a limit, the first on line {self.line}: {self.reason}"
 
 
-def exceeded_limit(wishes: Sequence[ImportedRequest], trials: Sequence[PreviewRow] | None) -> ExceededLimit | None:
+def exceeded_limit(
+    requests: Sequence[ImportedRequest], preview_rows: Sequence[PreviewRow] | None
+) -> ExceededLimit | None:
     """Return the limit that an import would exceed, or None.
 
-    Without a dry run (`trials`), the cluster's usage is unknown, and only the file's own programs are counted.
+    Without a dry run (`preview_rows`), the cluster's usage is unknown, and only the file's own programs are counted.
     """
-    if trials is None:
+    if preview_rows is None:
         reason = too_many_programs(Quotas()).reason
-        refused = [(wish.line, reason) for wish in _beyond_faculty_limit(wishes)]
+        refusals = [(request.line, reason) for request in _beyond_faculty_limit(requests)]
     else:
-        refused = [(row.wish.line, row.result.reason or "") for row in trials if row.result.code == LIMIT_REACHED]
-    return ExceededLimit(len(refused), *min(refused)) if refused else None
+        refusals = [
+            (row.wish.line, row.result.reason or "") for row in preview_rows if row.result.code == LIMIT_REACHED
+        ]
+    return ExceededLimit(len(refusals), *min(refusals)) if refusals else None
 
 
-def _beyond_faculty_limit(wishes: Sequence[ImportedRequest]) -> Sequence[ImportedRequest]:
-    counts, admitted, limit = Counter[int](), set[tuple[int, str]](), Quotas().programs_per_faculty_max
-    for faculty_id, program in dict.fromkeys((wish.faculty_id, wish.program) for wish in wishes):
+def _beyond_faculty_limit(requests: Sequence[ImportedRequest]) -> Sequence[ImportedRequest]:
+    counts, allowed_programs, limit = Counter[int](), set[tuple[int, str]](), Quotas().programs_per_faculty_max
+    for faculty_id, program in dict.fromkeys((request.faculty_id, request.program) for request in requests):
         counts[faculty_id] += 1
         if counts[faculty_id] <= limit:
-            admitted.add((faculty_id, program))
-    return [wish for wish in wishes if (wish.faculty_id, wish.program) not in admitted]
+            allowed_programs.add((faculty_id, program))
+    return [request for request in requests if (request.faculty_id, request.program) not in allowed_programs]

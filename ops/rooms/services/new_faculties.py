@@ -48,33 +48,40 @@ class FacultyOffer(NamedTuple):
 
 
 def offer_faculties(
-    cluster: ClusterOptions, config: ClusterConfig, unknown: Mapping[str, int], confirmed: Collection[str] = ()
+    cluster: ClusterOptions,
+    config: ClusterConfig,
+    unknown_names: Mapping[str, int],
+    confirmed_names: Collection[str] = (),
 ) -> FacultyOffer:
     """Plan the faculties that an import lacks, without changing anything.
 
-    `unknown` counts the rows of each unknown name. The names in `confirmed` are never treated as typos.
+    `unknown_names` counts the rows of each unknown name. The names in `confirmed_names` are never treated as typos.
     """
-    names, typos = FacultyResolver(config.faculty_names()).split_unknown(unknown, confirmed)
+    names, typos = FacultyResolver(config.faculty_names()).split_unknown(unknown_names, confirmed_names)
     if not names:
         return FacultyOffer(names, typos)
     directory = cluster.directory.absolute()
     try:
         is_local = cluster.config_file is None
         if is_local and running_config(directory) is not None and socket_path(directory).exists():
-            planned = plan_faculties(names, config, next_config(directory), directory).added
-            check_host(planned)
-            return FacultyOffer(names, typos, planned)
+            new_faculties = plan_faculties(names, config, next_config(directory), directory).added
+            check_host(new_faculties)
+            return FacultyOffer(names, typos, new_faculties)
         root = directory if cluster.config_file is None else cluster.config_file.absolute().parent
-        planned = plan_faculties(names, config, config, root).added
+        new_faculties = plan_faculties(names, config, config, root).added
     except EsError as error:
         return FacultyOffer(names, typos, error=str(error))
-    owners = [owner(new.id) for new in planned for owner in (faculty, program)] if config.security == CURVE else []
-    steps = ManualSteps(
-        render_faculties(planned, root).strip(),
-        [pasteable_command("keys new", [owner], cluster.where) for owner in owners],
-        pasteable_command("faculty", [new.id for new in planned], cluster.where),
+    owners = (
+        [owner(added_faculty.id) for added_faculty in new_faculties for owner in (faculty, program)]
+        if config.security == CURVE
+        else []
     )
-    return FacultyOffer(names, typos, planned, steps=steps)
+    steps = ManualSteps(
+        render_faculties(new_faculties, root).strip(),
+        [pasteable_command("keys new", [owner], cluster.where) for owner in owners],
+        pasteable_command("faculty", [added_faculty.id for added_faculty in new_faculties], cluster.where),
+    )
+    return FacultyOffer(names, typos, new_faculties, steps=steps)
 
 
 def add_faculties(cluster: ClusterOptions, config: ClusterConfig, offer: FacultyOffer, operator: Principal) -> None:
@@ -86,14 +93,16 @@ def add_faculties(cluster: ClusterOptions, config: ClusterConfig, offer: Faculty
         raise FacultiesNotAdded(offer.error or "faculties can be added only to a cluster that `aulario up` runs here")
     if not is_operator(config, operator):
         raise FacultiesNotAdded(f"only an operator may add faculties, and {operator} has no allowed operator key here")
-    request_faculties(cluster.directory.absolute(), {new.id: new.name for new in offer.planned})
+    request_faculties(
+        cluster.directory.absolute(), {added_faculty.id: added_faculty.name for added_faculty in offer.planned}
+    )
 
 
-def is_operator(config: ClusterConfig, who: Principal) -> bool:
-    """Return whether `who` is an operator whose secret key is on this host and is allowed."""
-    if who.kind != "operator" or config.security != CURVE:
-        return who.kind == "operator"
+def is_operator(config: ClusterConfig, principal: Principal) -> bool:
+    """Return whether `principal` is an operator whose secret key is on this host and is allowed."""
+    if principal.kind != "operator" or config.security != CURVE:
+        return principal.kind == "operator"
     try:
-        return AllowList(config.keys).principal_of(load_secret(config.keys, who).public.curve) == who
+        return AllowList(config.keys).principal_of(load_secret(config.keys, principal).public.curve) == principal
     except EsError:
         return False

@@ -19,9 +19,9 @@ from projections.rooms.policies.planned import planned_room
 class PreviewMismatch(NamedTuple):
     """An imported request whose result differs from the preview."""
 
-    wish: ImportedRequest
-    shown: Result
-    got: Res
+    request: ImportedRequest
+    previewed: Result
+    actual: Res
     planned: str | None = None
 
 
@@ -42,27 +42,29 @@ class MismatchCause(NamedTuple):
 
 def cause_of(history: RequestHistory, mismatch: PreviewMismatch) -> MismatchCause:
     """Examine the previewed rooms as they were just before the request was decided."""
-    wish, shown, got, planned = mismatch
-    if got.status not in (ACCEPTED, DENIED):
-        return MismatchCause("refused", detail=got.reason or got.status)
-    rows = history.rows_with(wish.transaction_id)
-    row = next((row for row in rows if history.asker_of(row).faculty_id == wish.faculty_id), None)
+    request, previewed_result, actual_result, planned_room_id = mismatch
+    if actual_result.status not in (ACCEPTED, DENIED):
+        return MismatchCause("refused", detail=actual_result.reason or actual_result.status)
+    rows = history.rows_with(request.transaction_id)
+    row = next((row for row in rows if history.asker_of(row).faculty_id == request.faculty_id), None)
     if row is None:
         return MismatchCause("changed")
-    seq, term, fit = history.decided[row], history.terms[history.wish_of(row).term], wish.fit or ANY
+    seq, term, requirements = history.decided[row], history.terms[history.wish_of(row).term], request.fit or ANY
     catalog = term.catalog_at(seq)
-    holders = [one for one in history.holders(term, seq - 1) if history.is_occupying(one, seq - 1, fit.times)]
-    for previewed in (*shown.classrooms, *shown.labs, *shown.mobile):
-        bits = catalog.bits[catalog.ids.index(previewed)] if previewed in catalog.ids else 0
-        if bits & term.closed_during(seq - 1, fit.times):
-            return MismatchCause("closed", previewed)
+    holders = [
+        holder for holder in history.holders(term, seq - 1) if history.is_occupying(holder, seq - 1, requirements.times)
+    ]
+    for room_id in (*previewed_result.classrooms, *previewed_result.labs, *previewed_result.mobile):
+        bits = catalog.bits[catalog.ids.index(room_id)] if room_id in catalog.ids else 0
+        if bits & term.closed_during(seq - 1, requirements.times):
+            return MismatchCause("closed", room_id)
         for holder in holders:
             if catalog.bits[holder.position] & bits:
                 occupant = section_name(history.program_of(holder.row), history.wish_of(holder.row).fit)
-                return MismatchCause("taken", previewed, occupant)
-    allowed = catalog.every & catalog.open_to(wish.faculty_id)
-    room = planned if shown.status == ACCEPTED and history.wish_of(row).policy != PLANNED else None
-    if room is not None and planned_room(catalog, allowed, wish.classrooms, wish.labs, fit, room):
+                return MismatchCause("taken", room_id, occupant)
+    allowed_rooms = catalog.every & catalog.open_to(request.faculty_id)
+    room = planned_room_id if previewed_result.status == ACCEPTED and history.wish_of(row).policy != PLANNED else None
+    if room is not None and planned_room(catalog, allowed_rooms, request.classrooms, request.labs, requirements, room):
         return MismatchCause("ignored", room)
     return MismatchCause("changed")
 

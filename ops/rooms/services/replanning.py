@@ -14,16 +14,21 @@ REPLANS_MAX: Final = 5
 
 
 def prepare_replan(
-    sent: BulkSubmission, causes: Iterable[MismatchCause], attempt: int, *, replaces: bool, is_unattended: bool
+    submission: BulkSubmission, causes: Iterable[MismatchCause], attempt: int, *, replaces: bool, is_unattended: bool
 ) -> ImportOptions | None:
     """Return the options for planning the remaining rows after call number `attempt` of `send`, or None to stop.
 
-    Before the last attempt of an unattended import, this also disables further pauses in `sent`.
+    Before the last attempt of an unattended import, this also disables further pauses in `submission`.
     """
-    is_outdated = bool(sent.others) or sent.moves_refused is not None
-    if not sent.is_halted or not is_outdated or sent.takes_whole_week or (is_unattended and attempt > REPLANS_MAX):
+    is_outdated = bool(submission.mismatches) or submission.moves_refused is not None
+    if (
+        not submission.is_halted
+        or not is_outdated
+        or submission.takes_whole_week
+        or (is_unattended and attempt > REPLANS_MAX)
+    ):
         return None
-    options = options_for_rest(sent.preview.options._replace(again=False, replaces=replaces), causes)
+    options = options_for_rest(submission.preview.options._replace(again=False, replaces=replaces), causes)
     if is_unattended and attempt == REPLANS_MAX:
-        options, sent.waits = options._replace(move=False), False
+        options, submission.pauses_on_mismatch = options._replace(move=False), False
     return options

@@ -20,13 +20,18 @@ NOT_LOOKED_AT: Final = "note: an older faculty or server handled this request: i
 
 
 def ask_faculty(
-    asked: ProgramRequest, faculty_id: int, endpoint: str, answer_ms: int, security: SocketSecurity, sockets: Context
+    requested: ProgramRequest,
+    faculty_id: int,
+    endpoint: str,
+    answer_ms: int,
+    security: SocketSecurity,
+    sockets: Context,
 ) -> tuple[Res, int]:
     """Send a request to a faculty; return the result and the elapsed time in µs. A timeout yields status UNKNOWN."""
     limit = AdaptiveTimeout(max_us=answer_ms * 1_000 + ANSWER_SLACK_US)
     with only_while_waiting():
         reply = ask(
-            principals.faculty(faculty_id), endpoint, asked, limit,
+            principals.faculty(faculty_id), endpoint, requested, limit,
             context=sockets, security=security, encoding=Encoding.JSON,
         )  # fmt: skip
     if isinstance(reply, NoAnswer):
@@ -34,13 +39,13 @@ def ask_faculty(
     return reply.res, reply.elapsed_us
 
 
-def lacks_hours(asked: Requirements | None, answered: Requirements | None) -> bool:
+def lacks_hours(requested: Requirements | None, granted: Requirements | None) -> bool:
     """Return whether the result lacks the requested meeting times, because an older faculty or server ignored them."""
-    return bool((asked or ANY).hours and not (answered or ANY).hours)
+    return bool((requested or ANY).hours and not (granted or ANY).hours)
 
 
-def ignored_note(asked: Requirements | None, answered: Requirements | None) -> str | None:
+def ignored_note(requested: Requirements | None, granted: Requirements | None) -> str | None:
     """Return a warning if an older version ignored some of the request's requirements, otherwise None."""
-    if lacks_hours(asked, answered):
+    if lacks_hours(requested, granted):
         return FOR_WHOLE_WEEK
-    return NOT_LOOKED_AT if asked is not None and answered is None else None
+    return NOT_LOOKED_AT if requested is not None and granted is None else None

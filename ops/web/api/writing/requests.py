@@ -89,18 +89,18 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
     transaction_id = valid_name("id", parameters.id)
     if not body.classrooms and not body.labs:
         raise bad_field("classrooms", "request at least one classroom or lab")
-    asked = ProgramRequest(
+    request = ProgramRequest(
         valid_name("program", body.program), body.classrooms, body.labs, api.term(body.term), transaction_id,
         body.partial, _requirements(body),
     )  # fmt: skip
     if body.hold:
-        return await _hold(call, faculty_id, asked)
+        return await _hold(call, faculty_id, request)
     if _awaits_answer(api, faculty_id, transaction_id):  # the faculty would accept the hold on the program's behalf
         raise ApiError(409, "this id was already used with hold; send an answer instead", code=CONFLICT)
     record = partial(call.record, "asked for rooms", faculty=faculty_id, transaction=transaction_id)
-    res = definite(await api.commands.ask(faculty_id, asked, record))
+    res = definite(await api.commands.ask(faculty_id, request, record))
     if res.status == ACCEPTED:
-        res = res._replace(reason=ignored_note(asked.fit, res.fit))
+        res = res._replace(reason=ignored_note(request.fit, res.fit))
     return await _result(api, faculty_id, res)
 
 
@@ -124,13 +124,15 @@ async def release_rooms(call: Call, parameters: ReleaseParameters) -> RequestRes
     """
     faculty_id, transaction_id = _faculty(call.api, parameters), composed(parameters.id)
     faculty = principals.faculty(faculty_id)
-    speaker = faculty if call.person.may_be(faculty) else operator_of(call.person) or faculty
-    call.require(speaker)
-    if parameters.reason is None and speaker != faculty:
+    principal = faculty if call.person.may_be(faculty) else operator_of(call.person) or faculty
+    call.require(principal)
+    if parameters.reason is None and principal != faculty:
         raise bad_field("reason", "an operator must give a reason")
     reason = "" if parameters.reason is None else valid_name("reason", parameters.reason)
     record = partial(call.record, "released rooms", transaction=transaction_id, reason=reason)
-    res = definite(await call.api.commands.settle(speaker, ReleaseRequest(transaction_id, faculty_id, reason), record))
+    res = definite(
+        await call.api.commands.settle(principal, ReleaseRequest(transaction_id, faculty_id, reason), record)
+    )
     assert isinstance(res, Res), "a release is answered with a result"
     return await _result(call.api, faculty_id, res)
 
@@ -144,12 +146,12 @@ def _faculty(api: ApiContext, parameters: RequestPath) -> int:
 def _requirements(body: RoomRequest) -> Requirements | None:
     if body.weeks and not body.hours:
         raise bad_field("weeks", "weeks need hours")
-    fit = Requirements(
+    requirements = Requirements(
         body.seats, valid_names("needs", body.needs), valid_names("wishes", body.wishes),
         parse_hours("hours", body.hours) or (), valid_name("group", body.group) if body.group else "",
         parse_weeks("weeks", body.weeks) or 0,
     )  # fmt: skip
-    return None if fit == ANY else fit
+    return None if requirements == ANY else requirements
 
 
 def _awaits_answer(api: ApiContext, faculty_id: int, transaction_id: str) -> bool:
@@ -162,12 +164,12 @@ def _awaits_answer(api: ApiContext, faculty_id: int, transaction_id: str) -> boo
     )  # fmt: skip
 
 
-async def _hold(call: Call, faculty_id: int, asked: ProgramRequest) -> RequestResult:
+async def _hold(call: Call, faculty_id: int, request: ProgramRequest) -> RequestResult:
     api = call.api
-    if (program_id := known_program_id(api.history, faculty_id, asked.program)) is None:
-        detail = f"{asked.program} has never asked for rooms; send its first request without hold"
+    if (program_id := known_program_id(api.history, faculty_id, request.program)) is None:
+        detail = f"{request.program} has never asked for rooms; send its first request without hold"
         raise ApiError(409, detail, field="hold")
-    reserve = hold_request(api.config, faculty_id, program_id, asked)
+    reserve = hold_request(api.config, faculty_id, program_id, request)
     record = partial(call.record, "had rooms held", faculty=faculty_id, transaction=reserve.transaction_id)
     reply = await api.commands.decide(faculty_id, reserve, record)
     if not isinstance(reply, Proposal):
@@ -175,13 +177,17 @@ async def _hold(call: Call, faculty_id: int, asked: ProgramRequest) -> RequestRe
     if await wait_for_number(api.follower, faculty_id, reply.transaction_id, held=True) is None:
         raise not_readable()
     rooms, until = [*reply.classrooms, *reply.mobile, *reply.labs], utc(reply.deadline_us)
-    return RequestResult(reply.transaction_id, "HELD", None, ignored_note(asked.fit, reply.fit), rooms, None, until)
+    return RequestResult(reply.transaction_id, "HELD", None, ignored_note(request.fit, reply.fit), rooms, None, until)
 
 
 async def _result(api: ApiContext, faculty_id: int, res: Res) -> RequestResult:
     await wait_until_readable(api, res.receipt.seq if res.receipt else 0)
-    stories = [story for story in api.follower.requests.with_id(res.transaction_id) if story.faculty_id == faculty_id]
-    if res.status == ACCEPTED and stories and stories[-1].result == store.RELEASED:
+    lifecycles = [
+        lifecycle
+        for lifecycle in api.follower.requests.with_id(res.transaction_id)
+        if lifecycle.faculty_id == faculty_id
+    ]
+    if res.status == ACCEPTED and lifecycles and lifecycles[-1].result == store.RELEASED:
         # The servers repeat the first result, which names rooms that others may have by now.
         return RequestResult(res.transaction_id, "CANCELED", RELEASED, "the rooms were released", [], None, None)
     status, rooms = cast(_Status, res.status), list(rooms_now(res))

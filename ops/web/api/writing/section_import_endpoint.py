@@ -45,16 +45,16 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
     api, resolver = call.api, FacultyResolver(call.api.config.faculty_names())
     if not own_faculties(api.config, call.person):
         raise forbidden(f"the token {call.token.name} does not act for the programs of any faculty (program:F/*)")
-    named = (resolver.number(cell_text(faculty)) for faculty in {row.faculty for row in body.sections})
-    faculty_ids = {faculty_id for faculty_id in named if faculty_id is not None}
+    numbers = (resolver.number(cell_text(faculty)) for faculty in {row.faculty for row in body.sections})
+    faculty_ids = {faculty_id for faculty_id in numbers if faculty_id is not None}
     for faculty_id in sorted(faculty_ids):
         call.require(principals.program(faculty_id))
     term = api.term(parameters.term)
     if term in api.history.terms and api.history.terms[term].closed_seq is not None:
         raise ApiError(409, f"the term {term} is closed", code=TERM_CLOSED, field="term")
     key = sha256(msgspec.json.encode((call.token.hash, parameters, body))).digest()
-    wanted = SectionImport(call, term, body.sections, faculty_ids, parameters.keep, parameters.plan)
-    return await api.service(RunningImports).result(key, wanted)
+    job = SectionImport(call, term, body.sections, faculty_ids, parameters.keep, parameters.plan)
+    return await api.service(RunningImports).result(key, job)
 
 
 class RunningImports:
@@ -64,9 +64,9 @@ class RunningImports:
         self._imports: dict[bytes, tuple[SectionImport, asyncio.Task[ImportResult | ApiError]]] = {}
         self._term_locks = defaultdict[str, asyncio.Lock](asyncio.Lock)
 
-    async def result(self, key: bytes, wanted: SectionImport) -> ImportResult:
+    async def result(self, key: bytes, job: SectionImport) -> ImportResult:
         """Start an import unless one with this key exists, and wait for it. Raises ApiError."""
-        task = self._imports[key][1] if key in self._imports else self._start(key, wanted)
+        task = self._imports[key][1] if key in self._imports else self._start(key, job)
         await asyncio.wait([task], timeout=WAIT_S)
         if not task.done():
             raise unavailable("the import is still running")
@@ -75,31 +75,35 @@ class RunningImports:
             raise result
         return result
 
-    def _start(self, key: bytes, wanted: SectionImport) -> asyncio.Task[ImportResult | ApiError]:
+    def _start(self, key: bytes, job: SectionImport) -> asyncio.Task[ImportResult | ApiError]:
         if sum(not task.done() for _, task in self._imports.values()) >= IMPORTS_MAX:
             raise unavailable(f"{IMPORTS_MAX} other imports are running")
-        task = asyncio.create_task(self._run(wanted))
+        task = asyncio.create_task(self._run(job))
         task.add_done_callback(lambda _: self._expire_later(key, weakref.ref(task)))
-        self._imports[key] = wanted, task
+        self._imports[key] = job, task
         return task
 
-    async def _run(self, wanted: SectionImport) -> ImportResult | ApiError:
+    async def _run(self, job: SectionImport) -> ImportResult | ApiError:
         try:
-            if wanted.is_preview:
-                return await wanted.run()
+            if job.is_preview:
+                return await job.run()
             # Two versions of a row that are planned at the same time would both count as new, and get two rooms.
-            async with self._term_locks[wanted.term]:
+            async with self._term_locks[job.term]:
                 try:
-                    return await wanted.run()
+                    return await job.run()
                 finally:
-                    self._forget_outdated(wanted)
+                    self._forget_outdated(job)
         except ApiError as error:
             return error
 
-    def _forget_outdated(self, newer: SectionImport) -> None:
+    def _forget_outdated(self, newer_job: SectionImport) -> None:
         """Drop the unfetched results that an import may have changed, so that sending their lists again applies."""
-        for key, (older, task) in list(self._imports.items()):
-            if task.done() and older.term == newer.term and not set(older.faculty_ids).isdisjoint(newer.faculty_ids):
+        for key, (older_job, task) in list(self._imports.items()):
+            if (
+                task.done()
+                and older_job.term == newer_job.term
+                and not set(older_job.faculty_ids).isdisjoint(newer_job.faculty_ids)
+            ):
                 del self._imports[key]
 
     def _expire_later(self, key: bytes, task: weakref.ref[asyncio.Task[ImportResult | ApiError]]) -> None:

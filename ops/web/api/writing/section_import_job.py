@@ -43,23 +43,28 @@ class SectionImport(NamedTuple):
         """Return every row's final result. Raises ApiError; after a 503, running it again continues the import."""
         api = self.call.api
         faculties, details = api.config.faculty_names(), term_details(api.history, api.config, self.term)
-        parsed = await run_in_threadpool(parse_list, self.rows, self.term, faculties, details)
+        parsed_list = await run_in_threadpool(parse_list, self.rows, self.term, faculties, details)
         previews: list[ListPreview] = []
         results: Mapping[str, Res] = {}
-        if parsed.found.requests:
+        if parsed_list.parsed_file.requests:
             by_faculty = operator_of(self.call.person) is None
             options = ImportOptions(again=True, replaces=not self.keeps, by_faculty=by_faculty)
-            job = ImportJob("", self.term, parsed.found, options)
+            job = ImportJob("", self.term, parsed_list.parsed_file, options)
             previews.append(await self._plan(job))
-            if (exceeded := job.exceeded) is not None:
-                detail = f"{exceeded.requests} of the requests would exceed a limit: {exceeded.reason}"
-                raise ApiError(409, detail, code=LIMIT_REACHED, field=f"sections[{exceeded.line - 1}]")
+            if (limit := job.exceeded) is not None:
+                detail = f"{limit.requests} of the requests would exceed a limit: {limit.reason}"
+                raise ApiError(409, detail, code=LIMIT_REACHED, field=f"sections[{limit.line - 1}]")
             if not self.is_preview:
                 results = await self._send(job, previews)
-        allocated = PlacementQuery(api.history, self.term).sections if self.term in api.history.terms else ()
-        unclear, planned = [self.rows[index] for index in parsed.unclear], previews[-1].rows if previews else ()
-        missing = missing_sections(allocated, self.faculty_ids, unclear, planned, FacultyResolver(faculties))
-        return import_result(self.rows, parsed, previews, results, missing)
+        allocated_sections = PlacementQuery(api.history, self.term).sections if self.term in api.history.terms else ()
+        unclear_rows, preview_rows = (
+            [self.rows[index] for index in parsed_list.unclear],
+            previews[-1].rows if previews else (),
+        )
+        missing = missing_sections(
+            allocated_sections, self.faculty_ids, unclear_rows, preview_rows, FacultyResolver(faculties)
+        )
+        return import_result(self.rows, parsed_list, previews, results, missing)
 
     async def _plan(self, job: ImportJob) -> ListPreview:
         await job.refresh(self.call.api.config)
@@ -67,7 +72,8 @@ class SectionImport(NamedTuple):
             raise unavailable("the web server could not plan the list")
         call = self.call.revalidated()  # the import may have waited for its turn
         if not self.is_preview:
-            for faculty_id in {wish.faculty_id for wish in job.wishes}:  # a cross-listed request may be another's
+            # A cross-listed request may belong to another faculty.
+            for faculty_id in {request.faculty_id for request in job.requests}:
                 call.require(principals.program(faculty_id))
             if job.preview.changed and not may_replace(call.person, job.preview):
                 raise forbidden(
@@ -79,28 +85,28 @@ class SectionImport(NamedTuple):
     async def _send(self, job: ImportJob, previews: list[ListPreview]) -> Mapping[str, Res]:
         """Send the planned requests until all have a final result, and add any further plan to `previews`."""
         api, operator = self.call.api, operator_of(self.call.person)
-        self.call.record("sent a list of requests", term=self.term, requests=len(job.wishes))
+        self.call.record("sent a list of requests", term=self.term, requests=len(job.requests))
         target = ImportTarget(api.config, ClusterOptions(api.directory), self.term)
-        sent = BulkSubmission(job.wishes, target, job.preview, operator=operator)
+        submission = BulkSubmission(job.requests, target, job.preview, operator=operator)
         while True:
-            left = len(sent.left)
+            unresolved_count = len(submission.unresolved)
             try:
-                await run_in_threadpool(sent.send, stops_on_signals=False)
+                await run_in_threadpool(submission.send, stops_on_signals=False)
             except CommandExit as error:
                 raise unavailable(str(error).removesuffix(": run the same command again")) from None
-            await wait_until_readable(api, sent.last_seq)
-            if sent.takes_whole_week:
+            await wait_until_readable(api, submission.last_seq)
+            if submission.takes_whole_week:
                 raise ApiError(500, FOR_WHOLE_WEEK.removeprefix("note: "), code=FAILED)
-            if not sent.is_halted and not sent.left:
-                return _final(sent.results)
-            causes = [cause_of(api.history, mismatch) for mismatch in sent.others]
-            options = prepare_replan(sent, causes, len(previews), replaces=not self.keeps, is_unattended=True)
+            if not submission.is_halted and not submission.unresolved:
+                return _final(submission.results)
+            causes = [cause_of(api.history, mismatch) for mismatch in submission.mismatches]
+            options = prepare_replan(submission, causes, len(previews), replaces=not self.keeps, is_unattended=True)
             if options is not None:
-                job.options, job.sending = options, sent
+                job.options, job.submission = options, submission
                 previews.append(await self._plan(job))
-                sent.follow(previews[-1])
-            elif len(sent.left) >= left:  # otherwise a failover only interrupted the list
-                raise unavailable(f"{len(sent.left)} of the requests have no result yet")
+                submission.follow(previews[-1])
+            elif len(submission.unresolved) >= unresolved_count:  # otherwise a failover only interrupted the list
+                raise unavailable(f"{len(submission.unresolved)} of the requests have no result yet")
 
 
 def _final(results: Mapping[str, Res]) -> Mapping[str, Res]:

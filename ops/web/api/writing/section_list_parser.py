@@ -48,12 +48,12 @@ class SectionList(Input):
 class ParsedList(NamedTuple):
     """The requests of a section list. The mappings are by row index.
 
-    - `request_of`: the index of a row's request in `found.requests`
+    - `request_of`: the index of a row's request in `parsed_file.requests`
     - `unclear`: why a row has no request
     - `notes`: warnings about a row
     """
 
-    found: RequestImport
+    parsed_file: RequestImport
     request_of: Mapping[int, int]
     unclear: Mapping[int, str]
     notes: Mapping[int, Sequence[str]]
@@ -68,28 +68,31 @@ def cell_text(value: object) -> str:
 def parse_list(rows: Sequence[Section], term: str, faculties: Mapping[int, str], details: TermDetails) -> ParsedList:
     """Read the rows like `request --file --columns … --cross-listed`."""
     try:
-        found = _read(rows, term, faculties, details)
-    except InvalidImportFile as invalid:
+        parsed_file = _read(rows, term, faculties, details)
+    except InvalidImportFile as error:
         # No row is usable, and the reader's message is about a file's columns.
-        code = "no_program" if invalid.diagnostic.code == "nothing" else "no_hours_there"
+        code = "no_program" if error.diagnostic.code == "nothing" else "no_hours_there"
         reasons = (_text(Diagnostic(code if _has_times(row) else "no_hours")) for row in rows)
         return ParsedList(RequestImport((), (), (), ()), {}, dict(enumerate(reasons)), {})
     request_of = {
         source.line - 1: index
-        for index, wish in enumerate(found.requests) for source in found.source_rows[wish.transaction_id]
-    }  # fmt: skip
-    unclear = {one.row.line - 1: "; ".join(map(_text, one.why)) for one in found.left_out}
+        for index, request in enumerate(parsed_file.requests)
+        for source in parsed_file.source_rows[request.transaction_id]
+    }
+    problems = {
+        skipped_row.row.line - 1: "; ".join(map(_text, skipped_row.why)) for skipped_row in parsed_file.left_out
+    }
     notes = defaultdict[int, list[str]](list)
-    for note in found.notes:
+    for note in parsed_file.notes:
         for line in note.lines:
             if note.code in _SKIPPED:
-                unclear[line - 1] = _text(note)
+                problems[line - 1] = _text(note)
             elif note.code in WARNINGS:
                 notes[line - 1].append(_text(note))
     for index in range(len(rows)):
         if index not in request_of:  # the reader lists only the first row of a section that it excludes as a whole
-            unclear.setdefault(index, _text(Diagnostic("unclear_group")))
-    return ParsedList(found, request_of, unclear, notes)
+            problems.setdefault(index, _text(Diagnostic("unclear_group")))
+    return ParsedList(parsed_file, request_of, problems, notes)
 
 
 def _read(rows: Sequence[Section], term: str, faculties: Mapping[int, str], details: TermDetails) -> RequestImport:
@@ -100,8 +103,8 @@ def _read(rows: Sequence[Section], term: str, faculties: Mapping[int, str], deta
         for line, row in enumerate(rows, 1)
     ]
     source, columns = DecodedFile([Table(table, len(table))]), ",".join((*_FIELDS, "-"))
-    found = read_requests(source, term, faculties, columns=columns, details=details)
-    return found.with_combined(found.combinable)
+    parsed_file = read_requests(source, term, faculties, columns=columns, details=details)
+    return parsed_file.with_combined(parsed_file.combinable)
 
 
 def _has_times(row: Section) -> bool:

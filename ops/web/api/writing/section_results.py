@@ -57,7 +57,7 @@ class ImportResult(msgspec.Struct):
 
 
 def import_result(
-    rows: Sequence[Section], parsed: ParsedList, previews: Sequence[ListPreview], results: Mapping[str, Res],
+    rows: Sequence[Section], parsed_list: ParsedList, previews: Sequence[ListPreview], results: Mapping[str, Res],
     missing: list[MissingSection],
 ) -> ImportResult:  # fmt: skip
     """Return each row's entry in `results` or, if it was not sent, its previewed result.
@@ -66,68 +66,79 @@ def import_result(
     """
     entries = []
     for index, row in enumerate(rows):
-        if (request := parsed.request_of.get(index)) is None:
-            entries.append(SectionResult(row.id, "UNCLEAR", None, [], parsed.unclear[index], None, []))
+        if (request := parsed_list.request_of.get(index)) is None:
+            entries.append(SectionResult(row.id, "UNCLEAR", None, [], parsed_list.unclear[index], None, []))
             continue
-        calendar, planned = previews[-1].calendar, previews[-1].rows[request]
-        res = results.get(planned.wish.transaction_id) or res_of(planned.result, None)
-        notes = [*parsed.notes.get(index, ()), *_notes(previews[0].rows[request], calendar)]
-        entries.append(_entry(row, planned, res, notes, calendar))
+        calendar, preview_row = previews[-1].calendar, previews[-1].rows[request]
+        res = results.get(preview_row.wish.transaction_id) or res_of(preview_row.result, None)
+        notes = [*parsed_list.notes.get(index, ()), *_notes(previews[0].rows[request], calendar)]
+        entries.append(_entry(row, preview_row, res, notes, calendar))
     return ImportResult(dict(Counter(entry.status for entry in entries)), missing, entries)
 
 
 def _entry(
-    row: Section, planned: PreviewRow, res: Res, notes: list[str], calendar: TermCalendar | None
+    row: Section, preview_row: PreviewRow, res: Res, notes: list[str], calendar: TermCalendar | None
 ) -> SectionResult:
     say, status = texts_of("en"), cast(_Status, res.status)
-    if planned.is_refused:
-        rooms = list(dict.fromkeys(room for old in planned.former for room in old.rooms))
-        reason = change_in_words(planned, calendar, say)
-        return SectionResult(row.id, status, planned.former[0].transaction_id, rooms, reason, None, notes)
-    if planned.is_released and status == ACCEPTED:
+    if preview_row.is_refused:
+        rooms = list(dict.fromkeys(room for allocation in preview_row.former for room in allocation.rooms))
+        reason = change_in_words(preview_row, calendar, say)
+        return SectionResult(row.id, status, preview_row.former[0].transaction_id, rooms, reason, None, notes)
+    if preview_row.is_released and status == ACCEPTED:
         return SectionResult(row.id, "CANCELED", res.transaction_id, [], say("plan.causes.released"), None, notes)
     rooms = list(rooms_now(res))
     return SectionResult(row.id, status, res.transaction_id, rooms, reason_of(res), receipt_of(res.receipt), notes)
 
 
-def _notes(planned: PreviewRow, calendar: TermCalendar | None) -> Iterator[str]:
-    yield from (str(Diagnostic("gone", (label,))) for label in planned.gone)
-    if planned.has_other_features:
+def _notes(preview_row: PreviewRow, calendar: TermCalendar | None) -> Iterator[str]:
+    yield from (str(Diagnostic("gone", (label,))) for label in preview_row.gone)
+    if preview_row.has_other_features:
         yield str(Diagnostic("other_features"))
-    if planned.too_small:
-        yield change_in_words(planned, calendar, texts_of("en"))
+    if preview_row.too_small:
+        yield change_in_words(preview_row, calendar, texts_of("en"))
 
 
 def missing_sections(
-    allocated: Sequence[PlacedSection], faculty_ids: Collection[int], unclear: Sequence[Section],
-    planned: Sequence[PreviewRow], faculties: FacultyResolver,
+    allocated_sections: Sequence[PlacedSection], faculty_ids: Collection[int], unclear_rows: Sequence[Section],
+    preview_rows: Sequence[PreviewRow], faculties: FacultyResolver,
 ) -> list[MissingSection]:  # fmt: skip
     """Return the sections of these faculties that no row names.
 
     A script may release them, so an unclear row protects every section that it could mean. Requests without meeting
     times are not sections.
     """
-    listed = {(row.wish.faculty_id, name) for row in planned for name in names_of(row.wish.program, row.wish.fit)}
-    any_faculty = {name for _, name in listed}
-    served = {row.wish.key for row in planned}
-    served |= {(old.faculty_id, old.transaction_id) for row in planned for old in row.former}
-    doubtful = {
+    listed_names = {
+        (row.wish.faculty_id, name) for row in preview_rows for name in names_of(row.wish.program, row.wish.fit)
+    }
+    all_names = {name for _, name in listed_names}
+    listed_ids = {row.wish.key for row in preview_rows}
+    listed_ids |= {
+        (allocation.faculty_id, allocation.transaction_id) for row in preview_rows for allocation in row.former
+    }
+    unclear_names = {
         (faculties.number(cell_text(row.faculty)), name_key(cell_text(f"{row.program} {cell_text(row.group)}")))
-        for row in unclear
+        for row in unclear_rows
     }
 
     def is_listed(section: PlacedSection, name: str) -> bool:
         if section.fit.also:  # the other names may be those of other faculties
-            return name in any_faculty or any((one, name_key(name)) in doubtful for one in (None, *faculties.names))
+            return name in all_names or any((one, name_key(name)) in unclear_names for one in (None, *faculties.names))
         key = name_key(name)
-        return (section.faculty_id, name) in listed or not doubtful.isdisjoint({(None, key), (section.faculty_id, key)})
+        return (section.faculty_id, name) in listed_names or not unclear_names.isdisjoint(
+            {(None, key), (section.faculty_id, key)}
+        )
 
     return [
         MissingSection(
-            one.faculty_id, one.transaction_id, one.program, one.fit.group or None,
-            list(dict.fromkeys(room for room, _ in one.placements)),
+            section.faculty_id,
+            section.transaction_id,
+            section.program,
+            section.fit.group or None,
+            list(dict.fromkeys(room for room, _ in section.placements)),
         )
-        for one in allocated
-        if one.faculty_id in faculty_ids and one.fit.hours and (one.faculty_id, one.transaction_id) not in served
-        and not any(is_listed(one, name) for name in one.names)
-    ]  # fmt: skip
+        for section in allocated_sections
+        if section.faculty_id in faculty_ids
+        and section.fit.hours
+        and (section.faculty_id, section.transaction_id) not in listed_ids
+        and not any(is_listed(section, name) for name in section.names)
+    ]

@@ -62,17 +62,17 @@ class FileStore:
             partial = self._folder / "upload.part"
             partial.write_bytes(description + b"\n" + file.data)
             partial.replace(self._folder / key)
-            others = [one for one in self.files() if one.key != key]
-            surplus = [one for one in others if one.term == term][FILES_PER_TERM_MAX - 1 :]
-            surplus += [one for one in others if one not in surplus][FILES_MAX - 1 :]
-            for one in surplus:
-                (self._folder / one.key).unlink(missing_ok=True)
+            other_files = [stored_file for stored_file in self.files() if stored_file.key != key]
+            surplus = [stored_file for stored_file in other_files if stored_file.term == term][FILES_PER_TERM_MAX - 1 :]
+            surplus += [stored_file for stored_file in other_files if stored_file not in surplus][FILES_MAX - 1 :]
+            for stored_file in surplus:
+                (self._folder / stored_file.key).unlink(missing_ok=True)
         return key
 
     def files(self) -> list[StoredFile]:
         """Return the readable files, newest first."""
-        found = (self._read(path.name, with_data=False) for path in self._folder.glob("*"))
-        return sorted((one[0] for one in found if one), key=lambda file: -file.stored_us)
+        entries = (self._read(path.name, with_data=False) for path in self._folder.glob("*"))
+        return sorted((entry[0] for entry in entries if entry), key=lambda file: -file.stored_us)
 
     def load(self, key: str) -> tuple[StoredFile, ImportFile] | None:
         """Return a stored file, or None if it is missing or damaged."""

@@ -20,7 +20,7 @@ from nodes.rooms import principals
 from nodes.rooms.catalog_file import rooms_of
 from ops.log.reader import furthest, logs_here, place_of, read_committed
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
-from ops.rooms.services.bulk_submit import BulkSubmission, rehearsed
+from ops.rooms.services.bulk_submit import BulkSubmission, preview_import
 from ops.rooms.services.import_limits import ExceededLimit, exceeded_limit
 from ops.terminal.exit_codes import CommandExit
 from ops.web.authentication import SignedInUser
@@ -56,22 +56,22 @@ class ImportJob:
     - `preview`: the latest finished preview; None if no local log is readable
     - `version`: the number of previews started, with which a form names the preview that the user saw
     - `planning`: set while a preview is being computed
-    - `separate`: the file as it was read, while the user has chosen to combine its cross-listed sections
-    - `sending`: set once sending has started
-    - `trouble`: the error that stopped the sending
+    - `uncombined_file`: the file as it was read, while its cross-listed sections are combined
+    - `submission`: set once sending has started
+    - `error`: the error that stopped the sending
     - `file`: the uploaded file, until it is stored for download as `stored_key` or storing fails with `store_error`
     """
 
     name: str
     term: str
-    found: RequestImport
+    parsed_file: RequestImport
     options: ImportOptions = field(default_factory=lambda: ImportOptions(again=True, replaces=None))
     preview: ListPreview | None = None
     version: int = 0
     planning: PlanningProgress | None = None
-    separate: RequestImport | None = None
-    sending: BulkSubmission | None = None
-    trouble: str | None = None
+    uncombined_file: RequestImport | None = None
+    submission: BulkSubmission | None = None
+    error: str | None = None
     review: FileReview | None = None
     unknown: UnknownFaculties | None = None
     file: ImportFile | None = None
@@ -80,45 +80,47 @@ class ImportJob:
     _previewed: threading.Event = field(default_factory=threading.Event)
 
     @property
-    def trials(self) -> Sequence[PreviewRow] | None:
+    def preview_rows(self) -> Sequence[PreviewRow] | None:
         """The previewed result of each request."""
         return None if self.preview is None else self.preview.rows
 
     @property
-    def wishes(self) -> Sequence[ImportedRequest]:
+    def requests(self) -> Sequence[ImportedRequest]:
         """The requests in file order."""
-        return self.found.requests if self.preview is None else self.preview.wishes
+        return self.parsed_file.requests if self.preview is None else self.preview.wishes
 
     @property
     def is_sending(self) -> bool:
         """Whether sending has begun and has neither finished nor stopped."""
-        if self.sending is None or self.sending.is_halted or self.trouble:
+        if self.submission is None or self.submission.is_halted or self.error:
             return False
-        return len(self.sending.results) < len(self.found.requests)
+        return len(self.submission.results) < len(self.parsed_file.requests)
 
     def combine_cross_listed(self, combines: bool) -> None:
         """Combine the file's cross-listed sections, or separate them again. Refresh the preview afterwards."""
-        found = self.separate or self.found
-        self.found, self.separate = (found.with_combined(found.combinable), found) if combines else (found, None)
+        parsed_file = self.uncombined_file or self.parsed_file
+        self.parsed_file, self.uncombined_file = (
+            (parsed_file.with_combined(parsed_file.combinable), parsed_file) if combines else (parsed_file, None)
+        )
 
     async def refresh(self, config: ClusterConfig, wait_s: float = PREVIEW_WAIT_S) -> None:
         """Plan and preview the requests in the background, and wait up to `wait_s` for the result.
 
         If sending has begun, the remaining requests keep their planned rooms where possible.
         """
-        earlier = None if self.sending is None else self.preview
+        earlier_preview = None if self.submission is None else self.preview
         self.version += 1
-        self.planning, self.sending, self.trouble = PlanningProgress(), None, None
+        self.planning, self.submission, self.error = PlanningProgress(), None, None
         self._previewed.clear()
         await run_in_threadpool(_preview_slots.acquire)
-        threading.Thread(target=self._follow_child, args=(config, earlier), daemon=True).start()
+        threading.Thread(target=self._follow_child, args=(config, earlier_preview), daemon=True).start()
         await self.wait_for_preview(wait_s)
 
     async def store_file(self, store: FileStore) -> None:
         """Store the uploaded file for download. A failure does not stop the import."""
         file, self.file = self.file, None
         if file is not None:
-            faculty_ids = {wish.faculty_id for wish in self.wishes}
+            faculty_ids = {request.faculty_id for request in self.requests}
             try:
                 self.stored_key = await run_in_threadpool(store.save, self.term, self.name, faculty_ids, file)
             except OSError as error:
@@ -129,11 +131,11 @@ class ImportJob:
         if self.planning is not None:
             await run_in_threadpool(self._previewed.wait, wait_s)
 
-    def _follow_child(self, config: ClusterConfig, earlier: ListPreview | None) -> None:
+    def _follow_child(self, config: ClusterConfig, earlier_preview: ListPreview | None) -> None:
         preview = child = None
         try:
-            wishes = self.found.requests if earlier is None else earlier.wishes
-            dry_run = partial(_dry_run, config, wishes, self.term, self.options, earlier)
+            requests = self.parsed_file.requests if earlier_preview is None else earlier_preview.wishes
+            dry_run = partial(_dry_run, config, requests, self.term, self.options, earlier_preview)
             child = SubprocessIterator(place_of(logs_here(config)), dry_run, afresh=True)
             while isinstance(item := next(child), PlanningProgress):
                 self.planning = item
@@ -150,41 +152,42 @@ class ImportJob:
     @property
     def exceeded(self) -> ExceededLimit | None:
         """The limit that the import would exceed. If there is one, nothing may be sent."""
-        return exceeded_limit(self.found.requests, self.trials)
+        return exceeded_limit(self.parsed_file.requests, self.preview_rows)
 
 
 def own_faculties(config: ClusterConfig, person: SignedInUser | None) -> dict[int, str]:
     """Return the names, by id, of the faculties for which the user may request rooms."""
     return {
-        faculty.id: faculty.name for faculty in config.faculties
+        faculty.id: faculty.name
+        for faculty in config.faculties
         if person and person.may_be(principals.program(faculty.id))
     }
 
 
 def may_replace(person: SignedInUser | None, preview: ListPreview) -> bool:
     """Return whether the user may change the existing requests of the changed rows."""
-    owners = {principals.faculty(old.faculty_id) for row in preview.rows for old in row.former}
+    owners = {principals.faculty(allocation.faculty_id) for row in preview.rows for allocation in row.former}
     return person is not None and (operator_of(person) is not None or all(map(person.may_be, owners)))
 
 
 def _dry_run(
     config: ClusterConfig,
-    wishes: Sequence[ImportedRequest],
+    requests: Sequence[ImportedRequest],
     term: str,
     options: ImportOptions,
-    earlier: ListPreview | None,
+    earlier_preview: ListPreview | None,
 ) -> Iterator[PlanningProgress | ListPreview]:
     """Yield the planner's progress at intervals, and finally the preview. Runs in a child process."""
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     state = read_committed(furthest(logs_here(config)), Fold([rooms_of(config)]))
-    latest = PlanningProgress()
+    progress = PlanningProgress()
 
     def record(phase: Phase, assigned: int) -> None:
-        nonlocal latest
-        latest = PlanningProgress(phase, assigned)
+        nonlocal progress
+        progress = PlanningProgress(phase, assigned)
 
     with ThreadPoolExecutor(1) as executor:
-        preview = executor.submit(rehearsed, state, wishes, config, term, options, record, earlier)
+        preview = executor.submit(preview_import, state, requests, config, term, options, record, earlier_preview)
         while not wait([preview], PROGRESS_INTERVAL_S).done:
-            yield latest
+            yield progress
     yield preview.result()

@@ -28,21 +28,21 @@ class UnknownFaculties:
         self,
         config: ClusterConfig,
         directory: Path,
-        found: RequestImport,
+        parsed_file: RequestImport,
         read: Callable[[Mapping[int, str]], RequestImport],
     ) -> None:
         self._config, self._cluster, self._read = config, ClusterOptions(directory), read
-        self._unknown = found.unknown_faculties
-        self.offer = offer_faculties(self._cluster, config, self._unknown)
+        self._unknown_names = parsed_file.unknown_faculties
+        self.offer = offer_faculties(self._cluster, config, self._unknown_names)
         self.error: str | None = None
 
     def __bool__(self) -> bool:
         return bool(self.offer.names or self.offer.typos)
 
-    def add(self, operator: Principal, confirmed: Collection[str]) -> Sequence[str] | None:
-        """Create the offered faculties and the `confirmed` typos. Return their names, or None on failure."""
+    def add(self, operator: Principal, confirmed_names: Collection[str]) -> Sequence[str] | None:
+        """Create the offered faculties and the `confirmed_names` typos. Return their names, or None on failure."""
         with _adding:
-            offer = offer_faculties(self._cluster, self._config, self._unknown, confirmed)
+            offer = offer_faculties(self._cluster, self._config, self._unknown_names, confirmed_names)
             self.error = None
             if offer.steps is not None:
                 self.offer = offer
@@ -58,5 +58,5 @@ class UnknownFaculties:
 
     def read_again(self) -> tuple[RequestImport, UnknownFaculties | None]:
         """Parse the file with the cluster's current faculties. Also return those that are still unknown."""
-        found = self._read(self._config.faculty_names())
-        return found, UnknownFaculties(self._config, self._cluster.directory, found, self._read) or None
+        parsed_file = self._read(self._config.faculty_names())
+        return parsed_file, UnknownFaculties(self._config, self._cluster.directory, parsed_file, self._read) or None

@@ -22,19 +22,19 @@ class Uploads(Generic[Upload]):
 
     def __init__(self, limit: int = UPLOADS_MAX) -> None:
         self._limit = limit
-        self._kept: OrderedDict[str, Upload] = OrderedDict()
+        self._uploads: OrderedDict[str, Upload] = OrderedDict()
 
     def keep(self, upload: Upload) -> str:
         """Store an upload and return its key."""
         key = secrets.token_urlsafe(12)
-        self._kept[key] = upload
-        if len(self._kept) > self._limit:
-            self._kept.popitem(last=False)
+        self._uploads[key] = upload
+        if len(self._uploads) > self._limit:
+            self._uploads.popitem(last=False)
         return key
 
     def get(self, key: str) -> Upload | None:
         """Return the upload with this key, or None if it is unknown or was evicted."""
-        return self._kept.get(key)
+        return self._uploads.get(key)
 
 
 class FileReview(NamedTuple):

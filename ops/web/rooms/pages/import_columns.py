@@ -65,8 +65,8 @@ class UploadedFile(NamedTuple):
     """An uploaded file and the choices with which it is read.
 
     columns: The columns that the user specified, or None to detect them.
-    shown: The field that the page preselects for each column.
-    is_detected: Whether `shown` was detected, rather than specified by the user or guessed after an error.
+    preselected_fields: The field that the page preselects for each column.
+    is_detected: Whether `preselected_fields` was detected, rather than specified by the user or guessed after an error.
     """
 
     name: str
@@ -74,7 +74,7 @@ class UploadedFile(NamedTuple):
     options: Mapping[str, str]
     columns: str | None = None
     sheets: Sequence[str] = ()
-    shown: Sequence[str] = ()
+    preselected_fields: Sequence[str] = ()
     is_detected: bool = False
 
 
@@ -106,28 +106,32 @@ class ColumnChooser:
             return None
         file = self._stored(request, str(form["guardado"]))
         sheets = list(map(str, form.getlist("hoja"))) or sheets_in(form)
-        if chosen := list(map(str, form.getlist("columna"))):
+        if chosen_fields := list(map(str, form.getlist("columna"))):
             # Unchanged columns are detected again, so that sheets may differ in their order of columns.
             is_other_sheet = bool(sheets and file.sheets) and file.sheets[0] not in sheets
-            is_detected = chosen == file.shown and (file.is_detected or is_other_sheet)
-            columns = None if is_detected else ",".join(chosen)
+            is_detected = chosen_fields == file.preselected_fields and (file.is_detected or is_other_sheet)
+            columns = None if is_detected else ",".join(chosen_fields)
         return UploadedFile(file.name, file.data, options, columns, sheets)
 
-    def review(self, file: UploadedFile, found: RoomImport | RequestImport) -> FileReview:
+    def review(self, file: UploadedFile, parsed_file: RoomImport | RequestImport) -> FileReview:
         """Keep a file that was read, and return what its preview shows about it."""
-        shown = column_list(found.columns).split(",")
-        key = self._files.keep(file._replace(sheets=found.sheets, shown=shown, is_detected=file.columns is None))
+        preselected_fields = column_list(parsed_file.columns).split(",")
+        key = self._files.keep(
+            file._replace(
+                sheets=parsed_file.sheets, preselected_fields=preselected_fields, is_detected=file.columns is None
+            )
+        )
         form = {**file.options, "guardado": key, "columnas": file.columns or "", "hojas": ALL_SHEETS}
         path = self._kind.path
-        return FileReview(path, f"{path}/{key}/columnas", found.notes, form if found.similar_sheets else {})
+        return FileReview(path, f"{path}/{key}/columnas", parsed_file.notes, form if parsed_file.similar_sheets else {})
 
-    async def after_error(self, request: Request, file: UploadedFile, invalid: InvalidImportFile) -> Response | None:
+    async def after_error(self, request: Request, file: UploadedFile, error: InvalidImportFile) -> Response | None:
         """Return the page with the error, or None if choosing columns or sheets cannot correct it."""
-        if invalid.columns is None:
+        if error.columns is None:
             return None
-        is_detected = invalid.diagnostic.code == "no_faculty" and file.columns is None
+        is_detected = error.diagnostic.code == "no_faculty" and file.columns is None
         return await self._page(
-            request, file._replace(shown=invalid.columns.split(","), is_detected=is_detected), invalid
+            request, file._replace(preselected_fields=error.columns.split(","), is_detected=is_detected), error
         )
 
     def _stored(self, request: Request, key: str) -> UploadedFile:
@@ -136,18 +140,18 @@ class ColumnChooser:
             raise HTTPException(404, texts_in(request)("lists.gone"))
         return file
 
-    async def _page(self, request: Request, file: UploadedFile, invalid: InvalidImportFile | None = None) -> Response:
+    async def _page(self, request: Request, file: UploadedFile, error: InvalidImportFile | None = None) -> Response:
         say = texts_in(request)
-        sheets = [invalid.diagnostic.sheet] if invalid and invalid.diagnostic.sheet and not file.sheets else file.sheets
+        sheets = [error.diagnostic.sheet] if error and error.diagnostic.sheet and not file.sheets else file.sheets
         outline = await run_in_threadpool(outline_of, file.data, self._kind.vocabularies, sheets)
-        shown = list(islice(chain(file.shown, repeat(IGNORED)), len(outline.columns)))
-        file = file._replace(sheets=outline.selected, shown=shown)
+        preselected_fields = list(islice(chain(file.preselected_fields, repeat(IGNORED)), len(outline.columns)))
+        file = file._replace(sheets=outline.selected, preselected_fields=preselected_fields)
         names = dict(say.table("lists.holds"))
         names |= {field: say(f"days.{day}") for field, day in zip(request_rows.WEEKDAYS, DAYS, strict=True)}
         return page(
-            request, "rooms/import_columns.html", 200 if invalid is None else 400,
+            request, "rooms/import_columns.html", 200 if error is None else 400,
             action=self._kind.path, key=self._files.keep(file), file=file, outline=outline,
             choices={IGNORED: say("lists.passed"), **{field: names[field] for field in self._kind.fields}},
-            faculties=self._faculties(request), error=invalid and f"{file.name}: {refused(invalid, say)}",
-            lacks_faculty=invalid is not None and invalid.diagnostic.code == "no_faculty",
+            faculties=self._faculties(request), error=error and f"{file.name}: {refused(error, say)}",
+            lacks_faculty=error is not None and error.diagnostic.code == "no_faculty",
         )  # fmt: skip

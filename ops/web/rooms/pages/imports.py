@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import date
 from functools import partial
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from starlette.concurrency import run_in_threadpool
 from starlette.exceptions import HTTPException
@@ -22,7 +22,7 @@ from starlette.routing import BaseRoute, Route
 from es.errors import EsError
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.columns import DAYS, FROM, HOURS, IGNORED, SEATS, UNTIL, Column
-from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
+from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.request_rows import DATES, GROUP, PREFERENCES, PROGRAM, WEEKDAYS, WEEKS
 from nodes.imports.requests import read_requests
 from nodes.imports.sections import SkippedRow
@@ -46,6 +46,7 @@ from ops.text.import_plans import (
     could_moves_help,
     full_slots_in_words,
     gain_of_ignoring_order,
+    import_notes,
     other_times_in_words,
     outcome_in_words,
     quality_in_words,
@@ -84,6 +85,15 @@ PATH: Final = "/pedir/lista"
 PLANNING_PATIENCE_S: Final = 1.5
 """How long a request waits for a plan before the page shows the planner's progress instead."""
 
+_COLUMN_FIELDS: Final = {
+    "program": (PROGRAM, GROUP),
+    "seats": (SEATS,),
+    "wishes": (PREFERENCES,),
+    "hours": (DAYS, HOURS, FROM, UNTIL, *WEEKDAYS, WEEKS, DATES),
+    "passed": (IGNORED,),
+}
+"""The fields of the file that each column of the section table is read from."""
+
 
 class SectionRow(NamedTuple):
     """A table row for one course section.
@@ -118,7 +128,7 @@ def left_out_row(row: SkippedRow, say: Translations) -> SectionRow:
 
 
 def section_row(
-    wish: ImportedRequest,
+    imported_request: ImportedRequest,
     typed: str,
     result: Result | Res | None,
     rooms: Collection[str],
@@ -132,285 +142,346 @@ def section_row(
 
     `rooms` holds all room ids, to distinguish preferences for a specific room from those for a feature or building.
     """
-    fit = wish.fit or ANY
+    requirements = imported_request.fit or ANY
     gets = why = instead = None
     if result is not None and result.status == ACCEPTED:
-        given = rooms_now(result)
-        gets, wished = shortened(given) or say("wishes.nothing"), [room for room in fit.wishes if room in rooms]
-        if wished:
-            instead = "" if set(wished) & set(given) else ", ".join(wished)
+        granted_rooms = rooms_now(result)
+        gets, preferred_rooms = (
+            shortened(granted_rooms) or say("wishes.nothing"),
+            [room for room in requirements.wishes if room in rooms],
+        )
+        if preferred_rooms:
+            instead = "" if set(preferred_rooms) & set(granted_rooms) else ", ".join(preferred_rooms)
     elif result is not None and result.status == DENIED:
-        why = say("sections.nothing", count=fit.seats)
+        why = say("sections.nothing", count=requirements.seats)
     elif result is not None:
         why = localization.in_words(result.reason, say)
     return SectionRow(
-        wish.line, wish.program, fit.group, fit.seats or "", typed,
-        unbroken(requested_in_words(fit.times, calendar, say)), gets, why, instead, is_known, request, also=fit.also,
+        line=imported_request.line, program=imported_request.program, group=requirements.group,
+        seats=requirements.seats or "", typed=typed,
+        understood=unbroken(requested_in_words(requirements.times, calendar, say)), gets=gets, why=why,
+        instead=instead, is_known=is_known, request=request, also=requirements.also,
     )  # fmt: skip
 
 
-def in_parts(rows: Sequence[SectionRow]) -> Mapping[str, Sequence[SectionRow]]:
+def group_by_result(rows: Sequence[SectionRow]) -> Mapping[str, Sequence[SectionRow]]:
     """Group rows by result, most urgent first: refused, pending, allocated."""
     parts: dict[str, list[SectionRow]] = {"refused": [], "nothing": [], "open": [], "given": []}
     for row in rows:
         parts["refused" if row.is_refused else "nothing" if row.why else "given" if row.gets else "open"].append(row)
-    return {part: found for part, found in parts.items() if found}
+    return {part: part_rows for part, part_rows in parts.items() if part_rows}
 
 
-def titles(columns: Sequence[Column], *holds: str) -> str:
+def titles(columns: Sequence[Column], *fields: str) -> str:
     """Return the titles of the columns that hold any of the given fields, separated by commas."""
-    return ", ".join(column.title for column in columns if column.field in holds and column.title)
+    return ", ".join(column.title for column in columns if column.field in fields and column.title)
 
 
 def section_rows(
-    listed: ImportJob, follower: LogFollower, rooms: Collection[str], say: Translations
+    job: ImportJob, follower: LogFollower, rooms: Collection[str], say: Translations
 ) -> Iterator[SectionRow]:
     """Yield the table rows, with previewed results before sending and actual results afterwards."""
-    found, sending = listed.found, listed.sending
-    trials: Sequence[PreviewRow | None] = listed.trials or [None] * len(listed.wishes)
-    unassigned = listed.preview.unassigned if listed.preview else {}
-    calendar = listed.preview.calendar if listed.preview else None
-    numbers = follower.requests.with_ids(wish.transaction_id for wish in listed.wishes)
-    for index, (asked, wish, trial) in enumerate(zip(found.requests, listed.wishes, trials, strict=True)):
-        result: Result | Res | None = trial.result if trial and not sending else None
-        is_known = trial is not None and trial.is_known and not sending
-        if sending:
-            result = sending.results.get(wish.transaction_id)
-        number = numbers.get((wish.faculty_id, wish.transaction_id)) if is_known or sending else None
-        typed = found.typed[asked.transaction_id]
-        row = section_row(wish, typed, result, rooms, say, is_known=is_known, request=number, calendar=calendar)
-        if trial and not trial.has_room and result is not None and result.status == trial.result.status:
-            why = unassigned.get(index)
-            other_times = [unbroken(text) for text in other_times_in_words(why, say, calendar)]
-            row = row._replace(why=cause_in_words(trial, why, say) or row.why, other_times=other_times)
-        if trial and trial.is_refused:
-            row = row._replace(why=unbroken(change_in_words(trial, calendar, say)), is_refused=True)
-        elif trial and trial.too_small:
+    shortages = job.preview.unassigned if job.preview else {}
+    calendar = job.preview.calendar if job.preview else None
+    for index, (request, preview_row, result, is_known, number) in enumerate(_row_results(job, follower)):
+        typed = job.parsed_file.typed[job.parsed_file.requests[index].transaction_id]
+        row = section_row(request, typed, result, rooms, say, is_known=is_known, request=number, calendar=calendar)
+        if preview_row and not preview_row.has_room and result and result.status == preview_row.result.status:
+            shortage = shortages.get(index)
+            other_times = [unbroken(text) for text in other_times_in_words(shortage, say, calendar)]
+            row = row._replace(why=cause_in_words(preview_row, shortage, say) or row.why, other_times=other_times)
+        if preview_row and preview_row.is_refused:
+            row = row._replace(why=unbroken(change_in_words(preview_row, calendar, say)), is_refused=True)
+        elif preview_row and preview_row.too_small:
             row = row._replace(change=say("changes.small"))
         yield row
+
+
+class _RowResult(NamedTuple):
+    """A request's previewed result before sending, or its actual result afterwards, and its number in the log."""
+
+    request: ImportedRequest
+    preview_row: PreviewRow | None
+    result: Result | Res | None
+    is_known: bool
+    number: int | None
+
+
+def _row_results(job: ImportJob, follower: LogFollower) -> Iterator[_RowResult]:
+    preview_rows: Sequence[PreviewRow | None] = job.preview_rows or [None] * len(job.requests)
+    numbers = follower.requests.with_ids(request.transaction_id for request in job.requests)
+    for request, row in zip(job.requests, preview_rows, strict=True):
+        number = numbers.get(request.key)
+        if job.submission is not None:
+            yield _RowResult(request, row, job.submission.results.get(request.transaction_id), False, number)
+        elif row is not None:
+            yield _RowResult(request, row, row.result, row.is_known, number if row.is_known else None)
+        else:
+            yield _RowResult(request, None, None, False, None)
 
 
 def plan_summary(preview: ListPreview, say: Translations) -> Mapping[str, object]:
     """Return the template values for the part of a preview that needs a decision."""
     return {
-        "outcome": outcome_in_words(preview, say), "quality": " ".join(quality_in_words(preview, say)),
-        "gain": gain_of_ignoring_order(preview), "could_move": could_moves_help(preview),
-        "changes": changes_in_words(preview, say), "notable": list(map(unbroken, notable_changes(preview, say))),
+        "outcome": outcome_in_words(preview, say),
+        "quality": " ".join(quality_in_words(preview, say)),
+        "gain": gain_of_ignoring_order(preview),
+        "could_move": could_moves_help(preview),
+        "changes": changes_in_words(preview, say),
+        "notable": list(map(unbroken, notable_changes(preview, say))),
         "slots": list(full_slots_in_words(preview, say)),
         "moves": [
-            (section_name(program, fit), unbroken(hours_in_words(fit.times, say)), change.room, change.to)
-            for change, program, fit in preview.moves
+            (
+                section_name(program, requirements),
+                unbroken(hours_in_words(requirements.times, say)),
+                change.room,
+                change.to,
+            )
+            for change, program, requirements in preview.moves
         ],
-    }  # fmt: skip
+    }
 
 
 def section_page(
-    request: Request, listed: ImportJob, config: ClusterConfig, follower: LogFollower, plans: RoomMapBuilder
+    request: Request, job: ImportJob, config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder
 ) -> Response:
     """Render an import with meeting times: its progress, its preview, or its results once sending has ended."""
-    say, found, sending = texts_in(request), listed.found, listed.sending
-    planning, done = listed.planning, len(sending.results) if sending else 0
-    if planning is not None or listed.is_sending:
-        return page(request, "rooms/sections.html", listed=listed, is_busy=True, planning=planning, done=done)
-    own = own_faculties(config, person_of(request))
-    rows = list(section_rows(listed, follower, {cell.room.id for cell in plans.plan(listed.term).cells}, say))
-    calendar = listed.preview.calendar if listed.preview else None
-    changed = [
-        f"{section_name(row.wish.program, row.wish.fit)}: {unbroken(difference_in_words(row, calendar, say))}"
-        for row in listed.trials or () if row.former
-    ]  # fmt: skip
-    notes = Diagnostics(found.notes)
-    for trial in listed.trials or ():
-        notes.extend(Diagnostic("gone", (label,), (trial.wish.line,)) for label in trial.gone)
-        notes.extend([Diagnostic("other_features", (), (trial.wish.line,))] if trial.has_other_features else ())
-    columns = {
-        name: titles(found.columns, *holds)
-        for name, holds in (
-            ("program", (PROGRAM, GROUP)), ("seats", (SEATS,)), ("wishes", (PREFERENCES,)),
-            ("hours", (DAYS, HOURS, FROM, UNTIL, *WEEKDAYS, WEEKS, DATES)), ("passed", (IGNORED,)),
-        )
-    }  # fmt: skip
+    say, person, submission = texts_in(request), person_of(request), job.submission
+    planning, done = job.planning, len(submission.results) if submission else 0
+    if planning is not None or job.is_sending:
+        return page(request, "rooms/sections.html", job=job, is_busy=True, planning=planning, done=done)
+    rows = list(section_rows(job, follower, {cell.room.id for cell in map_builder.plan(job.term).cells}, say))
     return page(
-        request, "rooms/sections.html", listed=listed, parts=in_parts(rows), columns=columns, changed=changed,
-        left_out=[left_out_row(row, say) for row in found.left_out], notes=told(notes.all(), say),
+        request, "rooms/sections.html", job=job, parts=group_by_result(rows), **_file_summary(job, say),
         new=sum(not (row.is_known or row.is_refused) for row in rows), done=done, is_busy=False,
-        combined=[cross_listing_in_words(group, say) for group in found.combined],
-        combinable=[cross_listing_in_words(group, say) for group in found.combinable],
-        halted=why_halted(sending, follower.chronicle, say) if sending and sending.is_halted else (),
-        differing=mismatches_in_words(sending, follower.chronicle, say) if sending else (),
-        plan=plan_summary(listed.preview, say) if listed.preview and not sending else None,
-        is_operator=operator_of(person_of(request)) is not None,
-        may_replace=listed.preview is not None and may_replace(person_of(request), listed.preview),
-        no_keys=", ".join({config.faculty(wish.faculty_id).name: None for wish in listed.wishes
-                           if wish.faculty_id not in own}),
+        halted=why_halted(submission, follower.chronicle, say) if submission and submission.is_halted else (),
+        differing=mismatches_in_words(submission, follower.chronicle, say) if submission else (),
+        plan=plan_summary(job.preview, say) if job.preview and not submission else None,
+        is_operator=operator_of(person) is not None,
+        may_replace=job.preview is not None and may_replace(person, job.preview),
+        no_keys=", ".join(_forbidden_faculties(job, config, person)),
     )  # fmt: skip
+
+
+def _file_summary(job: ImportJob, say: Translations) -> dict[str, Any]:
+    """Return the template values that say how a file was read and which of its rows have changed."""
+    parsed_file, preview_rows = job.parsed_file, job.preview_rows or ()
+    calendar = job.preview.calendar if job.preview else None
+    return {
+        "columns": {name: titles(parsed_file.columns, *fields) for name, fields in _COLUMN_FIELDS.items()},
+        "changed": [
+            f"{section_name(row.wish.program, row.wish.fit)}: {unbroken(difference_in_words(row, calendar, say))}"
+            for row in preview_rows if row.former
+        ],
+        "left_out": [left_out_row(row, say) for row in parsed_file.left_out],
+        "notes": told(import_notes(parsed_file, preview_rows), say),
+        "combined": [cross_listing_in_words(group, say) for group in parsed_file.combined],
+        "combinable": [cross_listing_in_words(group, say) for group in parsed_file.combinable],
+    }  # fmt: skip
+
+
+def _forbidden_faculties(job: ImportJob, config: ClusterConfig, person: SignedInUser | None) -> Sequence[str]:
+    """Return the names of the file's faculties for which the user may not request rooms."""
+    allowed_faculties = own_faculties(config, person)
+    faculty_ids = dict.fromkeys(request.faculty_id for request in job.requests)
+    return [config.faculty(faculty_id).name for faculty_id in faculty_ids if faculty_id not in allowed_faculties]
 
 
 class ImportRow(NamedTuple):
     """A table row for one imported request.
 
-    `gets` lists its rooms, or `why` explains its refusal. If `is_known`, it was already sent as number `request`.
+    It has `rooms`, or `why` explains its refusal. If `is_known`, it was already sent as request `number`.
     """
 
-    wish: ImportedRequest
+    request: ImportedRequest
     faculty: str
-    asked: str
-    has: int | None
-    gets: str | None
+    description: str
+    current_count: int | None
+    rooms: str | None
     why: str | None
     is_known: bool
-    request: int | None
+    number: int | None
 
 
 def routes(
-    config: ClusterConfig, directory: Path, follower: LogFollower, plans: RoomMapBuilder, uploads: Uploads[ImportJob]
+    config: ClusterConfig,
+    directory: Path,
+    follower: LogFollower,
+    map_builder: RoomMapBuilder,
+    uploads: Uploads[ImportJob],
 ) -> Sequence[BaseRoute]:
     """Return the routes of the import pages."""
-    chooser = ColumnChooser(REQUEST_FILES, lambda request: own_faculties(config, person_of(request)))
+    pages = _ImportPages(config, directory, follower, map_builder, uploads)
+    return [
+        Route(PATH, pages.form),
+        Route(PATH, pages.upload, methods=["POST"]),
+        pages.chooser.route(),
+        Route(PATH + "/{key}/facultades", pages.add_faculties, methods=["POST"]),
+        Route(PATH + "/{key}", pages.preview),
+        Route(PATH + "/{key}", pages.send, methods=["POST"]),
+    ]
 
-    async def form(request: Request, status: int = 200, **more: object) -> Response:
-        shown = {
-            "error": None, "columns": None, "sheets": (), "first_day": None, "term": plans.usual, "faculty_id": None,
-            "apart": False,
-        } | more  # fmt: skip
-        own = own_faculties(config, person_of(request))
-        return page(request, "rooms/wishes.html", status, faculties=own, terms=plans.terms(), **shown)
 
-    async def look(request: Request) -> Response:
+class _ImportPages:
+    def __init__(
+        self,
+        config: ClusterConfig,
+        directory: Path,
+        follower: LogFollower,
+        map_builder: RoomMapBuilder,
+        uploads: Uploads[ImportJob],
+    ) -> None:
+        self._config, self._directory, self._follower = config, directory, follower
+        self._map_builder, self._uploads = map_builder, uploads
+        self.chooser = ColumnChooser(REQUEST_FILES, lambda request: own_faculties(config, person_of(request)))
+
+    async def form(self, request: Request, status: int = 200, **values: object) -> Response:
+        values = {
+            "error": None, "columns": None, "sheets": (), "first_day": None, "term": self._map_builder.usual,
+            "faculty_id": None, "apart": False,
+        } | values  # fmt: skip
+        faculties = own_faculties(self._config, person_of(request))
+        return page(
+            request, "rooms/wishes.html", status, faculties=faculties, terms=self._map_builder.terms(), **values
+        )
+
+    async def upload(self, request: Request) -> Response:
         """Parse an uploaded file, dry-run its requests and redirect to the preview."""
-        faculties = config.faculty_names()
+        faculties = self._config.faculty_names()
         fields, say = await form_of(request), texts_in(request)
-        file = await chooser.file_in(request, fields)
+        file = await self.chooser.file_in(request, fields)
         term, faculty = str(fields.get("periodo", "")), str(fields.get("facultad", ""))
-        term = term if term in plans.terms() else plans.usual
+        term = term if term in self._map_builder.terms() else self._map_builder.usual
         if file is None:
-            return await form(request, 400, error=say("lists.no_file"))
-        columns, own = file.columns, int(faculty) if faculty in map(str, faculties) else None
-        sheets, first_day = file.sheets, _day(str(fields.get("desde", "")))
+            return await self.form(request, 400, error=say("lists.no_file"))
+        faculty_id = int(faculty) if faculty in map(str, faculties) else None
+        first_day, apart = _day(str(fields.get("desde", ""))), "aparte" in fields
         read = partial(
-            read_requests, file.data, term, faculty_id=own, columns=columns, sheets=sheets,
-            apart="aparte" in fields, first_day=first_day, details=term_details(follower.chronicle, config, term),
+            read_requests, file.data, term, faculty_id=faculty_id, columns=file.columns, sheets=file.sheets,
+            apart=apart, first_day=first_day, details=term_details(self._follower.chronicle, self._config, term),
         )  # fmt: skip
         try:
-            found = await run_in_threadpool(read, faculties)
-        except InvalidImportFile as invalid:
-            return await chooser.after_error(request, file, invalid) or await form(
-                request, 400, error=f"{file.name}: {refused(invalid, say)}", columns=columns,
-                sheets=sheets, first_day=first_day, term=term, faculty_id=own, apart="aparte" in fields,
+            parsed_file = await run_in_threadpool(read, faculties)
+        except InvalidImportFile as error:
+            return await self.chooser.after_error(request, file, error) or await self.form(
+                request, 400, error=f"{file.name}: {refused(error, say)}", columns=file.columns,
+                sheets=file.sheets, first_day=first_day, term=term, faculty_id=faculty_id, apart=apart,
             )  # fmt: skip
-        listed = ImportJob(file.name, term, found, review=chooser.review(file, found))
-        listed.file = ImportFile(file.data, ReadOptions(own, columns, sheets, first_day, "aparte" in fields))
-        if found.unknown_faculties:
-            listed.unknown = await run_in_threadpool(UnknownFaculties, config, directory, found, read)
-        return await show(request, listed)
+        job = ImportJob(file.name, term, parsed_file, review=self.chooser.review(file, parsed_file))
+        job.file = ImportFile(file.data, ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart))
+        if parsed_file.unknown_faculties:
+            job.unknown = await run_in_threadpool(UnknownFaculties, self._config, self._directory, parsed_file, read)
+        return await self._start_preview(request, job)
 
-    async def show(request: Request, listed: ImportJob) -> Response:
-        listed.options = listed.options._replace(by_faculty=operator_of(person_of(request)) is None)
-        if listed.found.requests and not listed.found.problems:
-            await listed.refresh(config, _patience_s(listed))
-        return RedirectResponse(f"{PATH}/{uploads.keep(listed)}", 303)
+    async def _start_preview(self, request: Request, job: ImportJob) -> Response:
+        job.options = job.options._replace(by_faculty=operator_of(person_of(request)) is None)
+        if job.parsed_file.requests and not job.parsed_file.problems:
+            await job.refresh(self._config, _patience_s(job))
+        return RedirectResponse(f"{PATH}/{self._uploads.keep(job)}", 303)
 
-    async def add_faculties(request: Request) -> Response:
+    async def add_faculties(self, request: Request) -> Response:
         """Create the file's unknown faculties, and redirect to a new preview that includes their rows."""
         key, person = request.path_params["key"], person_of(request)
-        listed, operator = uploads.get(key), operator_of(person)
-        if listed is None or listed.unknown is None:
+        job, operator = self._uploads.get(key), operator_of(person)
+        if job is None or job.unknown is None:
             raise HTTPException(404, texts_in(request)("lists.gone"))
         if person is None or operator is None:
             raise HTTPException(403)
-        confirmed = list(map(str, (await form_of(request)).getlist("confirmada")))
-        added = await run_in_threadpool(listed.unknown.add, operator, confirmed)
-        if added is None:
+        confirmed_names = list(map(str, (await form_of(request)).getlist("confirmada")))
+        added_names = await run_in_threadpool(job.unknown.add, operator, confirmed_names)
+        if added_names is None:
             return RedirectResponse(f"{PATH}/{key}", 303)
-        if added:
-            request.state.people.note(person, "added faculties", faculties=added)
-        found, unknown = await run_in_threadpool(listed.unknown.read_again)
-        review = listed.review and listed.review._replace(notes=found.notes)
-        job = ImportJob(listed.name, listed.term, found, review=review, unknown=unknown, file=listed.file)
-        return await show(request, job)
+        if added_names:
+            request.state.people.note(person, "added faculties", faculties=added_names)
+        parsed_file, unknown_faculties = await run_in_threadpool(job.unknown.read_again)
+        review = job.review and job.review._replace(notes=parsed_file.notes)
+        new_job = ImportJob(job.name, job.term, parsed_file, review=review, unknown=unknown_faculties, file=job.file)
+        return await self._start_preview(request, new_job)
 
-    async def preview(request: Request) -> Response:
-        listed, say = uploads.get(request.path_params["key"]), texts_in(request)
-        if listed is None:
-            raise HTTPException(404, say("lists.gone"))
-        faculties, is_operator = config.faculty_names(), operator_of(person_of(request)) is not None
-        if listed.unknown and not listed.found.requests:
-            return page(request, "rooms/unknown_faculties.html", listed=listed, is_operator=is_operator)
-        if not listed.found.has_hours:
-            await listed.wait_for_preview()
-        may_send = {wish.faculty_id for wish in listed.wishes} <= own_faculties(config, person_of(request)).keys()
-        if may_send and listed.trials and all(trial.is_known for trial in listed.trials):
-            await listed.store_file(FileStore(directory))  # nothing is left to send, but the user may want the rooms
-        if listed.found.has_hours:
-            render = partial(section_page, request, listed, config, follower, plans)
-            if listed.planning is not None or listed.is_sending:
-                return render()
-            return await site_of(request).page_workers.respond(render)
-        rows, sending = _rows(listed, faculties, follower, say), listed.sending
-        own, asked = own_faculties(config, person_of(request)), {wish.faculty_id for wish in listed.wishes}
-        alike = {trial.wish.program: ", ".join(trial.alike) for trial in listed.trials or () if trial.alike}
+    async def preview(self, request: Request) -> Response:
+        job, person = self._uploads.get(request.path_params["key"]), person_of(request)
+        if job is None:
+            raise HTTPException(404, texts_in(request)("lists.gone"))
+        if job.unknown and not job.parsed_file.requests:
+            return page(request, "rooms/unknown_faculties.html", job=job, is_operator=operator_of(person) is not None)
+        if not job.parsed_file.has_hours:
+            await job.wait_for_preview()
+        may_send = not _forbidden_faculties(job, self._config, person)
+        if may_send and job.preview_rows and all(row.is_known for row in job.preview_rows):
+            await job.store_file(FileStore(self._directory))  # nothing is left to send, but the user may want the rooms
+        if not job.parsed_file.has_hours:
+            return self._request_page(request, job)
+        render = partial(section_page, request, job, self._config, self._follower, self._map_builder)
+        if job.planning is not None or job.is_sending:
+            return render()
+        return await site_of(request).page_workers.respond(render)
+
+    def _request_page(self, request: Request, job: ImportJob) -> Response:
+        """Render an import without meeting times."""
+        say, person, submission, parsed_file = texts_in(request), person_of(request), job.submission, job.parsed_file
+        rows = _rows(job, self._config.faculty_names(), self._follower, say)
+        similar_names = {row.wish.program: ", ".join(row.alike) for row in job.preview_rows or () if row.alike}
         return page(
-            request, "rooms/wish_list.html", listed=listed, rows=rows, columns=held(listed.found.columns, say),
-            notes=told(listed.found.notes, say), problems=told(listed.found.problems, say), alike=alike,
+            request, "rooms/wish_list.html", job=job, rows=rows, columns=held(parsed_file.columns, say),
+            notes=told(parsed_file.notes, say), problems=told(parsed_file.problems, say), alike=similar_names,
             without=sum(row.why is not None for row in rows), new=sum(not row.is_known for row in rows),
-            no_keys=", ".join(faculties[faculty_id] for faculty_id in asked - own.keys()),
-            done=len(listed.sending.results) if listed.sending else 0, is_operator=is_operator,
-            halted=why_halted(sending, follower.chronicle, say) if sending and sending.is_halted else (),
+            no_keys=", ".join(_forbidden_faculties(job, self._config, person)),
+            done=len(submission.results) if submission else 0, is_operator=operator_of(person) is not None,
+            halted=why_halted(submission, self._follower.chronicle, say) if submission and submission.is_halted else (),
         )  # fmt: skip
 
-    async def send(request: Request) -> Response:
+    async def send(self, request: Request) -> Response:
         """Preview again with the user's choices, or start sending. Sending continues if the user leaves the page."""
-        listed, person = uploads.get(request.path_params["key"]), person_of(request)
-        if listed is None or listed.found.problems:
+        job, person = self._uploads.get(request.path_params["key"]), person_of(request)
+        if job is None or job.parsed_file.problems:
             raise HTTPException(404, texts_in(request)("lists.gone"))
-        if person is None or {wish.faculty_id for wish in listed.wishes} - own_faculties(config, person).keys():
+        if person is None or _forbidden_faculties(job, self._config, person):
             raise HTTPException(403)
         fields = await form_of(request)
-        await listed.wait_for_preview()
-        if listed.planning is not None or fields.get("vista", str(listed.version)) != str(listed.version):
+        await job.wait_for_preview()
+        if job.planning is not None or fields.get("vista", str(job.version)) != str(job.version):
             return RedirectResponse(request.url.path, 303)  # the user has not seen the current preview
-        if listed.sending is None and "planear" in fields:
-            listed.options = _plan_options(listed.options, fields, person)
-            await listed.refresh(config, _patience_s(listed))
-        elif listed.sending is None and (chosen := fields.get("cambios")):
-            listed.options = listed.options._replace(replaces=chosen == "reemplazar")
-            await listed.refresh(config, _patience_s(listed))
-        elif listed.sending is None and (chosen := fields.get("juntos")):
-            listed.combine_cross_listed(chosen == "1")
-            await listed.refresh(config, _patience_s(listed))
-        elif listed.sending is not None and listed.sending.is_halted:
-            causes = [cause_of(follower.chronicle, mismatch) for mismatch in listed.sending.others]
-            listed.options = options_for_rest(listed.options, causes)
-            await listed.refresh(config, _patience_s(listed))
-        elif (listed.sending is None or listed.trouble is not None) and listed.exceeded is None:
-            if listed.preview is not None and listed.preview.moves and operator_of(person) is None:
-                raise HTTPException(403)
-            if listed.preview is not None and listed.preview.changed:
-                if not listed.options.replaces:
-                    return RedirectResponse(request.url.path, 303)  # the user has not chosen between replace and add
-                if not may_replace(person, listed.preview):
-                    raise HTTPException(403)
-            listed.options = listed.options._replace(replaces=bool(listed.options.replaces))
-            people: UserSessions = request.state.people
-            people.note(person, "sent a list of requests", term=listed.term, requests=len(listed.wishes))
-            target = ImportTarget(config, ClusterOptions(directory), listed.term)
-            listed.sending = listed.sending or BulkSubmission(
-                listed.wishes, target, listed.preview, operator=operator_of(person)
-            )
-            listed.trouble = None
-            threading.Thread(target=_send, args=(listed, listed.sending), daemon=True).start()
-            await listed.store_file(FileStore(directory))
-            await asyncio.sleep(0)
+        if job.submission is None and _apply_choices(job, fields, person):
+            await job.refresh(self._config, _patience_s(job))
+        elif job.submission is not None and job.submission.is_halted:
+            causes = [cause_of(self._follower.chronicle, mismatch) for mismatch in job.submission.mismatches]
+            job.options = options_for_rest(job.options, causes)
+            await job.refresh(self._config, _patience_s(job))
+        elif (job.submission is None or job.error is not None) and job.exceeded is None:
+            await self._start_sending(request, job, person)
         return RedirectResponse(request.url.path, 303)
 
-    return [
-        Route(PATH, form),
-        Route(PATH, look, methods=["POST"]),
-        chooser.route(),
-        Route(PATH + "/{key}/facultades", add_faculties, methods=["POST"]),
-        Route(PATH + "/{key}", preview),
-        Route(PATH + "/{key}", send, methods=["POST"]),
-    ]
+    async def _start_sending(self, request: Request, job: ImportJob, person: SignedInUser) -> None:
+        if job.preview is not None and job.preview.moves and operator_of(person) is None:
+            raise HTTPException(403)
+        if job.preview is not None and job.preview.changed:
+            if not job.options.replaces:
+                return  # the user has not chosen between replace and add
+            if not may_replace(person, job.preview):
+                raise HTTPException(403)
+        job.options = job.options._replace(replaces=bool(job.options.replaces))
+        sessions: UserSessions = request.state.people
+        sessions.note(person, "sent a list of requests", term=job.term, requests=len(job.requests))
+        target = ImportTarget(self._config, ClusterOptions(self._directory), job.term)
+        if job.submission is None:
+            job.submission = BulkSubmission(job.requests, target, job.preview, operator=operator_of(person))
+        job.error = None
+        threading.Thread(target=_send, args=(job, job.submission), daemon=True).start()
+        await job.store_file(FileStore(self._directory))
+        await asyncio.sleep(0)
+
+
+def _apply_choices(job: ImportJob, fields: Mapping[str, object], person: SignedInUser) -> bool:
+    """Apply the choices of a form on the preview. Return whether it had any, so that a new preview is needed."""
+    if "planear" in fields:
+        job.options = _plan_options(job.options, fields, person)
+    elif choice := fields.get("cambios"):
+        job.options = job.options._replace(replaces=choice == "reemplazar")
+    elif choice := fields.get("juntos"):
+        job.combine_cross_listed(choice == "1")
+    else:
+        return False
+    return True
 
 
 def _day(text: str) -> date | None:
@@ -428,42 +499,34 @@ def _plan_options(options: ImportOptions, fields: Mapping[str, object], person: 
     return options._replace(ignore_order="sin_orden" in fields, move="mover" in fields)
 
 
-def _patience_s(listed: ImportJob) -> float:
+def _patience_s(job: ImportJob) -> float:
     """Return how long to wait for a preview before responding. Only the page for sections can show progress."""
-    return PLANNING_PATIENCE_S if listed.found.has_hours else PREVIEW_WAIT_S
+    return PLANNING_PATIENCE_S if job.parsed_file.has_hours else PREVIEW_WAIT_S
 
 
-def _send(listed: ImportJob, sending: BulkSubmission) -> None:
+def _send(job: ImportJob, submission: BulkSubmission) -> None:
     """Submit an import's requests in a background thread. Errors are stored in the job."""
     try:
-        sending.send(stops_on_signals=False)
+        submission.send(stops_on_signals=False)
     except (EsError, OSError, CommandExit) as error:
-        listed.trouble = str(error)
+        job.error = str(error)
 
 
-def _rows(
-    listed: ImportJob, faculties: dict[int, str], follower: LogFollower, say: Translations
-) -> Sequence[ImportRow]:
+def _rows(job: ImportJob, faculties: dict[int, str], follower: LogFollower, say: Translations) -> Sequence[ImportRow]:
     """Build the table rows, with dry-run results before sending and actual results afterwards."""
-    trials: Sequence[PreviewRow | None] = listed.trials or [None] * len(listed.wishes)
-    results = listed.sending.results if listed.sending else {}
-    rows, numbers = [], follower.requests.with_ids(wish.transaction_id for wish in listed.wishes)
-    for wish, trial in zip(listed.wishes, trials, strict=True):
-        result: Result | Res | None = results.get(wish.transaction_id)
-        if result is None and trial is not None and listed.sending is None:
-            result = trial.result
-        is_known = trial is not None and trial.is_known and listed.sending is None
-        asked = asked_in_words(say, wish.classrooms, wish.labs, wish.fit)
-        number = numbers.get((wish.faculty_id, wish.transaction_id)) if is_known or listed.sending else None
-        story = None if number is None else follower.requests.story(number)
-        gets = why = None
+    rows = []
+    for request, preview_row, result, is_known, number in _row_results(job, follower):
+        lifecycle = None if number is None else follower.requests.story(number)
+        rooms = reason = None
         if result is not None and result.status == ACCEPTED:
-            gets = shortened(story.rooms if story else rooms_now(result))
+            rooms = shortened(lifecycle.rooms if lifecycle else rooms_now(result))
+        elif result is not None and result.code == NO_SUCH_ROOM:
+            reason = localization.in_words(result.reason, say)
         elif result is not None:
-            why = (
-                localization.in_words(result.reason, say) if result.code == NO_SUCH_ROOM else say("wishes.nothing_left")
-            )
-        rows.append(
-            ImportRow(wish, faculties[wish.faculty_id], asked, trial and trial.had, gets, why, is_known, number)
-        )
+            reason = say("wishes.nothing_left")
+        rows.append(ImportRow(
+            request=request, faculty=faculties[request.faculty_id],
+            description=asked_in_words(say, request.classrooms, request.labs, request.fit),
+            current_count=preview_row and preview_row.had, rooms=rooms, why=reason, is_known=is_known, number=number,
+        ))  # fmt: skip
     return rows

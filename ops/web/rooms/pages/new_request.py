@@ -57,15 +57,15 @@ VALUE_CHARS_MAX: Final = 500
 
 
 def routes(
-    config: ClusterConfig, follower: LogFollower, plans: RoomMapBuilder, acts: CommandSender
+    config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder, command_sender: CommandSender
 ) -> Sequence[BaseRoute]:
     """Return the routes of the request form. Every POST redirects, so reloading or going back sends nothing."""
 
     def term_in(values: Mapping[str, str]) -> str:
-        return values["periodo"] if values["periodo"] in plans.terms() else plans.usual
+        return values["periodo"] if values["periodo"] in map_builder.terms() else map_builder.usual
 
     def when_in(values: Mapping[str, str], say: Translations) -> TimeInput:
-        when = times_typed(values["cuando"], plans.calendar(term_in(values)), say)
+        when = times_typed(values["cuando"], map_builder.calendar(term_in(values)), say)
         return when._replace(problem=say("single_date.with_weeks")) if when.weeks and values["semanas"] else when
 
     async def form(request: Request) -> Response:
@@ -75,56 +75,72 @@ def routes(
             return _redirect(PATH, dict(params) | {"id": str(uuid4())})
         values = _values(params)
         term = term_in(values)
-        terms = [name for name in plans.terms() if name not in history.terms or history.terms[name].closed_seq is None]
-        own = {
-            faculty.id: faculty.name for faculty in config.faculties
+        terms = [
+            name for name in map_builder.terms() if name not in history.terms or history.terms[name].closed_seq is None
+        ]
+        faculties = {
+            faculty.id: faculty.name
+            for faculty in config.faculties
             if person and person.may_be(principals.program(faculty.id))
         }
         say, when = texts_in(request), when_in(values, texts_in(request))
         weeks = when.weeks or _weeks(values) or 0
-        refusals, plan = say.table("ask.refused"), plans.plan(term, hours=when.hours and in_weeks(when.hours, weeks))
+        refusals, room_map = (
+            say.table("ask.refused"),
+            map_builder.plan(term, hours=when.hours and in_weeks(when.hours, weeks)),
+        )
         errors = _errors(values) if "revisar" in params else dict.fromkeys(FIELDS)
         return page(
-            request, "rooms/ask.html", values=values, faculties=own, term=term, terms=terms,
+            request,
+            "rooms/ask.html",
+            values=values,
+            faculties=faculties,
+            term=term,
+            terms=terms,
             elsewhere=_address(PATH, values | {"periodo": terms[-1], "id": ""}) if terms else None,
-            programs=sorted({name for (faculty_id, _), name in history.programs.items() if faculty_id in own}),
-            summary=summary(plan, say), when=when, understood=_understood(when),
-            weeks=weeks, told=requested_in_words(plan.hours, plan.calendar, say), has_dates=plan.calendar is not None,
-            closures=closures_in_words(plan.closures(), say),
-            errors=errors, wrong=next((name for name, error in errors.items() if error), None),
-            may_look=any(person and person.may_be(principals.faculty(faculty_id)) for faculty_id in own),
+            programs=sorted({name for (faculty_id, _), name in history.programs.items() if faculty_id in faculties}),
+            summary=summary(room_map, say),
+            when=when,
+            understood=_understood(when),
+            weeks=weeks,
+            told=requested_in_words(room_map.hours, room_map.calendar, say),
+            has_dates=room_map.calendar is not None,
+            closures=closures_in_words(room_map.closures(), say),
+            errors=errors,
+            wrong=next((name for name, error in errors.items() if error), None),
+            may_look=any(person and person.may_be(principals.faculty(faculty_id)) for faculty_id in faculties),
             refusal=refusals.get(params.get("rechazo", ""), refusals["other"]) if "rechazo" in params else None,
-            labels=_labels(plan),
+            labels=_labels(room_map),
             sent=next(iter(follower.requests.with_id(values["id"])), None),
-        )  # fmt: skip
+        )
 
     async def ask(request: Request) -> Response:
         values, person = _values(await form_of(request)), person_of(request)
         when = when_in(values, texts_in(request))
         if any(_errors(values).values()) or when.problem or _understood(when) != values["entendido"]:
             return _redirect(PATH, values | {"revisar": "1"})
-        wanted = principals.Principal("program", f"{values['facultad']}/{principals.EVERY_PROGRAM}")
-        if person is None or not person.may_be(wanted):
+        principal = principals.Principal("program", f"{values['facultad']}/{principals.EVERY_PROGRAM}")
+        if person is None or not person.may_be(principal):
             raise HTTPException(403)
         faculty_id = int(values["facultad"])
-        asked = _request(values, when, values["periodo"] or None)
-        people: UserSessions = request.state.people
-        note = partial(people.note, person, "asked for rooms", faculty=faculty_id, transaction=values["id"])
-        res = await acts.ask(faculty_id, asked, note)
+        program_request = _request(values, when, values["periodo"] or None)
+        sessions: UserSessions = request.state.people
+        note = partial(sessions.note, person, "asked for rooms", faculty=faculty_id, transaction=values["id"])
+        res = await command_sender.ask(faculty_id, program_request, note)
         if res is None or res.status == UNKNOWN:
             return _redirect(WAITING, values)
         if res.status not in (ACCEPTED, DENIED, CANCELED):
             say = texts_in(request)
             code = res.code if res.code in say.table("ask.refused") else "other"
-            why = {"rechazo": code, "detalle": in_words(res.reason, say)}
-            return _redirect(PATH, values | {"id": str(uuid4())} | why)
+            refusal = {"rechazo": code, "detalle": in_words(res.reason, say)}
+            return _redirect(PATH, values | {"id": str(uuid4())} | refusal)
         number = await wait_for_number(follower, faculty_id, values["id"])
         if number is None:
             return _redirect(WAITING, values)
-        lacks = "?semana=1" if res.status == ACCEPTED and lacks_hours(asked.fit, res.fit) else ""
-        return RedirectResponse(f"{requests.PATH}/{number}{lacks}", 303)
+        query = "?semana=1" if res.status == ACCEPTED and lacks_hours(program_request.fit, res.fit) else ""
+        return RedirectResponse(f"{requests.PATH}/{number}{query}", 303)
 
-    async def look_first(request: Request) -> Response:
+    async def hold_for_review(request: Request) -> Response:
         """Hold rooms for a few minutes and show them, so that the user can accept or reject them.
 
         This requires the faculty's key, and a program that has sent a request before and therefore has an id.
@@ -133,19 +149,22 @@ def routes(
         when = when_in(values, texts_in(request))
         if any(_errors(values).values()) or when.problem or _understood(when) != values["entendido"]:
             return _redirect(PATH, values | {"revisar": "1"})
-        faculty_id, asked = int(values["facultad"]), _request(values, when, values["periodo"] or plans.usual)
-        program_id = known_program_id(follower.chronicle, faculty_id, asked.program)
+        faculty_id, program_request = (
+            int(values["facultad"]),
+            _request(values, when, values["periodo"] or map_builder.usual),
+        )
+        program_id = known_program_id(follower.chronicle, faculty_id, program_request.program)
         if person is None or not person.may_be(principals.faculty(faculty_id)):
             raise HTTPException(403)
         if program_id is None:
             return _redirect(PATH, values | {"rechazo": "NEW_PROGRAM"})
-        reserve = hold_request(config, faculty_id, program_id, asked)
-        people: UserSessions = request.state.people
-        note = partial(people.note, person, "had rooms held", faculty=faculty_id, transaction=values["id"])
-        answer = await acts.decide(faculty_id, reserve, note)
+        reserve = hold_request(config, faculty_id, program_id, program_request)
+        sessions: UserSessions = request.state.people
+        note = partial(sessions.note, person, "had rooms held", faculty=faculty_id, transaction=values["id"])
+        answer = await command_sender.decide(faculty_id, reserve, note)
         if isinstance(answer, Res) and answer.status not in (ACCEPTED, DENIED, CANCELED):
-            why = {"rechazo": answer.code or "", "detalle": in_words(answer.reason, texts_in(request))}
-            return _redirect(PATH, values | {"id": str(uuid4())} | why)
+            refusal = {"rechazo": answer.code or "", "detalle": in_words(answer.reason, texts_in(request))}
+            return _redirect(PATH, values | {"id": str(uuid4())} | refusal)
         number = None if answer is None else await wait_for_number(follower, faculty_id, values["id"], held=True)
         return _redirect(WAITING, values) if number is None else RedirectResponse(f"{requests.PATH}/{number}", 303)
 
@@ -155,7 +174,7 @@ def routes(
     return [
         Route(PATH, form),
         Route(PATH, ask, methods=["POST"]),
-        Route(f"{PATH}/antes", look_first, methods=["POST"]),
+        Route(f"{PATH}/antes", hold_for_review, methods=["POST"]),
         Route(WAITING, waiting),
     ]
 
@@ -196,9 +215,9 @@ def _understood(when: TimeInput) -> str:
 
 def _weeks(values: Mapping[str, str]) -> Weeks | None:
     """Parse the weeks field. Return 0 for all weeks, or None if the input is invalid."""
-    typed = "".join(values["semanas"].split()).replace("\N{EN DASH}", "-")
+    text = "".join(values["semanas"].split()).replace("\N{EN DASH}", "-")
     try:
-        return weeks_of(typed.split(",")) if typed else 0
+        return weeks_of(text.split(",")) if text else 0
     except ValueError:
         return None
 
@@ -206,26 +225,28 @@ def _weeks(values: Mapping[str, str]) -> Weeks | None:
 def _request(values: Mapping[str, str], when: TimeInput, term: str | None) -> ProgramRequest:
     return ProgramRequest(
         composed(values["programa"]), int(values["salones"] or 0), int(values["laboratorios"] or 0), term,
-        values["id"], bool(values["menos"]), _fit(values, when),
+        values["id"], bool(values["menos"]), _requirements(values, when),
     )  # fmt: skip
 
 
-def _fit(values: Mapping[str, str], when: TimeInput) -> Requirements | None:
+def _requirements(values: Mapping[str, str], when: TimeInput) -> Requirements | None:
     """Build the room requirements from the request form, or return None if there are none."""
     seats, (needs, wishes) = int(values["puestos"] or 0), (tuple(labels_in(values[name])) for name in FIT[1:])
     weeks = (when.weeks or _weeks(values) or 0) if when.hours else 0
-    fit = Requirements(seats, needs, wishes, when.hours, composed(values["grupo"]), weeks, _further_names(values))
-    return None if fit == ANY else fit
+    requirements = Requirements(
+        seats, needs, wishes, when.hours, composed(values["grupo"]), weeks, _further_names(values)
+    )
+    return None if requirements == ANY else requirements
 
 
 def _further_names(values: Mapping[str, str]) -> tuple[str, ...]:
     return tuple(filter(None, values["tambien"].split("\t")))
 
 
-def _is_count(text: str, most: int) -> bool:
-    return not text or (text.isascii() and text.isdecimal() and len(text) < 9 and int(text) <= most)
+def _is_count(text: str, maximum: int) -> bool:
+    return not text or (text.isascii() and text.isdecimal() and len(text) < 9 and int(text) <= maximum)
 
 
-def _labels(plan: RoomMap) -> Sequence[str]:
+def _labels(room_map: RoomMap) -> Sequence[str]:
     """Return the room attributes (labels) that a request can require or prefer, including building names."""
-    return sorted({label for cell in plan.cells for label in (cell.room.building, *cell.room.labels)})
+    return sorted({label for cell in room_map.cells for label in (cell.room.building, *cell.room.labels)})

@@ -160,10 +160,10 @@ def mismatches_in_words(sending: BulkSubmission, history: RequestHistory, say: T
     """Describe each result of an import that differs from the preview, and why."""
     return [
         say(
-            "wishes.other", line=one.wish.line, program=section_name(one.wish.program, one.wish.fit),
-            got=_rooms(one.got, say), shown=_rooms(one.shown, say), why=cause_of(history, one).in_words(say),
+            "wishes.other", line=one.request.line, program=section_name(one.request.program, one.request.fit),
+            got=_rooms(one.actual, say), shown=_rooms(one.previewed, say), why=cause_of(history, one).in_words(say),
         )
-        for one in sending.others
+        for one in sending.mismatches
     ]  # fmt: skip
 
 

@@ -36,8 +36,8 @@ def hours_typed(text: str, say: Translations) -> TimeInput:
         return TimeInput("")
     try:
         return TimeInput(text, MeetingTimeParser([text]).read(text))
-    except TimeParseError as unclear:
-        return _unclear(text, unclear, say)
+    except TimeParseError as error:
+        return _unclear(text, error, say)
 
 
 def times_typed(text: str, calendar: TermCalendar | None, say: Translations) -> TimeInput:
@@ -47,8 +47,8 @@ def times_typed(text: str, calendar: TermCalendar | None, say: Translations) -> 
         return hours_typed(text, say)
     try:
         _, hours, weeks = parse_single_date(text, calendar)
-    except TimeParseError as unclear:
-        return _unclear(text, unclear, say)
+    except TimeParseError as error:
+        return _unclear(text, error, say)
     except UnbookableDate as error:
         return TimeInput(text, problem=say(f"single_date.{error.code}", **error.values))
     return TimeInput(text, hours, weeks=weeks)

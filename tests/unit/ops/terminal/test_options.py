@@ -29,7 +29,7 @@ def words(command: str, verb: str) -> list[str]:
 @pytest.mark.parametrize("text", TEXTS)
 def test_a_request_asks_again_for_the_same(text: str) -> None:
     asked = ProgramRequest(text, 1, 2, text, partial=True, transaction_id=text)
-    given = words(request._again(asked, "2025-2", 7, where_of(Path(text), None)), "request")
+    given = words(request._retry_command(asked, "2025-2", 7, where_of(Path(text), None)), "request")
     params = request.request.make_context("request", given).params
     assert {
         "program": text, "classrooms": 1, "labs": 2, "term": text, "partial": True, "transaction_id": text,

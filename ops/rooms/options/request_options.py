@@ -1,0 +1,115 @@
+"""The options of `aulario request` for a single request and for an import file."""
+
+from __future__ import annotations
+
+import random
+from datetime import datetime
+from typing import NamedTuple
+from uuid import uuid4
+
+import click
+
+from nodes.rooms.clients.program_client import draw_request
+from nodes.rooms.wire.schema import ProgramRequest
+from ops.rooms.options.booking_times import times_typed
+from ops.rooms.options.meeting_times import weeks_typed
+from ops.terminal.options import ClusterOptions, require_name
+from projections.rooms.domain.limits import LABELS_ASKED_MAX
+from projections.rooms.domain.meeting_times import weeks_in, without_weeks
+from projections.rooms.domain.requirements import Requirements
+
+
+class RequestOptions(NamedTuple):
+    """The arguments and options that describe a single request."""
+
+    program: str | None
+    classrooms: int | None
+    labs: int | None
+    partial: bool
+    seats: int | None
+    needs: tuple[str, ...]
+    wishes: tuple[str, ...]
+    when: str | None
+    weeks: str | None
+    group: str | None
+    review: bool
+    is_new: bool
+    is_random: bool
+    transaction_id: str | None
+
+    @property
+    def has_requirements(self) -> bool:
+        has_times = self.when is not None or self.weeks is not None
+        return has_times or bool(self.seats or self.needs or self.wishes or self.group)
+
+    def reject_for_file(self) -> None:
+        """Raise UsageError if any of these options was combined with --file."""
+        has_identity = self.program is not None or self.transaction_id is not None
+        if has_identity or self.is_random or self.partial or self.has_requirements:
+            raise click.UsageError("--file cannot be combined with PROGRAM or the options of a single request")
+
+    def build_request(self, cluster: ClusterOptions, term: str | None) -> ProgramRequest:
+        """Return the request that the options describe. Raise UsageError if they are invalid."""
+        assert self.program is not None, "the command requires PROGRAM"
+        if self.is_random == (self.classrooms is not None) or (self.classrooms is None) != (self.labs is None):
+            raise click.UsageError("give either CLASSROOMS and LABS or --random")
+        if self.classrooms == self.labs == 0:
+            raise click.UsageError("CLASSROOMS and LABS must not both be 0")
+        names = {
+            "PROGRAM": self.program, "--term": term, "--transaction-id": self.transaction_id, "--group": self.group,
+        }  # fmt: skip
+        for name, text in names.items():
+            if text is not None:
+                require_name(name, text)
+        request = ProgramRequest(self.program, self.classrooms or 0, self.labs or 0, term)
+        if self.is_random:
+            request = draw_request(random.Random(), self.program, term)
+        return request._replace(
+            partial=self.partial,
+            fit=self._requirements(cluster, term) if self.has_requirements else None,
+            transaction_id=self.transaction_id or str(uuid4()),
+            checks=not self.is_new and self.transaction_id is None,
+        )
+
+    def _requirements(self, cluster: ClusterOptions, term: str | None) -> Requirements:
+        for name, labels in (("--need", self.needs), ("--prefer", self.wishes)):
+            if len(labels) > LABELS_ASKED_MAX:
+                raise click.UsageError(f"{name} may be given at most {LABELS_ASKED_MAX} times")
+            for label in labels:
+                require_name(name, label)
+        if self.weeks is not None and self.when is None:
+            raise click.UsageError("--weeks requires --when")
+        times = times_typed(self.when, weeks_typed(self.weeks), cluster, term)
+        hours, weeks = without_weeks(times), weeks_in(times)
+        return Requirements(self.seats or 0, self.needs, self.wishes, hours, self.group or "", weeks)
+
+
+class FileOptions(NamedTuple):
+    """The options of --file. `replaces` says whether changed rows amend their requests; None asks the user."""
+
+    columns: str | None
+    sheets: tuple[str, ...]
+    again: bool
+    apart: bool
+    cross_listed: bool
+    first: datetime | None
+    replaces: bool | None
+    in_order: bool
+    ignore_order: bool
+    move: bool
+    add_faculties: bool
+    confirmed_faculties: tuple[str, ...]
+    yes: bool
+
+    def reject_without_file(self) -> None:
+        """Raise UsageError if any of these options was given without --file."""
+        if self.cross_listed:
+            raise click.UsageError("--cross-listed requires --file")
+        has_values = self.columns is not None or self.replaces is not None
+        if has_values or self.sheets or self.again or self.apart or self.first or self.yes:
+            options = "--columns, --sheet, --all-sheets, --again, --apart, --from, --replace, --add and --yes"
+            raise click.UsageError(f"{options} require --file")
+        if self.in_order or self.ignore_order or self.move:
+            raise click.UsageError("--in-order, --ignore-order and --move require --file")
+        if self.add_faculties or self.confirmed_faculties:
+            raise click.UsageError("--add-faculties and --add-faculty require --file")
