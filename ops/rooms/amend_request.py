@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date
 from typing import Final
 from uuid import uuid4
 
@@ -18,9 +19,10 @@ from ops.terminal.abbreviations import full_id
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option
 from ops.terminal.output import printable
+from ops.terminal.time_zone import today
 from projections.rooms.commands import Amendment, CorrectPlacements
 from projections.rooms.domain.meeting_times import Hours, Weeks, weeks_in, without_weeks
-from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.requirements import ANY, NamedTexts
 from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
 
@@ -33,6 +35,7 @@ _OPTIONS: Final = frozenset((
 def amend(
     changed: str, cluster: ClusterOptions, principal: str | None, output: str, *, faculty_id: int | None,
     term: str | None, seats: int | None, when: str | None, weeks: str | None, transaction_id: str | None,
+    first: date | None, last: date | None, whole_term: bool, details: NamedTexts,
 ) -> None:  # fmt: skip
     """Amend the request with the transaction id `changed`, print the result and raise click's Exit."""
     _reject_other_options()
@@ -52,6 +55,10 @@ def amend(
         command = CorrectPlacements(
             transaction_id or str(uuid4()), lifecycle.term, str(sender.principal), reason, amendments=(amendment,)
         )
+        command = command._replace(
+            amendments=(amendment._replace(details=details or None),), since="" if whole_term else str(today()),
+            first=str(first or ""), last=str(last or ""),
+        )  # fmt: skip
         retry_command = pasteable_command(
             "request",
             (),

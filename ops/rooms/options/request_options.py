@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import random
-from datetime import datetime
+from collections.abc import Sequence
+from datetime import date, datetime
 from typing import NamedTuple
 from uuid import uuid4
 
@@ -13,10 +14,46 @@ from nodes.rooms.clients.program_client import draw_request
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.rooms.options.booking_times import times_typed
 from ops.rooms.options.meeting_times import weeks_typed
+from ops.rooms.services.new_requests import valid_details
 from ops.terminal.options import ClusterOptions, require_name
+from ops.terminal.output import printable
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.meeting_times import weeks_in, without_weeks
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import NamedTexts, Requirements
+
+
+class DayOptions(NamedTuple):
+    """The days that --from, --until, --on and --whole-term select. --on is both the first and the last day."""
+
+    first: date | None = None
+    last: date | None = None
+    whole_term: bool = False
+
+    @staticmethod
+    def of(first: datetime | None, last: datetime | None, on: datetime | None, *, whole_term: bool) -> DayOptions:
+        """Combine the options. Raise UsageError if they contradict each other."""
+        if on and (first or last):
+            raise click.UsageError("--on cannot be combined with --from or --until")
+        if whole_term and (first or on):
+            raise click.UsageError("--whole-term cannot be combined with --from or --on")
+        first, last = first or on, last or on
+        if first and last and last < first:
+            raise click.UsageError(f"--until {last.date()} is before --from {first.date()}")
+        return DayOptions(first.date() if first else None, last.date() if last else None, whole_term)
+
+
+def details_typed(values: Sequence[str]) -> NamedTexts:
+    """Parse the values of --detail. An empty text is kept, because it removes a detail. Raise UsageError."""
+    pairs = []
+    for value in values:
+        name, separator, text = value.partition("=")
+        if not separator:
+            raise click.UsageError(f"--detail {printable(value)} must be NAME=TEXT, such as title=Midterm")
+        pairs.append((name, text))
+    try:
+        return valid_details(pairs)
+    except ValueError as error:
+        raise click.UsageError(f"--detail: {printable(str(error))}") from None
 
 
 class RequestOptions(NamedTuple):
@@ -32,6 +69,7 @@ class RequestOptions(NamedTuple):
     when: str | None
     weeks: str | None
     group: str | None
+    details: tuple[str, ...]
     review: bool
     is_new: bool
     is_random: bool
