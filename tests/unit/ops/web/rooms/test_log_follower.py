@@ -21,6 +21,7 @@ from nodes.replication.snapshots.files import SnapshotFiles
 from ops.log.update_stream import PORTION_BATCHES
 from ops.web.rooms.live import log_follower as module
 from ops.web.rooms.live.log_follower import HistoryUpdate, LogFollower
+from projections.rooms.commands import CorrectPlacements, SetTermDates
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
@@ -94,6 +95,32 @@ def test_what_is_committed_in_either_log_comes_once(config: ClusterConfig) -> No
             assert follower.requests.with_id("second")[0].number in changes[-1].requests
             assert await follower.hash_of(driver.batches[-1].last_seq) == driver.batches[-1].hash.hex()
             assert await follower.hash_of(driver.batches[-1].last_seq + 1) is None
+
+    asyncio.run(test())
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        CorrectPlacements("closure", "2025-2", "operator:ana", "painting", closes=("B05-C01",)),
+        SetTermDates("dates", "2025-2", "operator:ana", "2025-08-04", "2025-11-28"),
+    ],
+    ids=["room closed", "dates set"],
+)
+def test_an_event_without_a_request_is_announced_for_its_term(
+    config: ClusterConfig, command: CorrectPlacements | SetTermDates
+) -> None:
+    driver = a_history("first")
+    store(config, "a", driver.batches)
+
+    async def test() -> None:
+        async with following(config) as (follower, changes):
+            await until(lambda: follower.freshness().is_live)
+            before = len(driver.batches)
+            driver.do(command)
+            store(config, "a", driver.batches[before:])
+            await until(lambda: changes[-1].seq == driver.batches[-1].last_seq)
+            assert (changes[-1].terms, changes[-1].has_term_event) == ({"2025-2"}, True)
 
     asyncio.run(test())
 
