@@ -75,15 +75,15 @@ class _RootCommandGroup(LazyGroup):
     """The top-level group, which lists its subcommands by purpose without importing them."""
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        others = sorted(set(VERBS).difference(*SECTIONS.values()))
+        other_commands = sorted(set(VERBS).difference(*SECTIONS.values()))
         width = max(map(len, VERBS))
-        for heading, names in (*SECTIONS.items(), ("Other commands", others)):
+        for heading, names in (*SECTIONS.items(), ("Other commands", other_commands)):
             with formatter.section(heading):
                 formatter.write_dl([(name.ljust(width), VERBS[name].summary) for name in names])
 
 
-def _print_version(context: click.Context, _: click.Parameter, wanted: bool) -> None:
-    if wanted:
+def _print_version(context: click.Context, _: click.Parameter, is_requested: bool) -> None:
+    if is_requested:
         from nodes.process.version import version
 
         click.echo(f"aulario {version()}")

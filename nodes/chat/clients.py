@@ -167,8 +167,8 @@ class SubscriberClient:
         self._on_event = on_event
         self._wants_groups = False
         self._received = self._acknowledged = 0
-        self._here: Mapping[str, int] = {}
-        self._seen: OrderedDict[tuple[str, int, str], None] = OrderedDict()
+        self._presence: Mapping[str, int] = {}
+        self._seen_messages: OrderedDict[tuple[str, int, str], None] = OrderedDict()
         self._ack_due = asyncio.Event()
         self._renewing: asyncio.Task[None] | None = None
         self._subscription: Any = None
@@ -240,12 +240,12 @@ class SubscriberClient:
             return
         if "number" in fields:
             name = fields["group"], fields["number"], fields["author"]
-            if name in self._seen:
+            if name in self._seen_messages:
                 return
             self.shown[fields["group"]] = fields["number"]
-            self._seen[name] = None
-            if len(self._seen) > SEEN_MAX:
-                self._seen.popitem(last=False)
+            self._seen_messages[name] = None
+            if len(self._seen_messages) > SEEN_MAX:
+                self._seen_messages.popitem(last=False)
         self._on_event(ChatEvent(kind, fields))
 
     def _on_groups(self, fields: Said) -> None:
@@ -260,10 +260,10 @@ class SubscriberClient:
         if self._wants_groups:
             self._on_event(ChatEvent("GROUPS", {"shown": dict(self.shown)}))
 
-    def _update_presence(self, here: Mapping[str, int]) -> None:
-        if here != self._here:
-            self._here = here
-            self._on_event(ChatEvent("PRESENT", {"here": here}))
+    def _update_presence(self, presence: Mapping[str, int]) -> None:
+        if presence != self._presence:
+            self._presence = presence
+            self._on_event(ChatEvent("PRESENT", {"here": presence}))
 
     async def close(self) -> None:
         """Close the connections.

@@ -63,7 +63,7 @@ class LockTable(Generic[W]):
         self.held: dict[str, _Lease] = {}
         """Current locks by group."""
 
-        self._waiting: dict[_LockOwner, _LockRequest[W]] = {}
+        self._queued_requests: dict[_LockOwner, _LockRequest[W]] = {}
         self._opens_us = 0
         self._confirmed_us = -CONFIRMED_US
 
@@ -85,22 +85,24 @@ class LockTable(Generic[W]):
 
     def lock(self, group: str, who: Principal, transaction_id: str, waiter: W, now_us: int) -> LockAnswer[W] | None:
         """Request a group's lock. Return the reply, or None if the request is queued and `tick` will answer it."""
-        writer, held = _LockOwner(who, transaction_id), self.held.get(group)
-        if held is not None and held.writer == writer and held.until_us > now_us:
-            return LockAnswer(waiter, OK, held.number)
-        known = self._waiting.get(writer)
-        if known is None and len(self._waiting) >= WAITING_MAX:
+        writer, lease = _LockOwner(who, transaction_id), self.held.get(group)
+        if lease is not None and lease.writer == writer and lease.until_us > now_us:
+            return LockAnswer(waiter, OK, lease.number)
+        queued_request = self._queued_requests.get(writer)
+        if queued_request is None and len(self._queued_requests) >= WAITING_MAX:
             self.refused += 1
             return LockAnswer(waiter, BUSY)
-        self._waiting[writer] = _LockRequest(group, waiter, now_us + WAIT_US if known is None else known.until_us)
+        self._queued_requests[writer] = _LockRequest(
+            group, waiter, now_us + WAIT_US if queued_request is None else queued_request.until_us
+        )
         return None
 
     def hold(self, group: str, who: Principal, number: int, now_us: int) -> str:
         """Renew a lock's lease. Return OK, or LOST if the lock has expired or is not held by `who`."""
-        held = self._held_by(group, who, number)
-        if held is None or held.until_us <= now_us:
+        lease = self._held_by(group, who, number)
+        if lease is None or lease.until_us <= now_us:
             return LOST
-        self.held[group] = held._replace(until_us=now_us + LEASE_US)
+        self.held[group] = lease._replace(until_us=now_us + LEASE_US)
         return OK
 
     def unlock(self, group: str, who: Principal, number: int) -> str:
@@ -111,11 +113,11 @@ class LockTable(Generic[W]):
 
     def tick(self, now_us: int) -> Iterator[LockAnswer[W]]:
         """Expire leases and yield replies. Waiters are served in arrival order, and get BUSY after WAIT_US."""
-        for group in [group for group, held in self.held.items() if held.until_us <= now_us]:
+        for group in [group for group, lease in self.held.items() if lease.until_us <= now_us]:
             del self.held[group]
-        writing = {held.writer.who for held in self.held.values()}
+        writing = {lease.writer.who for lease in self.held.values()}
         gives = self.gives(now_us)
-        for writer, (group, waiter, until_us) in list(self._waiting.items()):
+        for writer, (group, waiter, until_us) in list(self._queued_requests.items()):
             if gives and group not in self.held and writer.who not in writing:
                 self.given += 1
                 number = self.epoch * EPOCH_NUMBERS + self.given
@@ -127,13 +129,13 @@ class LockTable(Generic[W]):
                 yield LockAnswer(waiter, BUSY)
             else:
                 continue
-            del self._waiting[writer]
+            del self._queued_requests[writer]
 
     def deadline(self) -> int | None:
         """Return the time, in µs since boot, at which `tick` next has work to do, or None."""
-        waiting = [request.until_us for request in self._waiting.values()]
-        return min([*waiting, *(held.until_us for held in self.held.values())], default=None) if waiting else None
+        deadlines = [request.until_us for request in self._queued_requests.values()]
+        return min([*deadlines, *(lease.until_us for lease in self.held.values())], default=None) if deadlines else None
 
-    def _held_by(self, group: str, who: Principal, number: int) -> _Lease | None:
-        held = self.held.get(group)
-        return held if held is not None and (held.writer.who, held.number) == (who, number) else None
+    def _held_by(self, group: str, principal: Principal, number: int) -> _Lease | None:
+        lease = self.held.get(group)
+        return lease if lease is not None and (lease.writer.who, lease.number) == (principal, number) else None

@@ -53,12 +53,12 @@ class ManagerFrontend(ApplicationFrontend):
     """Handle client requests in a chat server process. Clients are served only while the server is the primary."""
 
     def __init__(self, config: ClusterConfig, own: ServerConfig, runtime: FrontendContext) -> None:
-        self._own = own
+        self._server = own
         self._replica = runtime.replica
         node = runtime.replica.node
         # the snapshot's state; no later events are applied yet
         self._hub: SubscriptionHub[PeerSession] = SubscriptionHub(node.fold)
-        self._reception = RequestValidator(lambda: self.door)
+        self._validator = RequestValidator(lambda: self.door)
         self._lines = PeerConnections(config, principals.server(own.name), runtime.loop, runtime.context)
         self._lines.call(BINDER, config.part("binder").endpoint, forget)
         self._stores = [part(service.name) for service in config.parts if service.name.startswith(f"{STORE}-")]
@@ -80,70 +80,76 @@ class ManagerFrontend(ApplicationFrontend):
     # -- requests
 
     def on_ready(self, now: ClockReading) -> None:
-        for asked in self._reception.requests(now):
+        for incoming in self._validator.requests(now):
             if not self._replica.active:
-                self._reception.answer(asked, NOT_ACTIVE)
+                self._validator.answer(incoming, NOT_ACTIVE)
                 continue
             self._check_role(now)
-            self._handle(asked, now)
+            self._handle(incoming, now)
 
-    def _handle(self, asked: IncomingRequest, now: ClockReading) -> None:
-        hub, answer, (session, who, _, encoding, request) = self._hub, self._reception.answer, asked
+    def _handle(self, incoming: IncomingRequest, now: ClockReading) -> None:
+        hub, answer, (session, principal, _, encoding, request) = self._hub, self._validator.answer, incoming
         match request:
             case Login(again, shown, counts):
-                code = hub.login(who, session, encoding, now.boot_us, again=again, shown=shown, counts=counts)
-                self._reply_subscribed(asked, code)
+                code = hub.login(principal, session, encoding, now.boot_us, again=again, shown=shown, counts=counts)
+                self._reply_subscribed(incoming, code)
             case Follow(group, shown):
-                self._reply_subscribed(asked, hub.track(who, session, encoding, group, now.boot_us, shown))
+                self._reply_subscribed(incoming, hub.track(principal, session, encoding, group, now.boot_us, shown))
             case Renew(read):
-                code, sent = hub.renew(who, session, read, now.boot_us)
-                here = hub.users_here(session)
-                answer(asked, code, sent=sent, **({} if here is None else {"here": here}))
+                code, sent_count = hub.renew(principal, session, read, now.boot_us)
+                present_users = hub.users_here(session)
+                answer(incoming, code, sent=sent_count, **({} if present_users is None else {"here": present_users}))
             case Logout() | Unfollow():
-                hub.logout(who, session)
-                answer(asked, OK)
+                hub.logout(principal, session)
+                answer(incoming, OK)
             case Publish() if hub.is_full or hub.holds(request):
-                answer(asked, BUSY)
+                answer(incoming, BUSY)
             case Publish():
-                screens = hub.publish(who, request, now)
-                answer(asked, UNKNOWN_GROUP if screens is None else OK, screens=screens)
+                screens = hub.publish(principal, request, now)
+                answer(incoming, UNKNOWN_GROUP if screens is None else OK, screens=screens)
             case ShowGroup(group):
-                self._show_group(asked, group)
+                self._show_group(incoming, group)
             case ShowUser(user):
                 groups = hub.registry.users.get(user)
-                answer(asked, OK if groups else UNKNOWN_USER, groups=sorted(groups or ()))
+                answer(incoming, OK if groups else UNKNOWN_USER, groups=sorted(groups or ()))
             case _:
-                refusal = self._replica.submit(asked, NAME, RegistryCommand(str(who), request), now)
+                refusal = self._replica.submit(incoming, NAME, RegistryCommand(str(principal), request), now)
                 if refusal is FAILED:
-                    answer(asked, FAILED.code, reason="internal error; nothing was changed; see the chat server's log")
+                    answer(
+                        incoming, FAILED.code, reason="internal error; nothing was changed; see the chat server's log"
+                    )
                 elif isinstance(refusal, Refusal):
-                    answer(asked, refusal.code)
+                    answer(incoming, refusal.code)
                 elif refusal is not None:
-                    self._reply(asked, refusal)
+                    self._reply(incoming, refusal)
 
-    def _reply_subscribed(self, asked: IncomingRequest, code: str) -> None:
+    def _reply_subscribed(self, incoming: IncomingRequest, code: str) -> None:
         """Reply to a Login or Follow request with the groups that the client is subscribed to."""
-        groups = sorted(self._hub.screens[asked.session].topics) if code == OK else ()
-        self._reception.answer(asked, code, groups=groups)
+        groups = sorted(self._hub.screens[incoming.session].topics) if code == OK else ()
+        self._validator.answer(incoming, code, groups=groups)
 
-    def _show_group(self, asked: IncomingRequest, group: str) -> None:
+    def _show_group(self, incoming: IncomingRequest, group: str) -> None:
         """Reply with a group's members and online users. Users can only see groups that they belong to."""
         members = self._hub.registry.groups.get(group)
-        if members is None or (asked.who.kind == "user" and asked.who.name not in members):
-            self._reception.answer(asked, UNKNOWN_GROUP)
+        if members is None or (incoming.who.kind == "user" and incoming.who.name not in members):
+            self._validator.answer(incoming, UNKNOWN_GROUP)
             return
-        here = [who.name for who in self._hub.topics[group] if who.kind == "user"]
-        self._reception.answer(
-            asked, OK, count=len(members), members=sorted(members)[:SHOWN_MAX], here=sorted(here)[:SHOWN_MAX]
+        present_users = [principal.name for principal in self._hub.topics[group] if principal.kind == "user"]
+        self._validator.answer(
+            incoming,
+            OK,
+            count=len(members),
+            members=sorted(members)[:SHOWN_MAX],
+            here=sorted(present_users)[:SHOWN_MAX],
         )
 
     def on_answers(self, effect: SendAnswers, now: ClockReading) -> None:
-        for asked, outcome, _ in effect.answers:
-            self._reply(asked, outcome)
+        for incoming, outcome, _ in effect.answers:
+            self._reply(incoming, outcome)
 
-    def _reply(self, asked: IncomingRequest, outcome: RegistryAnswer) -> None:
-        more = {"reason": outcome.reason} if outcome.reason else {}
-        self._reception.answer(asked, outcome.code, **more, epoch=outcome.epoch)
+    def _reply(self, incoming: IncomingRequest, outcome: RegistryAnswer) -> None:
+        reason_field = {"reason": outcome.reason} if outcome.reason else {}
+        self._validator.answer(incoming, outcome.code, **reason_field, epoch=outcome.epoch)
 
     def on_committed(self, batches: Sequence[Batch]) -> None:
         self._hub.follow(batches)
@@ -166,10 +172,10 @@ class ManagerFrontend(ApplicationFrontend):
                 self._lines.ask(store, Recent(), now)
         self._hub.tick(now.boot_us)
         for session, payload, number in self._hub.deliveries():
-            self._reception.send(session, payload, str(number).encode())
+            self._validator.send(session, payload, str(number).encode())
         if now.boot_us >= self._register_us:
             self._register_us = now.boot_us + REGISTER_US
-            self._lines.ask(BINDER, Register(self._own.requests, self._replica.node.epoch, self._own.http), now)
+            self._lines.ask(BINDER, Register(self._server.requests, self._replica.node.epoch, self._server.http), now)
 
     def _check_role(self, now: ClockReading) -> None:
         """Drop all subscriptions whenever this server becomes or stops being the primary."""
@@ -188,7 +194,7 @@ class ManagerFrontend(ApplicationFrontend):
         return {"screens": len(self._hub.screens), "groups": len(self._hub.topics)}
 
     def ignored(self) -> Mapping[str, int]:
-        return self._reception.ignored()
+        return self._validator.ignored()
 
     def close(self) -> None:
         self._lines.close()

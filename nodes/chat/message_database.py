@@ -116,9 +116,9 @@ class MessageDatabase:
     def do(self, jobs: Iterable[Job]) -> list[Any]:
         """Run jobs in one durable transaction and return their results. Raises sqlite3.Error."""
         self._sql.execute("BEGIN IMMEDIATE")
-        found = [job(self) for job in jobs]
+        results = [job(self) for job in jobs]
         self._sql.execute("COMMIT")
-        return found
+        return results
 
     def add(self, record: MessageRecord) -> str:
         """Insert a message. Return OK, also for a duplicate, or CONFLICT if a different message has the same key."""
@@ -127,9 +127,10 @@ class MessageDatabase:
         if added.rowcount:
             self.messages += 1
             return OK
-        [known] = self._sql.execute('SELECT text, sent_us FROM message WHERE "group" = ? AND number = ? AND author = ?',
-                                    record[:3])  # fmt: skip
-        return OK if known == record[3:] else CONFLICT
+        [existing] = self._sql.execute(
+            'SELECT text, sent_us FROM message WHERE "group" = ? AND number = ? AND author = ?', record[:3]
+        )
+        return OK if existing == record[3:] else CONFLICT
 
     def of_group(self, group: str, after: int) -> MessagePage:
         """Return a page of a group's messages with numbers greater than `after`."""
@@ -141,20 +142,20 @@ class MessageDatabase:
 
     def recent_numbers(self) -> Mapping[str, list[int]]:
         """Return the numbers of the most recent messages by group, as many as fit in one reply."""
-        found: dict[str, list[int]] = {}
+        numbers_by_group: dict[str, list[int]] = {}
         names_bytes = 0
         rows = self._sql.execute(f'SELECT "group", number FROM message ORDER BY place DESC LIMIT {RECENT_MAX}')
         for group, number in rows:
-            names_bytes += 0 if group in found else len(group.encode())
+            names_bytes += 0 if group in numbers_by_group else len(group.encode())
             if names_bytes > PAGE_BYTES_MAX:
                 break
-            found.setdefault(group, []).append(number)
-        return found
+            numbers_by_group.setdefault(group, []).append(number)
+        return numbers_by_group
 
     def copied(self, store: str) -> tuple[str, int]:
         """Return how far another store's messages have been copied: its database id and the last arrival position."""
-        found = self._sql.execute("SELECT file, place FROM copied WHERE store = ?", (store,)).fetchone()
-        return found or ("", 0)
+        row = self._sql.execute("SELECT file, place FROM copied WHERE store = ?", (store,)).fetchone()
+        return row or ("", 0)
 
     def copy(self, store: str, file: str, records: Iterable[MessageRecord], place: int) -> None:
         """Insert messages copied from another store, and save how far its database has been copied (`place`)."""
@@ -188,7 +189,7 @@ class DatabaseWorker:
 
     def __init__(self, file: MessageDatabase) -> None:
         self._file = file
-        self._waiting: deque[tuple[Job, Done]] = deque()
+        self._pending_jobs: deque[tuple[Job, Done]] = deque()
         self._finished: deque[tuple[Done, Any]] = deque()
         self._changed = Condition()
         self._is_stopping = False
@@ -200,20 +201,20 @@ class DatabaseWorker:
     @property
     def waiting(self) -> int:
         """The number of queued jobs."""
-        return len(self._waiting)
+        return len(self._pending_jobs)
 
     def submit(self, job: Job, done: Done) -> None:
         """Queue a job. Once it has committed, `deliver` calls `done` with its result."""
         with self._changed:
-            self._waiting.append((job, done))
+            self._pending_jobs.append((job, done))
             self._changed.notify()
 
     def deliver(self) -> None:
         """Call the callbacks of finished jobs. Raises StoreFailed if a transaction failed."""
         os.eventfd_read(self.ready_fd)
         while self._finished:
-            done, found = self._finished.popleft()
-            done(found)
+            callback, result = self._finished.popleft()
+            callback(result)
         if self._failure is not None:
             raise self._failure
 
@@ -229,13 +230,13 @@ class DatabaseWorker:
     def _run(self) -> None:
         while self._failure is None:
             with self._changed:
-                self._changed.wait_for(lambda: self._waiting or self._is_stopping)
-                jobs, self._waiting = self._waiting, deque()
+                self._changed.wait_for(lambda: self._pending_jobs or self._is_stopping)
+                jobs, self._pending_jobs = self._pending_jobs, deque()
             if not jobs:
                 return
             try:
-                found = self._file.do(job for job, _ in jobs)
-                self._finished.extend(zip((done for _, done in jobs), found, strict=True))
+                results = self._file.do(job for job, _ in jobs)
+                self._finished.extend(zip((callback for _, callback in jobs), results, strict=True))
             except sqlite3.Error as error:
                 self._failure = self._file.failure(error)
             os.eventfd_write(self.ready_fd, 1)

@@ -55,8 +55,8 @@ class NameService(ChatService):
             self._answer(asked, OK, services=services)
             return
         endpoint, epoch, http = asked.request
-        known = self.entries.get(service_of(asked.who))
-        if known is not None and known.epoch > epoch:
+        registered = self.entries.get(service_of(asked.who))
+        if registered is not None and registered.epoch > epoch:
             self._answer(asked, OVERTAKEN)
             return
         self.entries[service_of(asked.who)] = ServiceAddress(asked.who, endpoint, http, epoch, now.boot_us + ENTRY_US)

@@ -1,6 +1,6 @@
 """Principals (authenticated identities) of a chat cluster.
 
-    user:ana   censor:eva   advertiser:libreria   binder   lock:a   store:1   server:a   witness   operator:local
+user:ana   censor:eva   advertiser:libreria   binder   lock:a   store:1   server:a   witness   operator:local
 """
 
 from __future__ import annotations
@@ -30,8 +30,8 @@ KINDS: Final[Kinds] = {
 
 def part(name: str) -> Principal:
     """Return the principal of a configured service: `store-1` becomes `store:1`."""
-    kind, _, own = name.partition("-")
-    return Principal(kind, own)
+    kind, _, instance = name.partition("-")
+    return Principal(kind, instance)
 
 
 MANAGER: Final = "manager"

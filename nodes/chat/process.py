@@ -47,21 +47,21 @@ def run_part(config: ClusterConfig, name: str) -> None:
 
     Raises ConfigError, KeysError, TooFewDescriptors, BindFailed, StoreFailed or LockServiceReplaced.
     """
-    own = config.part(name)
-    who = principals.part(name)
-    security = security_of(config, who)
+    part_config = config.part(name)
+    principal = principals.part(name)
+    security = security_of(config, principal)
     loop, context = Loop(), sockets.context()
     reception = RequestValidator(lambda: shell.doors[0])
-    around = ServiceContext(config, own, loop, PeerConnections(config, who, loop, context), reception)
-    service = _SERVICES[who.kind](around)
+    around = ServiceContext(config, part_config, loop, PeerConnections(config, principal, loop, context), reception)
+    service = _SERVICES[principal.kind](around)
     authenticator = Authenticator(security, loop, context, ROLES, connection_limits(service.door))
     shell = ServiceRunner(around, service, context, authenticator)
     loop.stop_on_signals()  # before /status answers, since a stop signal may follow immediately
-    host, port = http_address(own.http)
+    host, port = http_address(part_config.http)
     exporter = HttpExporter(host, port, status=shell.status, registry=registry_of(shell, authenticator.refusals))
-    logger().info(f"{who.kind} started", endpoint=own.endpoint)
+    logger().info(f"{principal.kind} started", endpoint=part_config.endpoint)
     run_process(
         loop, shell, exporter.close, service.close, shell.close, around.lines.close, authenticator.close,
         loop.close, context.term,
     )  # fmt: skip
-    logger().info(f"{who.kind} stopped")
+    logger().info(f"{principal.kind} stopped")

@@ -52,9 +52,9 @@ class QuorumClient:
 
     async def _ask_quorum(self, request: Any) -> list[Said]:
         """Send a request to all stores and return the first QUORUM successful replies."""
-        asked = [self._start(self._caller.ask(store, request, WITHIN_S)) for store in STORES]
+        requests = [self._start(self._caller.ask(store, request, WITHIN_S)) for store in STORES]
         answers: list[Said] = []
-        for reply in asyncio.as_completed(asked):
+        for reply in asyncio.as_completed(requests):
             try:
                 answers.append(await reply)
             except RequestFailed as failed:

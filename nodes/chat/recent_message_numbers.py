@@ -20,15 +20,15 @@ class RecentNumbers:
 
     def add_stored(self, group: str, numbers: Iterable[int]) -> None:
         """Merge in numbers loaded from a store, sorting the group's numbers."""
-        known = self._groups.get(group, {})
-        self._groups[group] = dict.fromkeys(sorted({*known, *numbers})[-KEPT_MAX:])
+        known_numbers = self._groups.get(group, {})
+        self._groups[group] = dict.fromkeys(sorted({*known_numbers, *numbers})[-KEPT_MAX:])
 
     def add(self, group: str, number: int) -> None:
         """Append a newly published message. A republished message keeps its position."""
-        known = self._groups.setdefault(group, {})
-        known[number] = None
-        if len(known) > KEPT_MAX:
-            del known[next(iter(known))]
+        numbers = self._groups.setdefault(group, {})
+        numbers[number] = None
+        if len(numbers) > KEPT_MAX:
+            del numbers[next(iter(numbers))]
 
     def remove(self, group: str, number: int) -> None:
         """Forget the number of a message that has been stored but not yet published."""
@@ -40,5 +40,9 @@ class RecentNumbers:
 
     def after(self, group: str, number: int) -> list[int]:
         """Return the numbers of the messages published after message `number`."""
-        known = list(self._groups.get(group, {}))
-        return known[known.index(number) + 1 :] if number in known else [later for later in known if later > number]
+        numbers = list(self._groups.get(group, {}))
+        return (
+            numbers[numbers.index(number) + 1 :]
+            if number in numbers
+            else [later_number for later_number in numbers if later_number > number]
+        )

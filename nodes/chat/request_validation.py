@@ -53,23 +53,23 @@ class RequestValidator:
         for received in listener.messages():
             session = received.session
             assert session.peer is not None, "chat connections must be authenticated"
-            who = session.peer.principal
+            principal = session.peer.principal
             frames = received.frames
             transaction_id, encoding, request, fault = hear(frames[-1] if len(frames) == 2 and not frames[0] else b"")
             if transaction_id is None:
                 self.refused[INVALID] += 1
                 continue
-            asked = IncomingRequest(session, who, transaction_id, encoding, request)
+            incoming = IncomingRequest(session, principal, transaction_id, encoding, request)
             if request is None:
-                self.answer(asked, INVALID, reason=fault)
-            elif not ROLES.may_ask(listener.name, who, request):
+                self.answer(incoming, INVALID, reason=fault)
+            elif not ROLES.may_ask(listener.name, principal, request):
                 verb = verb_of(type(request))
                 listener.refuse(session, IDENTITY, verb)
-                self.answer(asked, FORBIDDEN, reason=f"{who.kind}s may not send {verb} to this service")
-            elif self._is_rate_limited(who, now.boot_us):
-                self.answer(asked, BUSY, reason=f"more than {REQUESTS_PER_S} requests a second; try again later")
+                self.answer(incoming, FORBIDDEN, reason=f"{principal.kind}s may not send {verb} to this service")
+            elif self._is_rate_limited(principal, now.boot_us):
+                self.answer(incoming, BUSY, reason=f"more than {REQUESTS_PER_S} requests a second; try again later")
             else:
-                yield asked
+                yield incoming
 
     def answer(self, asked: IncomingRequest, code: str, **fields: Any) -> None:
         """Send a reply with `code` and any additional fields."""
@@ -80,24 +80,24 @@ class RequestValidator:
 
     def send(self, session: PeerSession, payload: bytes, *more: bytes) -> None:
         """Send a payload to a client connection. If it cannot be delivered, count the failure."""
-        why = self._listener().send(session, b"", payload, *more)
-        if why is not None:
-            self.refused[why] += 1
+        failure = self._listener().send(session, b"", payload, *more)
+        if failure is not None:
+            self.refused[failure] += 1
 
     def ignored(self) -> Mapping[str, int]:
         """Return the counts of refused requests and undelivered replies."""
         return dict(self.refused)
 
-    def _is_rate_limited(self, who: Principal, now_us: int) -> bool:
-        if who.kind in _TRUSTED:
+    def _is_rate_limited(self, principal: Principal, now_us: int) -> bool:
+        if principal.kind in _TRUSTED:
             return False
-        rate = self._rates.get(who)
+        rate = self._rates.get(principal)
         if rate is None:
-            rate = self._rates[who] = TokenBucket(REQUESTS_PER_S, BURST_REQUESTS, now_us)
+            rate = self._rates[principal] = TokenBucket(REQUESTS_PER_S, BURST_REQUESTS, now_us)
             if len(self._rates) > PERSONS_MAX:
                 self._rates.popitem(last=False)
         else:
-            self._rates.move_to_end(who)
+            self._rates.move_to_end(principal)
         if not rate.available(now_us):
             return True
         rate.take(1)

@@ -31,7 +31,7 @@ from nodes.process.loop import drain
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, Socket, context, request_dealer, send_parts
 
-AGAIN_S: Final = 0.5
+RETRY_AFTER_S: Final = 0.5
 """Timeout of one attempt, after which the service is looked up again and the request is resent."""
 
 CONNECTED_S: Final = 0.002
@@ -108,9 +108,9 @@ class RpcClient:
     ) -> None:
         """Load the keys of `who`. Raises KeysError."""
         self.who = who
-        known = _known_keys(config.keys)
-        known.refresh()
-        self._security = security_of(config, who, known)
+        allow_list = _known_keys(config.keys)
+        allow_list.refresh()
+        self._security = security_of(config, who, allow_list)
         self._sockets = sockets
         self._on_event = on_event
         self._addresses = {"binder": _ServiceEndpoint(BINDER, config.part("binder").endpoint)}
@@ -146,9 +146,9 @@ class RpcClient:
         """Return the names of all groups. Raises RequestFailed."""
         await self._connected(MANAGER)
         for _ in range(2):
-            if (place := self._addresses.get(MANAGER)) is not None:
+            if (endpoint := self._addresses.get(MANAGER)) is not None:
                 with suppress(OSError, HTTPException, ValueError):
-                    return await asyncio.to_thread(_get_groups, place.http)
+                    return await asyncio.to_thread(_get_groups, endpoint.http)
             await self._look_up(MANAGER)
         raise RequestFailed(UNREACHABLE, f"no response from chat service {MANAGER!r}; check that the chat is running")
 
@@ -174,23 +174,23 @@ class RpcClient:
     async def _connected(self, service: str) -> _Connection | None:
         if service not in self._addresses:
             await self._look_up(service)
-        place = self._addresses.get(service)
-        known = self._connections.get(service)
-        if known is not None and known.place != place:
-            known.close()
-            known = None
-        if known is None and place is not None:
-            socket = request_dealer(self._sockets, place.endpoint, place.who, self._security)
-            known = self._connections[service] = _Connection(place, socket, self._on_event)
-        return known
+        endpoint = self._addresses.get(service)
+        connection = self._connections.get(service)
+        if connection is not None and connection.place != endpoint:
+            connection.close()
+            connection = None
+        if connection is None and endpoint is not None:
+            socket = request_dealer(self._sockets, endpoint.endpoint, endpoint.who, self._security)
+            connection = self._connections[service] = _Connection(endpoint, socket, self._on_event)
+        return connection
 
     async def _look_up(self, service: str) -> None:
         """Refresh the service addresses from the name service."""
         if service == "binder":
             return
         answer = await self._ask_once("binder", Lookup(), f"{self._run_id}.{next(self._numbers)}")
-        for name, (who, *where) in answer.get("services", {}).items():
-            self._addresses[name] = _ServiceEndpoint(principal(who, KINDS), *where)
+        for name, (owner, *addresses) in answer.get("services", {}).items():
+            self._addresses[name] = _ServiceEndpoint(principal(owner, KINDS), *addresses)
 
 
 @lru_cache(maxsize=4)
@@ -212,11 +212,13 @@ def _get_groups(url: str) -> Sequence[str]:
 class _Connection:
     """A connection to one service."""
 
-    def __init__(self, place: _ServiceEndpoint, socket: Socket, on_event: Callable[[Said, int], None] | None) -> None:
-        self.place = place
+    def __init__(
+        self, endpoint: _ServiceEndpoint, socket: Socket, on_event: Callable[[Said, int], None] | None
+    ) -> None:
+        self.place = endpoint
         self._socket = socket
         self._on_event = on_event
-        self._waiting: dict[str, asyncio.Future[Said]] = {}
+        self._pending_replies: dict[str, asyncio.Future[Said]] = {}
         self._loop = asyncio.get_running_loop()
         self._fd = int(socket.get(zmq.FD))
         self._loop.add_reader(self._fd, self._read)
@@ -224,9 +226,9 @@ class _Connection:
     async def ask(self, payload: bytes, transaction_id: str) -> Said:
         """Send a request and return its reply, or an empty mapping if it times out or the connection is closed."""
         answer: asyncio.Future[Said] = self._loop.create_future()
-        self._waiting[transaction_id] = answer
+        self._pending_replies[transaction_id] = answer
         try:
-            async with asyncio.timeout(AGAIN_S):
+            async with asyncio.timeout(RETRY_AFTER_S):
                 pause_s = CONNECTED_S
                 while not (answer.done() or self._try_send(payload)):
                     await asyncio.sleep(pause_s)
@@ -235,13 +237,13 @@ class _Connection:
         except TimeoutError:
             return {}
         finally:
-            self._waiting.pop(transaction_id, None)
+            self._pending_replies.pop(transaction_id, None)
 
     def close(self) -> None:
         """Close the socket. Pending requests get an empty reply, so that their callers retry at the new address."""
         self._loop.remove_reader(self._fd)
         self._socket.close()
-        for answer in self._waiting.values():
+        for answer in self._pending_replies.values():
             if not answer.done():
                 answer.set_result({})
 
@@ -260,8 +262,8 @@ class _Connection:
         for _, payload, *number in drain(self._socket):
             message = wire.said(payload)
             if "transaction_id" in message:
-                waiting = self._waiting.get(message["transaction_id"])
-                if waiting is not None and not waiting.done():
-                    waiting.set_result(message)
+                future = self._pending_replies.get(message["transaction_id"])
+                if future is not None and not future.done():
+                    future.set_result(message)
             elif self._on_event is not None and number:
                 self._on_event(message, int(number[0]))

@@ -114,8 +114,8 @@ class ServiceRunner(Collector):
 
     def _on_ready(self, now: ClockReading) -> None:
         try:
-            for asked in self._env.reception.requests(now):
-                self._service.on_request(asked, now)
+            for incoming in self._env.reception.requests(now):
+                self._service.on_request(incoming, now)
         except EsError:
             raise  # the service's own reason to stop, such as a failed store
         except Exception as error:  # noqa: BLE001 - clients send a request to every store, so it could stop them all
@@ -123,9 +123,9 @@ class ServiceRunner(Collector):
 
     def status(self) -> dict[str, Any]:
         """Return the JSON object served at /status."""
-        own, cluster_id = self._env.own, self._env.config.cluster_id
-        identity = {"kind": "part", "name": own.name, "cluster_id": cluster_id, "pid": os.getpid()}
-        return {**identity, "key": self._authenticator.key, "endpoint": own.endpoint, **self._service.facts()}
+        part_config, cluster_id = self._env.own, self._env.config.cluster_id
+        identity = {"kind": "part", "name": part_config.name, "cluster_id": cluster_id, "pid": os.getpid()}
+        return {**identity, "key": self._authenticator.key, "endpoint": part_config.endpoint, **self._service.facts()}
 
     def collect(self) -> Iterator[Metric]:
         """Yield the Prometheus metrics of this process."""

@@ -1,5 +1,4 @@
-"""Store process: keep a copy of every message (nodes.chat.message_database) and fetch missing ones from other stores.
-"""
+"""Store process: keep a copy of every message (`message_database`) and fetch missing ones from other stores."""
 
 from __future__ import annotations
 
@@ -108,9 +107,9 @@ class StoreService(ChatService):
     def _request_copy(self, peer: Principal, now: ClockReading) -> None:
         """Request the messages that `peer` has received since it was last copied."""
 
-        def ask(found: tuple[str, int]) -> None:
-            file, place = found
-            self._env.lines.ask(peer, Copy(place, file), now)
+        def ask(progress: tuple[str, int]) -> None:
+            file, position = progress
+            self._env.lines.ask(peer, Copy(position, file), now)
 
         if self._worker.waiting < WAITING_MAX:
             self._worker.submit(lambda file: file.copied(str(peer)), ask)
@@ -118,13 +117,13 @@ class StoreService(ChatService):
     def _on_done(self, now: ClockReading) -> None:
         self._worker.deliver()
 
-    def _on_stored(self, asked: IncomingRequest, asked_us: int, code: str) -> None:
+    def _on_stored(self, incoming: IncomingRequest, asked_us: int, code: str) -> None:
         self._writing.observe(self._env.loop.clock().boot_us - asked_us)
-        self._answer(asked, code)
+        self._answer(incoming, code)
 
-    def _send_page(self, asked: IncomingRequest, page: MessagePage) -> None:
+    def _send_page(self, incoming: IncomingRequest, page: MessagePage) -> None:
         records = [list(record) for record in page.records]
-        self._answer(asked, OK, store=self._file.file, records=records, last=page.last, is_all=page.is_all)
+        self._answer(incoming, OK, store=self._file.file, records=records, last=page.last, is_all=page.is_all)
 
     def _on_copied(self, peer: Principal, reply: Mapping[str, Any], now: ClockReading) -> None:
         """Save a page of messages from another store, and request the next page if there is one."""

@@ -130,7 +130,7 @@ class SubscriptionHub(Generic[S]):
         self._held: set[tuple[str, int]] = set()
         self._numbers = RecentNumbers()
         self._stores: set[Hashable] = set()
-        self._waiting: deque[tuple[_QueuedEvent, Iterator[Subscriber[S]]]] = deque()
+        self._delivery_queue: deque[tuple[_QueuedEvent, Iterator[Subscriber[S]]]] = deque()
         self.published = self.delivered = self.missed = self.lost = 0
         self.on_sent: Callable[[int], None] = lambda _: None
         """Called after a message or advert has been sent to all recipients, with its arrival time in µs since boot."""
@@ -145,7 +145,7 @@ class SubscriptionHub(Generic[S]):
     @property
     def is_full(self) -> bool:
         """Whether the delivery queue is too long to accept another message."""
-        return len(self._waiting) >= PUBLICATIONS_MAX
+        return len(self._delivery_queue) >= PUBLICATIONS_MAX
 
     # -- committed state
 
@@ -156,13 +156,13 @@ class SubscriptionHub(Generic[S]):
         groups, users = self.registry.groups, self.registry.users
         for group in groups.keys() - self.topics.keys():
             self.topics[group] = {}
-        for who, person in list(self.people.items()):
-            wanted = users.get(who.name) if who.kind == USER else person.topics & groups.keys()
-            if wanted is None:
+        for principal, person in list(self.people.items()):
+            wanted_groups = users.get(principal.name) if principal.kind == USER else person.topics & groups.keys()
+            if wanted_groups is None:
                 for screen in list(person.screens.values()):
                     self._remove_screen(screen)
-            elif wanted != person.topics:
-                self._subscribe(who, wanted)
+            elif wanted_groups != person.topics:
+                self._subscribe(principal, wanted_groups)
                 self._send_groups(person)
         for group in self.topics.keys() - groups.keys():
             del self.topics[group]
@@ -178,7 +178,7 @@ class SubscriptionHub(Generic[S]):
         self.screens.clear()
         self.people.clear()
         self._users_here.clear()
-        self._waiting.clear()
+        self._delivery_queue.clear()
         for topic in self.topics.values():
             topic.clear()
         self._settled_us = now_us + SETTLING_US
@@ -195,8 +195,8 @@ class SubscriptionHub(Generic[S]):
         """Record a store's recent message numbers, by group."""
         if self.lacks(store):
             self._stores.add(store)
-            for group, known in numbers.items():
-                self._numbers.add_stored(group, known)
+            for group, known_numbers in numbers.items():
+                self._numbers.add_stored(group, known_numbers)
 
     def holds(self, message: Publish) -> bool:
         """Return whether a message must be delayed after a failover, and remember it if so."""
@@ -299,7 +299,7 @@ class SubscriptionHub(Generic[S]):
 
     def deadline(self) -> int | None:
         """Return the time, in µs since boot, at which `tick` or `deliveries` next has work to do, or None."""
-        if self._waiting:
+        if self._delivery_queue:
             return 0
         expiry_us = next((screen.until_us for screen in self.screens.values()), None)
         if self._held_until_us is None or len(self._stores) < QUORUM:
@@ -307,23 +307,23 @@ class SubscriptionHub(Generic[S]):
         return self._held_until_us if expiry_us is None else min(expiry_us, self._held_until_us)
 
     def _add_screen(
-        self, who: Principal, session: S, encoding: Encoding, now_us: int, groups: Set[str],
+        self, principal: Principal, session: S, encoding: Encoding, now_us: int, groups: Set[str],
         shown: Mapping[str, int] | None, *, counts: bool = False,
     ) -> None:  # fmt: skip
         """Add or refresh a client connection and subscribe it to `groups`.
 
         Reset its event counters unless this is a retry.
         """
-        person = self.people.setdefault(who, OnlineUser())
+        person = self.people.setdefault(principal, OnlineUser())
         screen = self.screens.get(session)
         is_repeated = screen is not None and shown is not None
         if screen is None:
-            screen = Subscriber(who, session, encoding, 0, person.topics)
+            screen = Subscriber(principal, session, encoding, 0, person.topics)
             self.screens[session] = person.screens[session] = screen
         screen.until_us = now_us + LEASE_US
         self.screens.move_to_end(session)
         if person.topics != groups:
-            self._subscribe(who, groups)
+            self._subscribe(principal, groups)
             self._send_groups(person)
         if is_repeated:
             return
@@ -332,29 +332,29 @@ class SubscriptionHub(Generic[S]):
         if self._held_until_us is None:
             self._send_missed(screen)
 
-    def _subscribe(self, who: Principal, groups: Iterable[str]) -> None:
+    def _subscribe(self, principal: Principal, groups: Iterable[str]) -> None:
         """Replace a person's subscriptions with `groups`."""
-        person, wanted = self.people[who], set(groups)
-        for group in person.topics - wanted:
-            del self.topics[group][who]
-            self._users_here[group] -= who.kind == USER
-        for group in wanted - person.topics:
-            self.topics[group][who] = person
-            self._users_here[group] += who.kind == USER
+        person, wanted_groups = self.people[principal], set(groups)
+        for group in person.topics - wanted_groups:
+            del self.topics[group][principal]
+            self._users_here[group] -= principal.kind == USER
+        for group in wanted_groups - person.topics:
+            self.topics[group][principal] = person
+            self._users_here[group] += principal.kind == USER
         person.topics.clear()
-        person.topics.update(wanted)
+        person.topics.update(wanted_groups)
 
     def _remove_screen(self, screen: Subscriber[S], *, lost: bool = False) -> None:
         """Remove a client connection. If it was the person's last one, mark the person as offline."""
-        who, person = screen.who, self.people[screen.who]
+        principal, person = screen.who, self.people[screen.who]
         del self.screens[screen.session], person.screens[screen.session]
         if person.screens:
             return
         groups = set(person.topics)
-        self._subscribe(who, ())
-        del self.people[who]
-        if who.kind == USER:
-            self._notify({"tipo": "GONE", "user": who.name, "lost": lost}, groups)
+        self._subscribe(principal, ())
+        del self.people[principal]
+        if principal.kind == USER:
+            self._notify({"tipo": "GONE", "user": principal.name, "lost": lost}, groups)
 
     # -- publishing
 
@@ -389,8 +389,10 @@ class SubscriptionHub(Generic[S]):
         shown, screen.shown = screen.shown, None
         if shown is None:
             return
-        after = {group: self._numbers.after(group, shown[group]) for group in sorted(screen.topics & shown.keys())}
-        numbers = {group: missed for group, missed in after.items() if missed}
+        missed_numbers = {
+            group: self._numbers.after(group, shown[group]) for group in sorted(screen.topics & shown.keys())
+        }
+        numbers = {group: missed for group, missed in missed_numbers.items() if missed}
         missed = sum(map(len, numbers.values()))
         self._send({**self._groups_event(screen.topics), "missed": missed, "numbers": numbers}, [screen])
 
@@ -411,17 +413,17 @@ class SubscriptionHub(Generic[S]):
 
     def _send(self, body: Mapping[str, Any], screens: list[Subscriber[S]], asked_us: int | None = None) -> None:
         if screens:
-            self._waiting.append((_QueuedEvent(body, asked_us), iter(screens)))
+            self._delivery_queue.append((_QueuedEvent(body, asked_us), iter(screens)))
 
     def deliveries(self) -> Iterator[Delivery[S]]:
         """Yield up to DELIVERIES_MAX queued deliveries, in order."""
         for _ in range(DELIVERIES_MAX):
-            if not self._waiting:
+            if not self._delivery_queue:
                 return
-            event, screens = self._waiting[0]
+            event, screens = self._delivery_queue[0]
             screen = next(screens, None)
             if screen is None:
-                self._waiting.popleft()
+                self._delivery_queue.popleft()
                 if event.asked_us is not None:
                     self.on_sent(event.asked_us)
                 continue

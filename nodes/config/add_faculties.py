@@ -23,10 +23,10 @@ def with_faculties(data: bytes, existing: Sequence[FacultyConfig], added: Sequen
     encoding = {BOM_UTF16_LE: "utf-16-le", BOM_UTF16_BE: "utf-16-be"}.get(data[:2], "utf-8")
     text = data.decode(encoding)
     bom, text = ("\ufeff", text[1:]) if text.startswith("\ufeff") else ("", text)
-    listed = tomllib.loads(text).get("faculties")
-    if listed == []:
+    faculty_tables = tomllib.loads(text).get("faculties")
+    if faculty_tables == []:
         text = _EMPTY_LIST.sub("", text, count=1)
-    tables = render_faculties([*existing, *added] if listed is None else added, root)
+    tables = render_faculties([*existing, *added] if faculty_tables is None else added, root)
     if text and not text.endswith("\n"):
         tables = f"\n{tables}"
     text += tables.replace("\n", "\r\n") if "\r\n" in text else tables

@@ -122,12 +122,12 @@ def profile_note(path: Path, environ: Mapping[str, str]) -> str | None:
     variable = ENVIRONMENT_PREFIX + "TIMING_PROFILE"
     preset = asdict(PROFILES[name])
     if tree.get("application", ROOMS) == ROOMS and environ.get(variable, name) != name:
-        why = f"the environment variable {variable}={environ[variable]} overrides it"
+        reason = f"the environment variable {variable}={environ[variable]} overrides it"
     elif timing.keys() >= set(_PROFILE_KEYS) and any(timing[key] != preset[key] for key in _PROFILE_KEYS):
-        why = f"the file also sets {', '.join(_PROFILE_KEYS)}; remove these lines to use the profile"
+        reason = f"the file also sets {', '.join(_PROFILE_KEYS)}; remove these lines to use the profile"
     else:
         return None
-    return _ConfigSource(path, text).locate(ConfigError("timing.profile", f'"{name}" has no effect, because {why}'))
+    return _ConfigSource(path, text).locate(ConfigError("timing.profile", f'"{name}" has no effect, because {reason}'))
 
 
 _PROFILE_KEYS = tuple(
@@ -193,8 +193,8 @@ def render_faculties(faculties: Iterable[FacultyConfig], root: Path) -> str:
     return "".join(f"{line}\n" for line in lines)
 
 
-def _pairs(part: Any, root: Path) -> list[str]:
-    values = ((item.name, getattr(part, item.name)) for item in fields(part))
+def _pairs(section: Any, root: Path) -> list[str]:
+    values = ((item.name, getattr(section, item.name)) for item in fields(section))
     return [f"{key} = {_toml(value, root)}" for key, value in values if isinstance(value, str | int | Path)]
 
 
@@ -307,15 +307,15 @@ def _read(path: Path) -> str:
 
 
 def _environment_layers(environ: Mapping[str, str]) -> Iterable[_ConfigLayer]:
-    known = {ENVIRONMENT_PREFIX + key.replace(".", "_").upper(): key for key in SCALARS}
+    keys_by_variable = {ENVIRONMENT_PREFIX + key.replace(".", "_").upper(): key for key in SCALARS}
     profile = ENVIRONMENT_PREFIX + "TIMING_PROFILE"  # applied first, so that individual timings override it
     for variable in sorted(environ, key=lambda variable: (variable != profile, variable)):
         if not variable.startswith(ENVIRONMENT_PREFIX) or variable in ENVIRONMENT_OPTIONS:
             continue
-        if variable not in known:
-            near = nearest(variable, (*known, *ENVIRONMENT_OPTIONS))
+        if variable not in keys_by_variable:
+            near = nearest(variable, (*keys_by_variable, *ENVIRONMENT_OPTIONS))
             raise ConfigError("", f"environment variable {variable}: unknown setting{near}")
-        yield _layer(known[variable], environ[variable], f"environment variable {variable}")
+        yield _layer(keys_by_variable[variable], environ[variable], f"environment variable {variable}")
 
 
 def _override_layers(overrides: Mapping[str, object]) -> Iterable[_ConfigLayer]:
@@ -373,29 +373,29 @@ def _cluster(layers: list[_ConfigLayer], root: Path, names: Mapping[int, Faculty
 
 
 def _engine(value: object, root: Path, cluster_id: str) -> JetStreamConfig:
-    given = checked_table(value, "engine.", ENGINE)
-    if "urls" not in given:
+    values = checked_table(value, "engine.", ENGINE)
+    if "urls" not in values:
         raise ConfigError("engine.urls", "is missing")
-    files = {key: root / given[key] for key in ("credentials", "ca") if key in given}
-    return JetStreamConfig(**{"stream": cluster_id.replace(".", "-")} | given | files)
+    files = {key: root / values[key] for key in ("credentials", "ca") if key in values}
+    return JetStreamConfig(**{"stream": cluster_id.replace(".", "-")} | values | files)
 
 
 def _dates(value: object) -> dict[str, TermDatesConfig]:
     if not isinstance(value, dict):
         raise ConfigError("dates", 'must hold one table for each term, such as [dates."2026-2"]')
-    found = {}
+    dates_by_term = {}
     for term, table in value.items():
-        given = checked_table(table, f"dates.{term}.", DATES)
+        values = checked_table(table, f"dates.{term}.", DATES)
         for key in ("first", "last"):
-            if key not in given:
+            if key not in values:
                 raise ConfigError(f"dates.{term}.{key}", "is missing")
-        found[composed(term)] = TermDatesConfig(**given)
-    return found
+        dates_by_term[composed(term)] = TermDatesConfig(**values)
+    return dates_by_term
 
 
 def _web(value: object, root: Path) -> WebConfig:
-    given = checked_table(value, "web.", WEB)
-    return WebConfig(**given | ({"socket": root / given["socket"]} if "socket" in given else {}))
+    values = checked_table(value, "web.", WEB)
+    return WebConfig(**values | ({"socket": root / values["socket"]} if "socket" in values else {}))
 
 
 def _timing(layers: list[_ConfigLayer]) -> TimingConfig:
@@ -428,16 +428,16 @@ def _tables(value: object, key: str) -> list[Any]:
 def _servers(value: object, root: Path, base_port: int | None) -> tuple[ServerConfig, ...]:
     servers = []
     for i, table in enumerate(_tables(value, "servers")):
-        given = _resolve_data_path(checked_table(table, f"servers[{i}].", SERVER), root)
-        if "name" not in given:
+        values = _resolve_data_path(checked_table(table, f"servers[{i}].", SERVER), root)
+        if "name" not in values:
             raise ConfigError(f"servers[{i}].name", "is missing")
-        servers.append(replace(default_server(i, given["name"], root, base_port), **given))
+        servers.append(replace(default_server(i, values["name"], root, base_port), **values))
     return tuple(servers)
 
 
 def _witness(value: object, root: Path, base_port: int | None) -> WitnessConfig:
-    given = _resolve_data_path(checked_table(value, "witness.", WITNESS), root)
-    return replace(default_witness(root, base_port), **given)
+    values = _resolve_data_path(checked_table(value, "witness.", WITNESS), root)
+    return replace(default_witness(root, base_port), **values)
 
 
 def _faculties(
@@ -445,31 +445,33 @@ def _faculties(
 ) -> tuple[FacultyConfig, ...]:
     faculties = []
     for i, table in enumerate(_tables(value, "faculties")):
-        given = _resolve_data_path(checked_table(table, f"faculties[{i}].", FACULTY), root)
-        faculty_id = given.get("id")
+        values = _resolve_data_path(checked_table(table, f"faculties[{i}].", FACULTY), root)
+        faculty_id = values.get("id")
         if faculty_id is None or not 1 <= faculty_id <= FACULTY_ID_MAX:
-            why = "is missing" if faculty_id is None else f"must be between 1 and {FACULTY_ID_MAX}, not {faculty_id}"
-            raise ConfigError(f"faculties[{i}].id", why)
-        places = (given["endpoint"], given["http"]) if {"endpoint", "http"} <= given.keys() else None
+            reason = "is missing" if faculty_id is None else f"must be between 1 and {FACULTY_ID_MAX}, not {faculty_id}"
+            raise ConfigError(f"faculties[{i}].id", reason)
+        addresses = (values["endpoint"], values["http"]) if {"endpoint", "http"} <= values.keys() else None
         try:
-            default = default_faculty(faculty_id, root, base_port, known=names.get(faculty_id), places=places)
+            default = default_faculty(
+                faculty_id, root, base_port, faculty_name=names.get(faculty_id), endpoints=addresses
+            )
         except ConfigError as error:
-            why = f"set both `endpoint` and `http` for this faculty: {error.why}"
-            raise ConfigError(f"faculties[{i}].endpoint", why) from None
-        faculties.append(replace(default, **given))
+            reason = f"set both `endpoint` and `http` for this faculty: {error.why}"
+            raise ConfigError(f"faculties[{i}].endpoint", reason) from None
+        faculties.append(replace(default, **values))
     return tuple(faculties)
 
 
 def _parts(value: object, root: Path) -> tuple[ServiceConfig, ...]:
     parts = []
     for i, table in enumerate(_tables(value, "parts")):
-        given = _resolve_data_path(checked_table(table, f"parts[{i}].", PART), root)
+        values = _resolve_data_path(checked_table(table, f"parts[{i}].", PART), root)
         for key in ("name", "endpoint", "http"):
-            if key not in given:
+            if key not in values:
                 raise ConfigError(f"parts[{i}].{key}", "is missing")
-        parts.append(ServiceConfig(**given))
+        parts.append(ServiceConfig(**values))
     return tuple(parts)
 
 
-def _resolve_data_path(given: dict[str, Any], root: Path) -> dict[str, Any]:
-    return {**given, "data": root / given["data"]} if "data" in given else given
+def _resolve_data_path(values: dict[str, Any], root: Path) -> dict[str, Any]:
+    return {**values, "data": root / values["data"]} if "data" in values else values

@@ -92,18 +92,18 @@ def _one_of(*choices: str) -> Check:
 
 def _endpoint(scheme: str, example: str) -> Check:
     def check(value: object) -> str:
-        why = f"must be an endpoint such as {example}"
+        reason = f"must be an endpoint such as {example}"
         if not isinstance(value, str) or not value.isprintable() or " " in value:
-            raise ValueError(why)  # urlsplit would silently drop unprintable characters
+            raise ValueError(reason)  # urlsplit would silently drop unprintable characters
         try:
             parts = urlsplit(value)
             port = parts.port
         except ValueError:
-            raise ValueError(f"{why} (port 1 to {PORT_MAX})") from None
+            raise ValueError(f"{reason} (port 1 to {PORT_MAX})") from None
         if parts.hostname and (parts.hostname == "*" or ":" in parts.hostname):
-            raise ValueError(f"{why}, with a host name or IPv4 address that peers can reach")
+            raise ValueError(f"{reason}, with a host name or IPv4 address that peers can reach")
         if parts.scheme != scheme or not parts.hostname or not port or parts.path or parts.query:
-            raise ValueError(f"{why} (port 1 to {PORT_MAX})")
+            raise ValueError(f"{reason} (port 1 to {PORT_MAX})")
         return value
 
     return check
@@ -226,16 +226,16 @@ def _either(choices: Iterable[str]) -> str:
     return ", ".join(f"`{choice}`" for choice in choices)
 
 
-def _zmq(means: str) -> ConfigKey:
-    return ConfigKey(_endpoint("tcp", f"tcp://{HOST}:5555"), "`tcp://HOST:PORT`", means)
+def _zmq(description: str) -> ConfigKey:
+    return ConfigKey(_endpoint("tcp", f"tcp://{HOST}:5555"), "`tcp://HOST:PORT`", description)
 
 
-def _time(means: str) -> ConfigKey:
-    return ConfigKey(_milliseconds, f"1 to {MILLISECONDS_MAX}", means)
+def _time(description: str) -> ConfigKey:
+    return ConfigKey(_milliseconds, f"1 to {MILLISECONDS_MAX}", description)
 
 
-def _limit(means: str) -> ConfigKey:
-    return ConfigKey(_integer, f"1 to {LIMIT_MAX}", means)
+def _limit(description: str) -> ConfigKey:
+    return ConfigKey(_integer, f"1 to {LIMIT_MAX}", description)
 
 
 _HTTP = ConfigKey(
@@ -364,7 +364,7 @@ FACULTY: Mapping[str, ConfigKey] = {
     "programs": ConfigKey(
         _programs,
         f"table of number (1 to {ID_MAX}) or code = name",
-        "programs with fixed ids; others are assigned one. `CIT1000 = \"Física\"` is the program *CIT1000 Física*",
+        'programs with fixed ids; others are assigned one. `CIT1000 = "Física"` is the program *CIT1000 Física*',
     ),
 }
 WEB: Mapping[str, ConfigKey] = {
@@ -373,7 +373,8 @@ WEB: Mapping[str, ConfigKey] = {
         _hosts, "list of names", "the host names under which browsers reach the proxy or the web interface"
     ),
     "people": ConfigKey(
-        _people, "table of name = list of principals",
+        _people,
+        "table of name = list of principals",
         "the principals that each signed-in user may act as; all other users have read-only access",
     ),
 }
@@ -402,18 +403,18 @@ TOP: Mapping[str, ConfigKey | None] = {
 }
 
 
-def nearest(key: str, known: Iterable[str]) -> str:
+def nearest(key: str, known_keys: Iterable[str]) -> str:
     from difflib import get_close_matches
 
-    near = get_close_matches(key, list(known), n=1, cutoff=0.5)
-    return f"; did you mean {near[0]}?" if near else f"; valid names are {', '.join(known)}"
+    near = get_close_matches(key, list(known_keys), n=1, cutoff=0.5)
+    return f"; did you mean {near[0]}?" if near else f"; valid names are {', '.join(known_keys)}"
 
 
-def refuse_unknown_keys(table: Mapping[str, Any], prefix: str, known: Iterable[str]) -> None:
+def refuse_unknown_keys(table: Mapping[str, Any], prefix: str, known_keys: Iterable[str]) -> None:
     for key in table:
-        if key not in known:
+        if key not in known_keys:
             name = key if key.isprintable() and len(key) <= SHOWN_CHARS_MAX else shown(key)
-            raise ConfigError(f"{prefix}{name}", f"unknown key{nearest(key, known)}")
+            raise ConfigError(f"{prefix}{name}", f"unknown key{nearest(key, known_keys)}")
 
 
 def checked_table(table: object, prefix: str, keys: Mapping[str, ConfigKey]) -> dict[str, Any]:

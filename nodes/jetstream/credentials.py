@@ -42,15 +42,15 @@ def read_credentials(path: Path) -> dict[str, Callable[..., Any]]:
 
 def _load(path: Path) -> tuple[str, Ed25519PrivateKey]:
     try:
-        found = _SECTION.search(path.read_text(encoding="ascii"))
+        match = _SECTION.search(path.read_text(encoding="ascii"))
     except (OSError, UnicodeError) as error:
         raise ConfigError("engine.credentials", f"{path}: {getattr(error, 'strerror', error)}") from None
-    if found is None:
+    if match is None:
         raise ConfigError("engine.credentials", f"{path} is not a NATS credentials file; create one with `nsc`")
-    jwt, seed = found.groups()
+    jwt, seed = match.groups()
     try:
         key = Ed25519PrivateKey.from_private_bytes(b32decode(seed + "=" * (-len(seed) % 8))[_SEED])
     except ValueError:
-        why = f"{path} contains an invalid secret key (seed); create the file again with `nsc`"
-        raise ConfigError("engine.credentials", why) from None
+        reason = f"{path} contains an invalid secret key (seed); create the file again with `nsc`"
+        raise ConfigError("engine.credentials", reason) from None
     return jwt, key

@@ -52,14 +52,14 @@ class JetStreamLink:
     def __init__(
         self,
         config: ClusterConfig,
-        own: ServerConfig,
+        server: ServerConfig,
         loop: PollRegistry,
         replica: ExternalLogReplica,
         deliver: Callable[[Message, str, ClockReading], None],
     ) -> None:
         assert config.engine is not None
         self._engine = config.engine
-        self._cluster_id, self._name = config.cluster_id, own.name
+        self._cluster_id, self._name = config.cluster_id, server.name
         self._loop = loop
         self._replica = replica
         self._deliver = deliver
@@ -78,7 +78,7 @@ class JetStreamLink:
         self._inbox_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
         self._loop.register(self._inbox_fd, self._drain_inbox)
         self._stream = LogStream(self._engine, self._name, self._on_error)
-        self._place, self._is_place_verified = START, False
+        self._position, self._is_position_verified = START, False
         self._requests: asyncio.Queue[Frame | Fetch] = asyncio.Queue()
         self._jobs: list[asyncio.Task[None]] = []
         self._thread_loop = asyncio.new_event_loop()
@@ -151,8 +151,8 @@ class JetStreamLink:
         try:
             await asyncio.gather(*failed)
         except RemoteProtocolError as error:
-            why = f"the stream {self._engine.stream!r} contains a message that is not a batch of events: {error}"
-            raise ConfigError("engine.stream", why) from None
+            reason = f"the stream {self._engine.stream!r} contains a message that is not a batch of events: {error}"
+            raise ConfigError("engine.stream", reason) from None
 
     async def _connect(self) -> None:
         await self._stream.connect(self._on_reconnected)
@@ -202,7 +202,7 @@ class JetStreamLink:
 
     async def _on_reconnected(self) -> None:
         """Make the next fetch check the stream against the local log; it may have been restored from a backup."""
-        self._is_place_verified, self._connection_error = False, None
+        self._is_position_verified, self._connection_error = False, None
 
     async def _on_error(self, error: Exception) -> None:
         message = str(error) or "timed out connecting to NATS"
@@ -237,27 +237,27 @@ class JetStreamLink:
             self._post((answer, ENGINE.node))
 
     async def _append(self, frame: Frame) -> Ack | Outdated:
-        place, stamp = self._place, stamp_of(frame.batch)
-        is_next = prev_hash_of(frame.batch) == place.hash
-        if is_next and await self._retry(self._stream.append, frame.batch, place.position):
-            self._place = StreamPosition(place.position + 1, stamp.last_seq, stamp.hash)
+        position, stamp = self._position, stamp_of(frame.batch)
+        is_next = prev_hash_of(frame.batch) == position.hash
+        if is_next and await self._retry(self._stream.append, frame.batch, position.position):
+            self._position = StreamPosition(position.position + 1, stamp.last_seq, stamp.hash)
             return Ack(self._cluster_id, frame.sender_epoch, ENGINE, stamp.last_seq, stamp.hash)
-        self._is_place_verified = False
+        self._is_position_verified = False
         return Outdated(self._cluster_id, frame.sender_epoch)
 
     async def _read(self, fetch: Fetch) -> Batches:
-        place = self._place
-        if place.hash != fetch.hash or not self._is_place_verified:
-            self._is_place_verified = True
-            place = await self._retry(self._stream.find, fetch.after_seq)
-        batches, more = await self._retry(self._stream.read, place.position)
-        self._place = place
+        position = self._position
+        if position.hash != fetch.hash or not self._is_position_verified:
+            self._is_position_verified = True
+            position = await self._retry(self._stream.find, fetch.after_seq)
+        batches, remaining = await self._retry(self._stream.read, position.position)
+        self._position = position
         if batches:
             stamp = stamp_of(batches[-1])
-            self._place = StreamPosition(place.position + len(batches), stamp.last_seq, stamp.hash)
-        last_seq = self._place.seq
+            self._position = StreamPosition(position.position + len(batches), stamp.last_seq, stamp.hash)
+        last_seq = self._position.seq
         return Batches(
-            self._cluster_id, fetch.epoch, last_seq, place.seq, place.hash, last_seq + more, tuple(batches)
+            self._cluster_id, fetch.epoch, last_seq, position.seq, position.hash, last_seq + remaining, tuple(batches)
         )
 
     async def _retry(self, operation: Callable[..., Awaitable[Answer]], *args: Any) -> Answer:

@@ -57,11 +57,13 @@ class LogStream:
     raise NatsError if NATS does not respond. `replicas` is the stream's replica count as of the last call to `length`.
     """
 
-    def __init__(self, engine: JetStreamConfig, who: str, on_error: Callable[[Exception], Awaitable[None]]) -> None:
+    def __init__(
+        self, engine: JetStreamConfig, client_name: str, on_error: Callable[[Exception], Awaitable[None]]
+    ) -> None:
         self.name = engine.stream
         self.replicas = 1
         self._engine = engine
-        self._client_name = who
+        self._client_name = client_name
         self._on_error = on_error
         self.nats = Client()
         self._js = self.nats.jetstream(timeout=ANSWER_S)
@@ -163,15 +165,15 @@ class LogStream:
 
     async def find(self, seq: int) -> StreamPosition:
         """Return the position of the last batch that ends at or before event `seq`, or START if there is none."""
-        found, high = START, await self.length()
-        while found.position < high:
-            middle = (found.position + high + 1) // 2
+        position, high = START, await self.length()
+        while position.position < high:
+            middle = (position.position + high + 1) // 2
             stamp = stamp_of(await self._at(middle) or b"")
             if stamp.last_seq <= seq:
-                found = StreamPosition(middle, stamp.last_seq, stamp.hash)
+                position = StreamPosition(middle, stamp.last_seq, stamp.hash)
             else:
                 high = middle - 1
-        return found
+        return position
 
     async def read(self, after: int) -> tuple[list[bytes], int]:
         """Return the next batches after message number `after`, and the number of batches that remain.
@@ -194,11 +196,13 @@ class LogStream:
                 if status not in (None, END_OF_BATCH):
                     raise NatsError(headers.get("Description", status))
                 received = after + len(batches)
-                sent = int(headers["Nats-Sequence"] if status is None else headers.get("Nats-Last-Sequence", received))
-                if status is None and sent == received + 1:
+                sequence = int(
+                    headers["Nats-Sequence"] if status is None else headers.get("Nats-Last-Sequence", received)
+                )
+                if status is None and sequence == received + 1:
                     batches.append(message.data)
-                elif batches or sent <= received:
-                    return batches, max(sent - received, 0) + int(headers.get("Nats-Num-Pending", 0))
+                elif batches or sequence <= received:
+                    return batches, max(sequence - received, 0) + int(headers.get("Nats-Num-Pending", 0))
                 else:
                     await self.length()  # raises ConfigError if the gap is in the stream itself
                     raise NatsError(f"message {received + 1} of the stream was lost in transit")
@@ -215,5 +219,5 @@ def _require_version(client: Client) -> None:
 
 def _require_payload(client: Client, size_bytes: int) -> None:
     if client.max_payload < size_bytes:
-        why = f"NATS's max_payload is {client.max_payload} bytes; raise it to at least {size_bytes}"
-        raise ConfigError("engine.urls", why)
+        reason = f"NATS's max_payload is {client.max_payload} bytes; raise it to at least {size_bytes}"
+        raise ConfigError("engine.urls", reason)

@@ -95,7 +95,7 @@ class Loop:
         self._events: dict[Socket, int] = {}
         """The events that each socket is polled for."""
         self._always: dict[Socket, int] = {}
-        self._again: dict[Socket, int] = {}
+        self._sockets_to_recheck: dict[Socket, int] = {}
         """The subsets of `_events` to poll in every iteration, and in the next one only (see `_wait`)."""
         self._stopping = False
         self.ended_well = False
@@ -128,12 +128,12 @@ class Loop:
         if not isinstance(source, int):
             events = int(zmq.POLLIN | zmq.POLLOUT if until_writable else zmq.POLLIN)
             self._events[source] = events
-            (self._always if not reports_use and can_send(source) else self._again)[source] = events
+            (self._always if not reports_use and can_send(source) else self._sockets_to_recheck)[source] = events
 
     def poll_again(self, sockets: Iterable[Socket]) -> None:
         """Poll these registered sockets in the next iteration, because they may have been used since the last one."""
         for socket in sockets:
-            self._again[socket] = self._events[socket]
+            self._sockets_to_recheck[socket] = self._events[socket]
 
     def unregister(self, source: Socket | int) -> None:
         """Stop polling a source. Call this before closing it."""
@@ -141,7 +141,7 @@ class Loop:
         self._epoll.unregister(fd)
         del self._sources[fd], self._on_ready[source]
         if not isinstance(source, int):
-            for sockets in (self._events, self._always, self._again):
+            for sockets in (self._events, self._always, self._sockets_to_recheck):
                 sockets.pop(source, None)
 
     def run(self, participant: LoopParticipant) -> None:
@@ -186,7 +186,7 @@ class Loop:
         reports when it uses them. Receiving is one too, so the other sockets are polled once more after they were
         ready.
         """
-        polled = [*self._always.items(), *self._again.items()]
+        polled = [*self._always.items(), *self._sockets_to_recheck.items()]
         ready: dict[Any, int] = dict(zmq_poll(polled, 0)) if polled else {}
         descriptors, changed = [], []
         for fd, _ in self._epoll.poll(0 if ready else timeout_ms / 1_000):
@@ -197,10 +197,10 @@ class Loop:
                 changed.append((source, self._events[source]))
         if changed:
             ready.update(zmq_poll(changed, 0))
-        self._again.clear()
+        self._sockets_to_recheck.clear()
         for socket in ready:
             if socket not in self._always:
-                self._again[socket] = self._events[socket]
+                self._sockets_to_recheck[socket] = self._events[socket]
         return [*ready, *descriptors]
 
     def stop(self) -> None:
@@ -278,9 +278,7 @@ def drain(socket: Socket, messages_max: int = DRAIN_MESSAGES_MAX) -> list[list[b
     return messages
 
 
-def run_process(
-    loop: Loop, participant: LoopParticipant, *closers: Callable[[], None], is_ready: bool = True
-) -> None:
+def run_process(loop: Loop, participant: LoopParticipant, *closers: Callable[[], None], is_ready: bool = True) -> None:
     """Run a process's main loop until it is stopped, then call the `closers` in order, even after an error.
 
     If `is_ready` is False, the caller is responsible for notifying systemd when the process is ready.

@@ -24,44 +24,46 @@ class ClientSockets:
 
     def __init__(
         self,
-        own: ServerConfig,
-        front: ApplicationFrontend,
+        server: ServerConfig,
+        frontend: ApplicationFrontend,
         heartbeats: HeartbeatSchedule,
         loop: Loop,
         context: Context,
         authenticator: Authenticator,
         on_ready: Callable[[ClockReading], None] | None = None,
     ) -> None:
-        self._own = own
-        self._front = front
-        self._on_ready = on_ready or front.on_ready
+        self._server = server
+        self._frontend = frontend
+        self._on_ready = on_ready or frontend.on_ready
         self._heartbeats = heartbeats
         self._loop = loop
         self._context = context
         self._authenticator = authenticator
-        self._doors: list[Listener] = []
+        self._listeners: list[Listener] = []
         self.ignored = Counter({PEER_FULL: 0})
         self.open()
 
     def open(self) -> None:
         """Bind both sockets. May be called again after `close`."""
-        context, own, security = self._context, self._own, self._authenticator.security
-        door = partial(Listener, authenticator=self._authenticator, loop=self._loop, context=context)
-        self._beats = door(authorization.HEARTBEATS, sockets.heartbeat_pub(context, own.heartbeats, security))
-        self._doors.append(self._beats)
-        requests = sockets.request_router(context, own.requests, security)
-        self._front.door = door(authorization.REQUESTS, requests, on_ready=self._on_ready)
-        self._doors.append(self._front.door)
+        context, server, security = self._context, self._server, self._authenticator.security
+        open_listener = partial(Listener, authenticator=self._authenticator, loop=self._loop, context=context)
+        self._heartbeat_listener = open_listener(
+            authorization.HEARTBEATS, sockets.heartbeat_pub(context, server.heartbeats, security)
+        )
+        self._listeners.append(self._heartbeat_listener)
+        requests = sockets.request_router(context, server.requests, security)
+        self._frontend.door = open_listener(authorization.REQUESTS, requests, on_ready=self._on_ready)
+        self._listeners.append(self._frontend.door)
 
     def publish(self, now: ClockReading) -> None:
         """Send the heartbeats that are due."""
-        for beat in self._heartbeats.due(now):
+        for heartbeat in self._heartbeats.due(now):
             try:
-                self._beats.socket.send(beat, zmq.NOBLOCK)
+                self._heartbeat_listener.socket.send(heartbeat, zmq.NOBLOCK)
             except zmq.Again:
                 self.ignored[PEER_FULL] += 1
 
     def close(self) -> None:
         """Close the sockets that are open."""
-        while self._doors:
-            self._doors.pop().close()
+        while self._listeners:
+            self._listeners.pop().close()

@@ -130,8 +130,10 @@ def open_log(config: ClusterConfig, server: ServerConfig, from_seq: int = 1) -> 
         )
     if config.engine is None and is_engines(log):
         log.close()
-        why = f"is missing, but {server.data} is a copy of a log kept in NATS JetStream; restore the [engine] section"
-        raise ConfigError("engine", why)
+        reason = (
+            f"is missing, but {server.data} is a copy of a log kept in NATS JetStream; restore the [engine] section"
+        )
+        raise ConfigError("engine", reason)
     return log
 
 
@@ -187,12 +189,12 @@ def save_known(server: ServerConfig, witness_data: Path) -> None:
 
     They are written to `witness_data`. Raises LogInUse, LogMissing, LogDamaged, LogWriteFailed or OSError.
     """
-    place = witness_data / KNOWN / server.name
+    path = witness_data / KNOWN / server.name
     log = LmdbLog.open(server.data)
     try:
-        if place.exists():
-            shutil.rmtree(place)
-        copy = LmdbLog.create(place, log.identity)
+        if path.exists():
+            shutil.rmtree(path)
+        copy = LmdbLog.create(path, log.identity)
         records = ((name, log.record(name)) for name in (REGISTER, PROPOSED))
         copy.write(LogWrite(records=[(name, record) for name, record in records if record is not None]))
         copy.close()
@@ -216,8 +218,10 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
 
     Raises LogInUse, LogMissing, LogDamaged, WrongCluster, RegisterMissing, RegistersDiffer or OSError.
     """
-    here = dict(one for server in config.servers for one in _known_by(config, server))
-    absent = tuple(server.name for server in config.servers if server.name not in {member.node for member in here})
+    local_knowledge = dict(entry for server in config.servers for entry in _known_by(config, server))
+    absent = tuple(
+        server.name for server in config.servers if server.name not in {member.node for member in local_knowledge}
+    )
     config.witness.data.mkdir(mode=0o700, parents=True, exist_ok=True)
     lock = DirectoryLock(config.witness.data)
     try:
@@ -226,7 +230,7 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
             stored = _stored_register(config, path)
         except LogDamaged:
             stored = None
-        newest = newest_known(here.values())
+        newest = newest_known(local_knowledge.values())
         if stored is not None and (newest is None or stored.epoch > newest.epoch or stored == newest):
             _delete_known(config)
             return RegisterRebuildResult(False, absent)
@@ -234,13 +238,13 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
             raise RegisterMissing(
                 "cannot determine the last primary: no server on this machine has the witness's membership record"
             )
-        for member in may_have_changed(here.values()) - here.keys():
+        for member in may_have_changed(local_knowledge.values()) - local_knowledge.keys():
             raise RegisterMissing(
                 f"the last primary may be known only by server {member.node} as of epoch {newest.epoch}: copy its "
                 f"data directory (incarnation {member.incarnation}) to this machine"
             )
-        registers = (stored, *(known.register for known in here.values()))
-        register = _seeded([one for one in registers if one is not None])
+        registers = (stored, *(known.register for known in local_knowledge.values()))
+        register = _seeded([candidate for candidate in registers if candidate is not None])
         if path.exists():
             path.rename(path.with_name(f"{REGISTER_FILE}.aside-{secrets.token_hex(4)}"))
         witness_state_file.create(path, register.pack())
@@ -280,9 +284,9 @@ def _stored_register(config: ClusterConfig, path: Path) -> Register | None:
     return register
 
 
-def _seeded(known: Collection[Register]) -> Register:
+def _seeded(registers: Collection[Register]) -> Register:
     try:
-        return seeded(known)
+        return seeded(registers)
     except ValueError as error:
         raise RegistersDiffer(f"{error}: keep every data directory as it is, and compare the logs") from None
 
@@ -309,9 +313,9 @@ def _check_owner(config: ClusterConfig, server: ServerConfig, identity: NodeIden
         raise WrongCluster(f"{server.data} belongs to server {identity.node!r}, not to {server.name!r}")
 
 
-def _check_cluster(path: Path, found: str, expected: str) -> None:
-    if found != expected:
-        raise WrongCluster(f"{path} belongs to cluster {found!r}, not to {expected!r}")
+def _check_cluster(path: Path, found_id: str, expected: str) -> None:
+    if found_id != expected:
+        raise WrongCluster(f"{path} belongs to cluster {found_id!r}, not to {expected!r}")
 
 
 def _first_register(config: ClusterConfig, members: Sequence[Member]) -> Register:

@@ -54,8 +54,8 @@ class _TrackedList(list[T]):
 class FrontendGuard:
     """Forward the event loop's calls to an `ApplicationFrontend` and contain its exceptions."""
 
-    def __init__(self, front: ApplicationFrontend, replica: Replica, failures: FailureReporter) -> None:
-        self._front = front
+    def __init__(self, frontend: ApplicationFrontend, replica: Replica, failures: FailureReporter) -> None:
+        self._frontend = frontend
         self._replica = replica
         self._failures = failures
         self._failing_since_us: dict[str, int] = {}
@@ -71,10 +71,10 @@ class FrontendGuard:
 
     def on_ready(self, now: ClockReading) -> None:
         """Let the front end read messages. Those after a failed one stay in the socket for the next iteration."""
-        listener = self._front.door
+        listener = self._frontend.door
         reads = listener.reads
         try:
-            self._front.on_ready(now)
+            self._frontend.on_ready(now)
         except Exception as error:  # noqa: BLE001 - application code can raise anything
             self.contain(error, now)
             if listener.reads == reads:
@@ -86,7 +86,7 @@ class FrontendGuard:
         while remaining:
             answers = _TrackedList(remaining)
             try:
-                self._front.on_answers(SendAnswers(effect.batch, effect.copies, answers, effect.sealed_us), now)
+                self._frontend.on_answers(SendAnswers(effect.batch, effect.copies, answers, effect.sealed_us), now)
                 return
             except Exception as error:  # noqa: BLE001 - application code can raise anything
                 self.contain(error, now)
@@ -99,7 +99,7 @@ class FrontendGuard:
         while committed:
             batches = _TrackedList(committed)
             try:
-                self._front.on_committed(batches)
+                self._frontend.on_committed(batches)
                 return
             except Exception as error:  # noqa: BLE001 - application code can raise anything
                 self.contain(error, now)
@@ -109,7 +109,7 @@ class FrontendGuard:
 
     def admit(self, now: ClockReading) -> None:
         try:
-            self._front.admit(now)
+            self._frontend.admit(now)
         except Exception as error:  # noqa: BLE001 - application code can raise anything
             self._contain_periodic("admit", error, now)
         else:
@@ -119,7 +119,7 @@ class FrontendGuard:
 
     def on_turn(self, now: ClockReading) -> None:
         try:
-            self._front.on_turn(now)
+            self._frontend.on_turn(now)
         except Exception as error:  # noqa: BLE001 - application code can raise anything
             self._contain_periodic("on_turn", error, now)
         else:
@@ -128,7 +128,7 @@ class FrontendGuard:
     def deadline(self) -> int | None:
         """Return the front end's deadline, or None after a failure; the server wakes for every heartbeat anyway."""
         try:
-            due_us = self._front.deadline()
+            due_us = self._frontend.deadline()
         except Exception as error:  # noqa: BLE001 - application code can raise anything
             self._contain_periodic("deadline", error, read_clock())
             return None

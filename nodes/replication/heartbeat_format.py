@@ -43,25 +43,25 @@ _to_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
 
 
 @lru_cache(maxsize=1)
-def encode_node_beat(beat: ServerHeartbeat) -> bytes:
+def encode_node_beat(heartbeat: ServerHeartbeat) -> bytes:
     """Encode the `NODE` heartbeat, from which clients find the primary. Cached, because heartbeats rarely change."""
-    fields = beat._asdict()
-    if beat.waits_for is None:
+    fields = heartbeat._asdict()
+    if heartbeat.waits_for is None:
         del fields["waits_for"]
     return NODE_TOPIC + _to_json(fields).encode()
 
 
-def encode_alive_beat(beat: ServerHeartbeat, *, is_central: bool) -> bytes:
+def encode_alive_beat(heartbeat: ServerHeartbeat, *, is_central: bool) -> bytes:
     """Encode the legacy `HB_ALIVE` heartbeat, which the active server sends for older subscribers.
 
     `is_central` is true for the node configured as the central server, regardless of its current role.
     """
-    assert beat.active, "only the active server may send HB_ALIVE"
+    assert heartbeat.active, "only the active server may send HB_ALIVE"
     fields = {
-        "node": beat.node,
-        "role": beat.role,
-        "epoch": beat.epoch,
-        "seq": beat.seq,
+        "node": heartbeat.node,
+        "role": heartbeat.role,
+        "epoch": heartbeat.epoch,
+        "seq": heartbeat.seq,
         "active": True,
     }
     return f"HB_ALIVE:{'PRIMARY' if is_central else 'BACKUP'} {_to_json(fields)}".encode()
@@ -79,7 +79,7 @@ def _parse_beat(frame: bytes) -> ServerHeartbeat | None:
     """Parse a heartbeat. The result is cached, because all faculties in a process receive the same frames."""
     try:
         fields = json.loads(frame[len(NODE_TOPIC) :].decode())
-        beat = ServerHeartbeat(
+        heartbeat = ServerHeartbeat(
             _text(fields["node"]),
             _text(fields["role"]),
             _number(fields["epoch"]),
@@ -91,7 +91,7 @@ def _parse_beat(frame: bytes) -> ServerHeartbeat | None:
         )
     except (ValueError, TypeError, KeyError, RecursionError):
         return None
-    return beat if type(beat.active) is bool else None
+    return heartbeat if type(heartbeat.active) is bool else None
 
 
 def _text(value: Any) -> str:

@@ -51,11 +51,11 @@ class HeartbeatSchedule:
         self.next_us = now.next_beat_us(self._interval_us if replica.active else self._passive_us)
         if replica.active and not replica.speaks(now):
             return []  # R9: while its disk hangs, an active server must appear dead
-        beat = self._beat(now)
-        frames = [encode_node_beat(beat)]
-        if beat.active and now.boot_us >= self._next_alive_us:
+        heartbeat = self._beat(now)
+        frames = [encode_node_beat(heartbeat)]
+        if heartbeat.active and now.boot_us >= self._next_alive_us:
             self._next_alive_us = now.boot_us + ALIVE_US
-            frames.append(encode_alive_beat(beat, is_central=self._is_central))
+            frames.append(encode_alive_beat(heartbeat, is_central=self._is_central))
         return frames
 
     def _beat(self, now: ClockReading) -> ServerHeartbeat:
@@ -63,6 +63,6 @@ class HeartbeatSchedule:
         node, register = replica.node, replica.node.register
         role = "primary" if replica.leading is not None else "backup"
         in_sync = tuple(member.node for member in register.in_sync) if register is not None else ()
-        seq, why = node.chain.head.seq, replica.waits_for(now)
-        waits_for = None if why is None else why[:TEXT_CHARS_MAX]
+        seq, waiting_reason = node.chain.head.seq, replica.waits_for(now)
+        waits_for = None if waiting_reason is None else waiting_reason[:TEXT_CHARS_MAX]
         return ServerHeartbeat(self._name, role, node.epoch, seq, replica.active, self._requests, in_sync, waits_for)

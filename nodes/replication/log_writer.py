@@ -107,9 +107,9 @@ class LogWriter:
         write = merged([persist.write for persist in group])
         if write.truncate_after is not None:
             self._export_suffix(write.truncate_after)
-        began = time.perf_counter()
+        started_s = time.perf_counter()
         self._log.write(write)
-        self._observe_seconds(time.perf_counter() - began)
+        self._observe_seconds(time.perf_counter() - started_s)
 
     def _export_suffix(self, seq: int) -> None:
         """Save the batches after event `seq` to a file for inspection before they are truncated (replication rule R8).

@@ -40,8 +40,8 @@ _STABLE_ROLES: Final = (Role.LEADING, Role.FOLLOWING)
 def ignored_family(counts: Iterable[tuple[str, int]]) -> CounterMetricFamily:
     """Build the metric `rsm_ignored_total` (dropped messages by reason), which every process exports."""
     family = CounterMetricFamily("rsm_ignored", "Messages and requests refused or dropped, by reason.", labels=["why"])
-    for why, count in counts:
-        family.add_metric([why], count)
+    for reason, count in counts:
+        family.add_metric([reason], count)
     return family
 
 
@@ -119,12 +119,12 @@ class ReplicaMetrics(Collector):
         replica, register = self._replica, self._replica.node.register
         # Read the epoch first: a primary that steps down during the scrape must not appear to lead the new epoch.
         epoch = replica.node.epoch
-        own = "primary" if replica.leading is not None else "backup"
+        own_role = "primary" if replica.leading is not None else "backup"
         role = GaugeMetricFamily(
             "rsm_role", "1 for this server's current role: primary or backup.", labels=["node", "role"]
         )
         for name in ROLES:
-            role.add_metric([self._node, name], float(name == own))
+            role.add_metric([self._node, name], float(name == own_role))
         yield role
         yield self._gauge(
             "rsm_active",

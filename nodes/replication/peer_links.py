@@ -56,14 +56,14 @@ class PeerLinks:
     def __init__(
         self,
         config: ClusterConfig,
-        own: ServerConfig,
+        own_server: ServerConfig,
         loop: Loop,
         context: Context,
         authenticator: Authenticator,
         deliver: Callable[[Message, str, ClockReading], None],
     ) -> None:
         self._config = config
-        self._own = own
+        self._server = own_server
         self._loop = loop
         self._context = context
         self._authenticator = authenticator
@@ -74,21 +74,21 @@ class PeerLinks:
         self._calls = Reconnector(loop, context)
         self._peers: dict[str, Socket] = {}
         self._sources: list[Socket] = []
-        self._doors: list[Listener] = []
+        self._listeners: list[Listener] = []
         self.open()
 
     def open(self) -> None:
         """Bind and connect all sockets. May be called again after `close`."""
-        context, own, security = self._context, self._own, self._authenticator.security
-        self._batches = self._door(authorization.BATCHES, sockets.batch_pub(context, own.batches, security))
-        self._beacons = self._door(authorization.BEACONS, sockets.beacon_pub(context, own.beacons, security))
+        context, server, security = self._context, self._server, self._authenticator.security
+        self._batches = self._door(authorization.BATCHES, sockets.batch_pub(context, server.batches, security))
+        self._beacons = self._door(authorization.BEACONS, sockets.beacon_pub(context, server.beacons, security))
         self._repair = self._door(
-            authorization.REPAIR, sockets.repair_router(context, own.repair, security), self._on_repair
+            authorization.REPAIR, sockets.repair_router(context, server.repair, security), self._on_repair
         )
         witness = sockets.witness_dealer(context, self._config.witness.endpoint, security)
         self._peers[WITNESS] = self._watch(witness, authorization.WITNESS, principals.WITNESS)
         for other in self._config.servers:
-            if other.name != own.name:
+            if other.name != server.name:
                 peer = principals.server(other.name)
                 self._peers[other.name] = self._watch(
                     sockets.repair_dealer(context, other.repair, peer, security), authorization.REPAIR, peer
@@ -97,16 +97,16 @@ class PeerLinks:
                 self._watch(sockets.beacon_sub(context, other.beacons, peer, security), authorization.BEACONS, peer)
 
     def _door(self, name: str, bound: Socket, on_ready: Callable[[ClockReading], None] | None = None) -> Listener:
-        door = Listener(name, bound, self._authenticator, self._loop, self._context, on_ready)
-        self._doors.append(door)
-        return door
+        listener = Listener(name, bound, self._authenticator, self._loop, self._context, on_ready)
+        self._listeners.append(listener)
+        return listener
 
-    def _watch(self, source: Socket, door: str, peer: Principal) -> Socket:
+    def _watch(self, source: Socket, listener_name: str, peer: Principal) -> Socket:
         """Poll an outgoing socket for messages and keep it connected.
 
-        `door` names the listener of `peer` that it uses.
+        `listener_name` names the listener of `peer` that it uses.
         """
-        self._loop.register(source, partial(self._on_ready, source, door, peer))
+        self._loop.register(source, partial(self._on_ready, source, listener_name, peer))
         self._calls.keep(source)
         self._sources.append(source)
         return source
@@ -127,9 +127,9 @@ class PeerLinks:
         """Send a message to one server or to the witness."""
         if isinstance(effect.message, TO_FOLLOWER):
             follower = self._followers.get(effect.node)
-            why = PEER_GONE if follower is None else self._repair.send(follower, pack(effect.message))
-            if why in (PEER_GONE, PEER_FULL):
-                self.ignored["link full" if why is PEER_FULL else PEER_GONE] += 1
+            failure = PEER_GONE if follower is None else self._repair.send(follower, pack(effect.message))
+            if failure in (PEER_GONE, PEER_FULL):
+                self.ignored["link full" if failure is PEER_FULL else PEER_GONE] += 1
         elif (peer := self._peers.get(effect.node)) is not None:
             self._send(peer, pack(effect.message))
         else:
@@ -141,9 +141,9 @@ class PeerLinks:
             self._loop.unregister(source)
             self._calls.drop(source)
             source.close()
-        for door in self._doors:
-            door.close()
-        for opened in (self._sources, self._doors, self._peers, self._followers):
+        for listener in self._listeners:
+            listener.close()
+        for opened in (self._sources, self._listeners, self._peers, self._followers):
             opened.clear()
 
     def _send(self, socket: Socket, frame: bytes) -> None:
@@ -155,7 +155,7 @@ class PeerLinks:
     # Read the clock again after draining a socket. If this process was frozen, a beacon could otherwise be timestamped
     # before it was sent, and this server could take over while the primary's lease is still valid (R5, R7).
 
-    def _on_ready(self, source: Socket, door: str, peer: Principal, _: ClockReading) -> None:
+    def _on_ready(self, source: Socket, listener_name: str, peer: Principal, _: ClockReading) -> None:
         sender = WITNESS if peer == principals.WITNESS else peer.name
         messages = drain(source)
         now = self._loop.clock()
@@ -163,7 +163,7 @@ class PeerLinks:
             message = self._read(frames)
             if message is None:
                 continue
-            if authorization.may_say_back(door, peer, message):
+            if authorization.may_say_back(listener_name, peer, message):
                 self._deliver(message, sender, now)
             else:
                 self.ignored["not its own"] += 1
@@ -171,8 +171,8 @@ class PeerLinks:
     def _on_repair(self, _: ClockReading) -> None:
         received = list(self._repair.messages())
         now = self._loop.clock()
-        for one in received:
-            session, message = one.session, self._read(one.frames)
+        for incoming in received:
+            session, message = incoming.session, self._read(incoming.frames)
             if message is None:
                 continue
             if session.peer is not None and not authorization.may_say(

@@ -58,7 +58,9 @@ class RecentFailovers:
 
     def expire(self, now: ClockReading) -> None:
         """Drop failovers that are older than `EXPORTED_FOR_US`."""
-        self._failovers = tuple(each for each in self._failovers if now.wall_us - each.wall_us < EXPORTED_FOR_US)
+        self._failovers = tuple(
+            failover for failover in self._failovers if now.wall_us - failover.wall_us < EXPORTED_FOR_US
+        )
 
     def collect(self) -> Iterator[Metric]:
         labels = ["epoch", "primary"]

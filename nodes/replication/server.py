@@ -89,7 +89,7 @@ class Server:
         authenticator: Authenticator,
     ) -> None:
         now = read_clock()
-        self._own = own
+        self._server_config = own
         self._loop = loop
         self._authenticator = authenticator
         self._checkpoints = CheckpointIssuer(config, own, log, keys)
@@ -218,7 +218,7 @@ class Server:
                 case ApplicationFailed():
                     self.failures.report(effect, now)
                 case Halt("ROLLED_BACK", sentence):
-                    raise Halted(f"{sentence}; {how_to_refill(self._own.name, self._own.data)}")
+                    raise Halted(f"{sentence}; {how_to_refill(self._server_config.name, self._server_config.data)}")
                 case Halt(_, sentence):
                     raise Halted(sentence)
 
@@ -268,15 +268,15 @@ def run(config: ClusterConfig, name: str, application: Application) -> None:
     Raises the errors of `open_log`, KeysError, TooFewDescriptors, LogContradicted, BindFailed, LogWriteFailed or
     Halted, each with a one-line message.
     """
-    own = config.server(name)
+    server_config = config.server(name)
     keys = SigningKeys(config.keys, name)
-    snapshots = SnapshotManager(config, own, application, keys)
+    snapshots = SnapshotManager(config, server_config, application, keys)
     log = snapshots.open_log()
     security = security_of(config, principals.server(name))
     loop, context = Loop(), sockets.context()
     authenticator = Authenticator(security, loop, context, application.roles, connection_limits(*DOORS))
-    server = Server(config, own, log, application, snapshots, keys, loop, context, authenticator)
-    host, port = http_address(own.http)
+    server = Server(config, server_config, log, application, snapshots, keys, loop, context, authenticator)
+    host, port = http_address(server_config.http)
     loop.stop_on_signals()  # before the HTTP port opens, because a supervisor may send a signal from then on
     loop.on_signal(signal.SIGTERM, server.end)
     loop.on_signal(signal.SIGUSR1, server.leave)
@@ -292,7 +292,9 @@ def run(config: ClusterConfig, name: str, application: Application) -> None:
         backup=server.status.is_backup,
         documents=server.front.documents(),
     )
-    logger().info("server started", requests=own.requests, head=log.head().seq, epoch=server.replica.node.epoch)
+    logger().info(
+        "server started", requests=server_config.requests, head=log.head().seq, epoch=server.replica.node.epoch
+    )
     closers = exporter.close, server.close, authenticator.close, loop.close, context.term, log.close
     run_process(loop, server, *closers, is_ready=False)
     logger().info("server stopped")

@@ -21,35 +21,35 @@ class ServerStatus:
     def __init__(
         self,
         config: ClusterConfig,
-        own: ServerConfig,
+        server: ServerConfig,
         replica: Replica,
         checkpoints: CheckpointIssuer,
         digests: DigestManager,
-        front: ApplicationFrontend,
+        frontend: ApplicationFrontend,
         authenticator: Authenticator,
     ) -> None:
         self._config = config
-        self._own = own
+        self._server = server
         self._replica = replica
         self._checkpoints = checkpoints
         self._digests = digests
-        self._front = front
+        self._frontend = frontend
         self._authenticator = authenticator
         self.recent_epochs = RecentEpochs()
 
     def describe(self) -> dict[str, Any]:
         """Return the JSON object for `/status`."""
-        own, replica, node = self._own, self._replica, self._replica.node
+        server, replica, node = self._server, self._replica, self._replica.node
         register, skew_us = node.register, replica.clock_skew_us(read_clock())
         return {
             "kind": "server",
-            "name": own.name,
+            "name": server.name,
             "pid": os.getpid(),
             "cluster_id": self._config.cluster_id,
             "key": self._authenticator.key,
-            "requests": own.requests,
-            "heartbeats": own.heartbeats,
-            "data": str(own.data),
+            "requests": server.requests,
+            "heartbeats": server.heartbeats,
+            "data": str(server.data),
             "role": "primary" if replica.leading is not None else "backup",
             "state": replica.role.value,
             "active": replica.active,
@@ -65,7 +65,7 @@ class ServerStatus:
             "signed": self._checkpoints.signed_seq,
             "state_digest": self._digests.status,
             "recent_epochs": self.recent_epochs.status,
-            **self._front.status(),
+            **self._frontend.status(),
         }
 
     def is_active(self) -> bool:

@@ -30,10 +30,10 @@ class ProgressLogger:
         if now.boot_us < self._next_us:
             return
         self._next_us = now.boot_us + EVERY_US
-        why = replica.waits_for(now)
-        notify(STATUS=why or f"follows epoch {node.epoch}")
-        if why is not None:
-            logger().warning("waiting", why=why, epoch=node.epoch)
+        reason = replica.waits_for(now)
+        notify(STATUS=reason or f"follows epoch {node.epoch}")
+        if reason is not None:
+            logger().warning("waiting", why=reason, epoch=node.epoch)
         if node.fold.seq > self._logged_seq and (node.lagging or replica.lag_us(now) >= EVERY_US):
             self._logged_seq = node.fold.seq
             logger().info(READING, seq=node.fold.seq, head=node.chain.head.seq)

@@ -63,7 +63,7 @@ class WitnessProcess(Collector):
         self._loop = loop
         self._context = context
         self._authenticator = authenticator
-        self._door: Listener | None = None
+        self._listener: Listener | None = None
         self._open()
 
     def deadline(self) -> int | None:
@@ -86,19 +86,19 @@ class WitnessProcess(Collector):
         return self.core.register.epoch
 
     def _close_door(self) -> None:
-        if self._door is not None:
-            self._door.close()
-            self._door = None
+        if self._listener is not None:
+            self._listener.close()
+            self._listener = None
 
     def _open(self) -> None:
         router = sockets.witness_router(self._context, self._config.witness.endpoint, self._authenticator.security)
-        self._door = Listener(
+        self._listener = Listener(
             authorization.WITNESS, router, self._authenticator, self._loop, self._context, self._on_ready
         )
 
     def _on_ready(self, _: ClockReading) -> None:
-        assert self._door is not None
-        for received in self._door.messages():
+        assert self._listener is not None
+        for received in self._listener.messages():
             route, session, frames = received.route, received.session, received.frames
             now = self._loop.clock()  # read after receiving, so that a message delayed by a freeze is old (R16)
             try:
@@ -111,7 +111,7 @@ class WitnessProcess(Collector):
             if session.peer is not None and not authorization.may_say(
                 authorization.WITNESS, session.peer.principal, message
             ):
-                self._door.refuse(session, IDENTITY, type(message).__name__)
+                self._listener.refuse(session, IDENTITY, type(message).__name__)
                 continue
             for reply in self.checkpoints.on_message(route, message, now):
                 self._reply(session, pack(reply))
@@ -136,8 +136,8 @@ class WitnessProcess(Collector):
                 raise Halted(f"{self._path}: {sentence}")
 
     def _reply(self, session: PeerSession, payload: bytes) -> None:
-        assert self._door is not None
-        if self._door.send(session, payload) in (PEER_GONE, PEER_FULL):
+        assert self._listener is not None
+        if self._listener.send(session, payload) in (PEER_GONE, PEER_FULL):
             self.undelivered += 1
 
     def status(self) -> dict[str, Any]:

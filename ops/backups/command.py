@@ -63,10 +63,10 @@ def backup(target: Path, directory: Path) -> None:
     """
     directory = directory.absolute()
     config = config_in_force(directory)
-    here = logs_here(config)
-    for data in here:
+    local_logs = logs_here(config)
+    for data in local_logs:
         verify_in_child(data)
-    source = from_child(directory, lambda: furthest(logs_that_ran(config, here)))
+    source = from_child(directory, lambda: furthest(logs_that_ran(config, local_logs)))
     signed = evidence(source, config)  # collected before copying the log, so that the copy covers these checkpoints
     from_child(source, partial(_copy_log, source, target, config.cluster_id))
     _copy_settings(config, directory, target)
@@ -144,8 +144,8 @@ def _copy_log(source: Path, target: Path, cluster_id: str) -> None:
 
 
 def _append(log: LmdbLog, batches: Iterator[Batch]) -> None:
-    while some := tuple(islice(batches, BATCHES_AT_ONCE)):
-        log.write(LogWrite(some, commit_seq=some[-1].last_seq))
+    while chunk := tuple(islice(batches, BATCHES_AT_ONCE)):
+        log.write(LogWrite(chunk, commit_seq=chunk[-1].last_seq))
 
 
 def _verify_copy(data: Path, cluster_id: str, complete: BackupCompletionMarker | None = None) -> BackupCompletionMarker:
@@ -159,16 +159,16 @@ def _verify_copy(data: Path, cluster_id: str, complete: BackupCompletionMarker |
         with opened(data) as log:
             end = log.commit_seq() if complete is None else complete.seq
             last = log.batch_at(end)
-            found = BackupCompletionMarker(cluster_id, end, "" if last is None else last.hash.hex())
-            return found, broken_rules(log, commit_seq=end)
+            marker = BackupCompletionMarker(cluster_id, end, "" if last is None else last.hash.hex())
+            return marker, broken_rules(log, commit_seq=end)
 
-    found, broken = from_child(data, check)
-    if complete is not None and found != complete:
+    marker, broken = from_child(data, check)
+    if complete is not None and marker != complete:
         raise LogDamaged(f"{data} is not what was backed up: the event at seq {complete.seq} differs")
     if broken:
         seq, rule, sentence = broken[0]
         raise CommandExit(f"{data} breaks a rule at seq {seq}: {rule}: {sentence}", INTEGRITY)
-    return found
+    return marker
 
 
 def _restore_log(copy: Path, data: Path, config: ClusterConfig, seq: int) -> None:
@@ -177,9 +177,9 @@ def _restore_log(copy: Path, data: Path, config: ClusterConfig, seq: int) -> Non
         _append(restored, committed(log, commit_seq=seq))
 
 
-def _copy_checkpoints(found: CheckpointEvidence, config: ClusterConfig, target: Path, end_seq: int) -> None:
+def _copy_checkpoints(checkpoints: CheckpointEvidence, config: ClusterConfig, target: Path, end_seq: int) -> None:
     """Store each server's newest checkpoint up to `end_seq` with its public key, so that the backup can be verified."""
-    newest = {signed.checkpoint.node: signed for signed in found.genuine() if signed.checkpoint.seq <= end_seq}
+    newest = {signed.checkpoint.node: signed for signed in checkpoints.genuine() if signed.checkpoint.seq <= end_seq}
     (target / SIGNERS).mkdir(exist_ok=True)
     for public in AllowList(config.keys).all():
         if public.signing is not None and public.principal.name in newest:
@@ -217,11 +217,11 @@ def _restore_settings(directory: Path, target: Path) -> ClusterConfig:
         cluster_id=f"aulario-{secrets.token_hex(4)}",
         keys=directory / "keys",
         catalog=directory / "aulario-rooms.csv" if has_rooms else None,
-        servers=tuple(replace(one, data=directory / f"server-{one.name}") for one in config.servers),
+        servers=tuple(replace(server, data=directory / f"server-{server.name}") for server in config.servers),
         witness=replace(config.witness, data=directory / "witness"),
         engine=None,  # the JetStream stream belongs to the old cluster
-        faculties=tuple(replace(one, data=directory / f"faculty-{one.id}") for one in config.faculties),
-        parts=tuple(replace(one, data=directory / one.name) for one in config.parts),
+        faculties=tuple(replace(faculty, data=directory / f"faculty-{faculty.id}") for faculty in config.faculties),
+        parts=tuple(replace(part, data=directory / part.name) for part in config.parts),
     )
     directory.mkdir(parents=True, exist_ok=True)
     if has_rooms:

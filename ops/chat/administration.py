@@ -35,49 +35,53 @@ role_option = click.option(
 )
 
 
-def groups_of(place: ChatLocation) -> Sequence[str]:
+def groups_of(location: ChatLocation) -> Sequence[str]:
     """Return the names of all chat groups."""
 
     async def ask() -> Sequence[str]:
-        async with calling(place.config, OPERATOR) as caller:
+        async with calling(location.config, OPERATOR) as caller:
             return await caller.groups()
 
     return run(ask())
 
 
-def group_named(place: ChatLocation, typed: str) -> str:
-    """Return the group that matches `typed`, ignoring case and accents. Exits unless exactly one group matches."""
+def group_named(location: ChatLocation, typed_name: str) -> str:
+    """Return the group that matches `typed_name`, ignoring case and accents. Exits unless exactly one group matches."""
 
     async def find() -> str:
-        return named(typed, groups)
+        return named(typed_name, groups)
 
-    groups = groups_of(place)
+    groups = groups_of(location)
     return run(find())
 
 
-def people_of(place: ChatLocation) -> Sequence[Principal]:
+def people_of(location: ChatLocation) -> Sequence[Principal]:
     """Return everyone who has a key for the chat, sorted by role and name."""
-    owners = {owner_of(name, KINDS) for name, _ in allowed_files(place.config.keys)}
+    owners = {owner_of(name, KINDS) for name, _ in allowed_files(location.config.keys)}
     return sorted(owner for owner in owners if owner is not None and owner.kind in PERSONS)
 
 
-def require_person(place: ChatLocation, who: Principal) -> None:
+def require_person(location: ChatLocation, principal: Principal) -> None:
     """Exit, suggesting similar names, unless the person has a key or is a member of a group."""
-    people = people_of(place)
-    if who in people or (who.kind == USER and run(_is_member(place, who.name))):
+    people = people_of(location)
+    if principal in people or (principal.kind == USER and run(_is_member(location, principal.name))):
         return
-    wanted, names = plain(who.name), list(dict.fromkeys(plain(other.name) for other in people))
-    close = get_close_matches(wanted, names, SIMILAR_MAX, cutoff=0.75) + [name for name in names if wanted in name]
+    normalized_name, names = plain(principal.name), list(dict.fromkeys(plain(other.name) for other in people))
+    close = get_close_matches(normalized_name, names, SIMILAR_MAX, cutoff=0.75) + [
+        name for name in names if normalized_name in name
+    ]
     similar = [
-        other.name if other.kind == who.kind else f"{other.name} ({other.kind})"
+        other.name if other.kind == principal.kind else f"{other.name} ({other.kind})"
         for name in list(dict.fromkeys(close))[:SIMILAR_MAX] for other in people if plain(other.name) == name
     ]  # fmt: skip
     hint = f"similar names: {', '.join(similar)}" if similar else "run `aulario chat person list` to see everyone"
-    raise CommandExit(printable(f"{UNKNOWN_USER}: no such person: {who.name!r} ({who.kind}); {hint}"), REFUSED)
+    raise CommandExit(
+        printable(f"{UNKNOWN_USER}: no such person: {principal.name!r} ({principal.kind}); {hint}"), REFUSED
+    )
 
 
-async def _is_member(place: ChatLocation, name: str) -> bool:
-    async with calling(place.config, OPERATOR) as caller:
+async def _is_member(location: ChatLocation, name: str) -> bool:
+    async with calling(location.config, OPERATOR) as caller:
         try:
             await caller.ask(MANAGER, ShowUser(name), WITHIN_S)
         except RequestFailed as failed:
@@ -120,8 +124,8 @@ def remove_group(name: str, directory: Path) -> None:
     Example:
       aulario chat group remove "Club de ajedrez" --dir campus
     """
-    place = place_of(directory)
-    ask_manager(place, DestroyGroup(group_named(place, name)))
+    location = place_of(directory)
+    ask_manager(location, DestroyGroup(group_named(location, name)))
 
 
 @group.command("list")
@@ -134,9 +138,9 @@ def list_groups(directory: Path, output: str) -> None:
     Example:
       aulario chat group list --dir campus
     """
-    place = place_of(directory)
-    names = groups_of(place)
-    replies = zip(names, ask_manager(place, *map(ShowGroup, names)), strict=True)
+    location = place_of(directory)
+    names = groups_of(location)
+    replies = zip(names, ask_manager(location, *map(ShowGroup, names)), strict=True)
     rows = ({"group": name, "members": reply["count"], "here": len(reply["here"])} for name, reply in replies)
     print_rows(rows, ("group", "members", "here"), output, headings={"here": "online"})
 
@@ -185,25 +189,34 @@ def add(
       aulario chat person add editorial --as advertiser --dir campus
       aulario chat person add --list students.csv -o csv --dir campus > links.csv
     """
-    listed: dict[str, Sequence[str]] = {}
+    groups_by_person: dict[str, Sequence[str]] = {}
     if file is not None:
-        known = {who.name for who in people_of(place_of(directory)) if who.kind == role}
-        listed |= _read_people_file(file, same_name, known)
+        existing_names = {principal.name for principal in people_of(place_of(directory)) if principal.kind == role}
+        groups_by_person |= _read_people_file(file, same_name, existing_names)
     if name is not None:
-        listed[name] = ()
-    if not listed:
+        groups_by_person[name] = ()
+    if not groups_by_person:
         raise click.UsageError("give a NAME or --list FILE")
-    place = place_of(directory)
-    add_people(place, role, {who: (*listed_groups, *groups, NOTICES) for who, listed_groups in listed.items()})
+    location = place_of(directory)
+    add_people(
+        location,
+        role,
+        {principal: (*listed_groups, *groups, NOTICES) for principal, listed_groups in groups_by_person.items()},
+    )
     if file is None:
-        for who in listed:
-            click.echo(link_of(place, Principal(role, who)))
+        for principal in groups_by_person:
+            click.echo(link_of(location, Principal(role, principal)))
     else:
-        rows = ({"person": who, "link": link_of(place, Principal(role, who))} for who in listed)
+        rows = (
+            {"person": principal, "link": link_of(location, Principal(role, principal))}
+            for principal in groups_by_person
+        )
         print_rows(rows, ("person", "link"), output)
 
 
-def _read_people_file(file: BinaryIO, same_name: str | None, known: Container[str]) -> Mapping[str, Sequence[str]]:
+def _read_people_file(
+    file: BinaryIO, same_name: str | None, existing_names: Container[str]
+) -> Mapping[str, Sequence[str]]:
     """Read a file of people and return their groups by name. Exits if the file or any name is invalid."""
     from nodes.imports.files.diagnostics import InvalidImportFile  # imported late: no other command needs these
     from ops.chat.people_import import UnknownNameColumn, read_people
@@ -221,33 +234,33 @@ def _read_people_file(file: BinaryIO, same_name: str | None, known: Container[st
         return True
 
     try:
-        people = read_people(file.read(), is_same_person, known)
+        people = read_people(file.read(), is_same_person, existing_names)
     except (InvalidImportFile, UnknownNameColumn) as invalid:
         raise CommandExit(f"{file.name}: {printable(str(invalid))}", REFUSED) from None
-    for who in people:
-        person_name(who)
+    for principal in people:
+        person_name(principal)
     if merged:
         _warn_of_merged(file.name, merged)
     return people
 
 
 def _warn_of_merged(file_name: str, merged: Sequence[str]) -> None:
-    shown = [*merged[:MERGED_SHOWN_MAX], *["..."] * (len(merged) > MERGED_SHOWN_MAX)]
+    shown_names = [*merged[:MERGED_SHOWN_MAX], *["..."] * (len(merged) > MERGED_SHOWN_MAX)]
     click.echo(
         f"warning: {file_name}: rows with the same name are treated as one person ({count(len(merged), 'name')}): "
-        f"{'; '.join(shown)}. If they are different people, add a column `Email` or `ID`, or pass --same-name "
+        f"{'; '.join(shown_names)}. If they are different people, add a column `Email` or `ID`, or pass --same-name "
         f"{SEPARATE}; --same-name {MERGE} hides this warning", err=True,
     )  # fmt: skip
 
 
-def add_people(place: ChatLocation, role: str, people: Mapping[str, Sequence[str]]) -> None:
+def add_people(location: ChatLocation, role: str, people: Mapping[str, Sequence[str]]) -> None:
     """Create keys for people, and add users to their groups. Exits if a group does not exist."""
-    all_groups = groups_of(place)
+    all_groups = groups_of(location)
 
     async def make() -> None:
         memberships = {name: [named(group, all_groups) for group in groups] for name, groups in people.items()}
-        async with calling(place.config, OPERATOR) as caller:
-            let_in(place.config.keys, [Principal(role, name) for name in people])
+        async with calling(location.config, OPERATOR) as caller:
+            let_in(location.config.keys, [Principal(role, name) for name in people])
             for name, groups in memberships.items():
                 if role == USER:
                     await add_user(caller, name, groups)
@@ -268,11 +281,11 @@ def remove(name: str, role: str, directory: Path) -> None:
     Example:
       aulario chat person remove maria --dir campus
     """
-    place = place_of(directory)
-    require_person(place, Principal(role, name))
+    location = place_of(directory)
+    require_person(location, Principal(role, name))
     if role == USER:
-        ask_manager(place, DestroyUser(name))
-    revoke_keys(place.config.keys, Principal(role, name))
+        ask_manager(location, DestroyUser(name))
+    revoke_keys(location.config.keys, Principal(role, name))
 
 
 @person.command("join")
@@ -286,9 +299,9 @@ def join(name: str, group: str, directory: Path) -> None:
     Example:
       aulario chat person join maria "Ingeniería Civil" --dir campus
     """
-    place = place_of(directory)
-    require_person(place, Principal(USER, name))
-    ask_manager(place, Join(name, group_named(place, group)))
+    location = place_of(directory)
+    require_person(location, Principal(USER, name))
+    ask_manager(location, Join(name, group_named(location, group)))
 
 
 @person.command("leave")
@@ -302,11 +315,11 @@ def leave(name: str, group: str, directory: Path) -> None:
     Example:
       aulario chat person leave maria Biología --dir campus
     """
-    place = place_of(directory)
-    require_person(place, Principal(USER, name))
-    group = group_named(place, group)
-    before, _ = ask_manager(place, ShowUser(name), Leave(name, group))
-    if group not in before["groups"]:
+    location = place_of(directory)
+    require_person(location, Principal(USER, name))
+    group = group_named(location, group)
+    user, _ = ask_manager(location, ShowUser(name), Leave(name, group))
+    if group not in user["groups"]:
         click.echo(printable(f"note: {name} was not a member of {group}"), err=True)
 
 
@@ -320,9 +333,9 @@ def show(name: str, directory: Path) -> None:
     Example:
       aulario chat person show maria --dir campus
     """
-    place = place_of(directory)
-    require_person(place, Principal(USER, name))
-    [answer] = ask_manager(place, ShowUser(name))
+    location = place_of(directory)
+    require_person(location, Principal(USER, name))
+    [answer] = ask_manager(location, ShowUser(name))
     click.echo("\n".join(answer["groups"]))
 
 
@@ -337,7 +350,7 @@ def list_people(directory: Path, output: str) -> None:
       aulario chat person list --dir campus
     """
     people = people_of(place_of(directory))
-    print_rows(({"person": who.name, "role": who.kind} for who in people), ("person", "role"), output)
+    print_rows(({"person": principal.name, "role": principal.kind} for principal in people), ("person", "role"), output)
 
 
 @person.command("link")

@@ -48,10 +48,10 @@ def place_of(directory: Path) -> ChatLocation:
 
     Also sets the display time zone to that of the rooms cluster. Raises ConfigError.
     """
-    place = _place_of(directory.absolute())
-    if is_cluster(place.campus):
-        show_times_in(config_in_force(place.campus).time_zone)
-    return place
+    location = _place_of(directory.absolute())
+    if is_cluster(location.campus):
+        show_times_in(config_in_force(location.campus).time_zone)
+    return location
 
 
 def _place_of(directory: Path) -> ChatLocation:

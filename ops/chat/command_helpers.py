@@ -27,7 +27,7 @@ def person_name(text: str) -> str:
     if is_person_name(name):
         return name
     raise click.BadParameter(
-        f"{text!r} is not a valid name: use 1 to {NAME_CHARS_MAX} printable characters other than / : * \" and "
+        f'{text!r} is not a valid name: use 1 to {NAME_CHARS_MAX} printable characters other than / : * " and '
         "\\, and do not start with a dot or a space"
     )
 
@@ -44,33 +44,33 @@ def run(doing: Coroutine[Any, Any, Found]) -> Found:
         raise CommandExit(message, UNREACHABLE if failed.may_pass else REFUSED) from None
 
 
-def ask_manager(place: ChatLocation, *requests: Any) -> Sequence[Said]:
+def ask_manager(location: ChatLocation, *requests: Any) -> Sequence[Said]:
     """Send requests to the chat's group manager as the operator and return the replies. Exits at the first failure."""
 
     async def ask() -> Sequence[Said]:
-        async with calling(place.config, OPERATOR) as caller:
+        async with calling(location.config, OPERATOR) as caller:
             return [await caller.ask(MANAGER, request, WITHIN_S) for request in requests]
 
     return run(ask())
 
 
-def named(typed: str, names: Sequence[str]) -> str:
-    """Return the group in `names` that matches `typed`, ignoring case and accents.
+def named(typed_name: str, names: Sequence[str]) -> str:
+    """Return the group in `names` that matches `typed_name`, ignoring case and accents.
 
     A unique prefix or substring is enough. Raises RequestFailed if no group or several groups match.
     """
-    wanted = plain(typed.strip())
-    if typed in names:
-        return typed
-    equal = [name for name in names if plain(name) == wanted]
-    prefixed = [name for name in names if wanted and plain(name).startswith(wanted)]
-    found = equal or prefixed or [name for name in names if wanted and wanted in plain(name)]
-    if len(found) == 1:
-        return found[0]
-    if found:
+    normalized_name = plain(typed_name.strip())
+    if typed_name in names:
+        return typed_name
+    equal = [name for name in names if plain(name) == normalized_name]
+    prefixed = [name for name in names if normalized_name and plain(name).startswith(normalized_name)]
+    matches = equal or prefixed or [name for name in names if normalized_name and normalized_name in plain(name)]
+    if len(matches) == 1:
+        return matches[0]
+    if matches:
         raise RequestFailed(
-            "AMBIGUOUS_GROUP", f"{typed!r} is ambiguous: it could be {', '.join(found[:-1])} or {found[-1]}"
+            "AMBIGUOUS_GROUP", f"{typed_name!r} is ambiguous: it could be {', '.join(matches[:-1])} or {matches[-1]}"
         )
     raise RequestFailed(
-        "UNKNOWN_GROUP", f"there is no group {typed!r}; run `aulario chat group list` to see the groups"
+        "UNKNOWN_GROUP", f"there is no group {typed_name!r}; run `aulario chat group list` to see the groups"
     )

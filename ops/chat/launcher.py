@@ -44,8 +44,8 @@ def found_chat(cluster: RunningCluster, campus: Path, *, guests: bool) -> Mappin
         make_missing(config.keys, principals_of(config))  # the chat's `up` may not have created them yet
         guests = guests or not not_let_in(config.keys, GUESTS)
         people = asyncio.run(_while_chat_runs(cluster.supervisor, found(config, cluster.config, guests=guests)))
-        place = ChatLocation(config, directory, campus.absolute())
-        links = {f"{person.kind} {person.name}": link_of(place, person) for person in people}
+        location = ChatLocation(config, directory, campus.absolute())
+        links = {f"{person.kind} {person.name}": link_of(location, person) for person in people}
     except CommandExit as error:
         cause = str(error).removeprefix(f"{CHAT}: ")
         return {"trouble": f"{cause}; fix this and restart `aulario up`, which then creates any missing groups"}

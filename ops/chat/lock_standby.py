@@ -64,21 +64,21 @@ class LockServiceStandby:
         self.active = self._services[0]
         self._watch = LockServiceMonitor(cluster.config)
 
-    def turn(self, ended: Sequence[str]) -> str | None:
-        """Start the other lock service if the active one has exited (is in `ended`) or is no longer registered.
+    def turn(self, exited: Sequence[str]) -> str | None:
+        """Start the other lock service if the active one has exited (is in `exited`) or is no longer registered.
 
         Return a message describing the failover, or None if there was none.
         """
         supervisor = self._cluster.supervisor
-        if self.active in ended:
-            why = str(supervisor.failure(self.active))
+        if self.active in exited:
+            reason = str(supervisor.failure(self.active))
         elif self._watch.is_missed():
-            why = f"{self.active} is not responding"
+            reason = f"{self.active} is not responding"
         else:
             return None
-        before, self.active = self.active, next(name for name in self._services if name != self.active)
-        supervisor.kill(before)
+        previous, self.active = self.active, next(name for name in self._services if name != self.active)
+        supervisor.kill(previous)
         command = process_command(self._cluster.config, self.active)
         supervisor.start({self.active: [*command, "--dir", str(self._directory)]})
         self._watch.began()
-        return f"{why}; {self.active} takes its place"
+        return f"{reason}; {self.active} takes its place"

@@ -58,12 +58,12 @@ class _PersonRow(NamedTuple):
 
 
 def read_people(
-    data: bytes, is_same_person: IsSamePerson = lambda _name, _lines: True, known: Container[str] = ()
+    data: bytes, is_same_person: IsSamePerson = lambda _name, _lines: True, existing_names: Container[str] = ()
 ) -> Mapping[str, Sequence[str]]:
     """Return each person's groups, by name. Raises InvalidImportFile or UnknownNameColumn.
 
     People with the same name get their e-mail address or number appended: `Anna Smith (anna@example.org)`. So does a
-    person who already has such a name (`known`), even if the namesake is not in this list.
+    person who already has such a name (`existing_names`), even if the namesake is not in this list.
     """
     rows = list(_person_rows(_rows(data)))
     columns = _identifying_columns(rows)
@@ -72,24 +72,26 @@ def read_people(
         by_name[row.name].append(row)
     people: dict[str, dict[str, None]] = {}
     for namesakes in by_name.values():
-        for name, row in zip(_distinct_names(namesakes, columns, is_same_person, known), namesakes, strict=True):
+        for name, row in zip(
+            _distinct_names(namesakes, columns, is_same_person, existing_names), namesakes, strict=True
+        ):
             people.setdefault(name, {}).update(dict.fromkeys(row.groups))
     return {name: list(groups) for name, groups in people.items()}
 
 
 def _distinct_names(
-    rows: Sequence[_PersonRow], columns: Sequence[int], is_same_person: IsSamePerson, known: Container[str]
+    rows: Sequence[_PersonRow], columns: Sequence[int], is_same_person: IsSamePerson, existing_names: Container[str]
 ) -> Sequence[str]:
     """Return the person's name for each of several rows that have the same name."""
     name = rows[0].name
     identifiers_by_column = [[row.identifiers[column] for row in rows] for column in columns]
     for identifiers in filter(all, identifiers_by_column):
         names = [_qualified(name, identifier) for identifier in identifiers]
-        return names if len(set(identifiers)) > 1 or names[0] in known else [name] * len(rows)
+        return names if len(set(identifiers)) > 1 or names[0] in existing_names else [name] * len(rows)
     for identifiers in identifiers_by_column:
         if len(set(identifiers) - {""}) > 1:  # certainly several people, although some rows have no identifier
-            others = [row for row, identifier in zip(rows, identifiers, strict=True) if not identifier]
-            other_names = iter(_distinct_names(others, columns, is_same_person, known))
+            unidentified_rows = [row for row, identifier in zip(rows, identifiers, strict=True) if not identifier]
+            other_names = iter(_distinct_names(unidentified_rows, columns, is_same_person, existing_names))
             return [_qualified(name, identifier) if identifier else next(other_names) for identifier in identifiers]
     if len(rows) == 1 or is_same_person(name, [row.line for row in rows]):
         return [name] * len(rows)
@@ -151,24 +153,24 @@ def _header_index(rows: Sequence[Row]) -> int | None:
 def _check_name_columns(titles: Sequence[str], columns: Mapping[int | None, Sequence[int]]) -> None:
     """Raise UnknownNameColumn if half of each name is recognized, and an unknown column may hold the other half."""
     if columns[None] and not columns[_NAME] and not (columns[_GIVEN] and columns[_SURNAME]):
-        found = titles[(columns[_GIVEN] or columns[_SURNAME])[0]]
+        title = titles[(columns[_GIVEN] or columns[_SURNAME])[0]]
         missing = "Last name" if columns[_GIVEN] else "First name"
         unknown = ", ".join(repr(titles[column]) for column in columns[None])
         raise UnknownNameColumn(
-            f"the column {found!r} has only part of each name, and these columns are not recognized: {unknown}; "
-            f"rename the one with the other part to {missing!r}, or rename {found!r} to 'Name'"
+            f"the column {title!r} has only part of each name, and these columns are not recognized: {unknown}; "
+            f"rename the one with the other part to {missing!r}, or rename {title!r} to 'Name'"
         )
 
 
 def _full_name(values: Mapping[int, Sequence[str]]) -> str:
-    name, given, middle, surname = (
+    name, given_name, middle, surname = (
         " ".join(filter(None, values[field])) for field in (_NAME, _GIVEN, _MIDDLE, _SURNAME)
     )
-    if given and not surname:  # beside a first name, "Name" is either the surname or the full name
+    if given_name and not surname:  # beside a first name, "Name" is either the surname or the full name
         surname = name
-        if f" {given} " in f" {name} ":
+        if f" {given_name} " in f" {name} ":
             return name
-    return " ".join(filter(None, (given or name, middle, surname)))
+    return " ".join(filter(None, (given_name or name, middle, surname)))
 
 
 def _rows(data: bytes) -> Sequence[Row]:

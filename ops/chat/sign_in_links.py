@@ -12,11 +12,11 @@ from ops.config.directory import config_in_force
 from ops.config.web_address import page_url
 
 
-def link_of(place: ChatLocation, person: Principal) -> str:
+def link_of(location: ChatLocation, person: Principal) -> str:
     """Return a single-use link that signs in as `person` and never expires.
 
     Raises ConfigError, KeysError or OSError.
     """
-    load_secret(place.config.keys, person)  # raises if there is no such person
-    code = new_code(place.campus, str(person), expires=False)
-    return f"{page_url(config_in_force(place.campus))}/chat/{quote(person.name)}/#{code}"
+    load_secret(location.config.keys, person)  # raises if there is no such person
+    code = new_code(location.campus, str(person), expires=False)
+    return f"{page_url(config_in_force(location.campus))}/chat/{quote(person.name)}/#{code}"

@@ -35,19 +35,19 @@ def trace(group: str, author: str | None, directory: Path, output: str) -> None:
       aulario chat trace Biología --dir campus
       aulario chat trace Biología --author libreria -o csv --dir campus
     """
-    place = place_of(directory)
-    name = group_named(place, group)
+    location = place_of(directory)
+    name = group_named(location, group)
 
     async def read() -> Sequence[MessageRecord]:
-        found: list[MessageRecord] = []
+        messages: list[MessageRecord] = []
         after: int | None = 0
-        async with calling(place.config, OPERATOR) as caller:
+        async with calling(location.config, OPERATOR) as caller:
             storage = QuorumClient(caller)
             while after is not None:
                 records, after = await storage.read(name, after)
-                found += records
+                messages += records
             await storage.close()
-        return found
+        return messages
 
     rows = (
         {

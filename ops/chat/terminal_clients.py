@@ -45,7 +45,7 @@ def user(name: str, directory: Path) -> None:
       aulario chat user ana --dir campus
       echo "Biología: the lab is open" | aulario chat user ana --dir campus
     """
-    place = place_of(directory)
+    location = place_of(directory)
     my_groups: list[str] = []
     unconfirmed: list[NumberedMessage] = []
 
@@ -74,7 +74,7 @@ def user(name: str, directory: Path) -> None:
                 raise RequestFailed(failed.code, reason) from None
 
         with open_sockets() as sockets:
-            person = User(place.config, name, sockets, on_event)
+            person = User(location.config, name, sockets, on_event)
             try:
                 my_groups[:] = await person.login(shown={})
                 click.echo(f"{name} is in {', '.join(my_groups)}; {HOW_TO_SEND}")
@@ -99,24 +99,24 @@ def censor(name: str, directory: Path) -> None:
     Example:
       aulario chat censor eva --dir campus
     """
-    place = place_of(directory)
-    seen: dict[str, Any] = {}
+    location = place_of(directory)
+    last_event: dict[str, Any] = {}
 
     def on_event(event: ChatEvent) -> None:
         show(event)
         if "number" in event.said:
-            seen[short_number(event.said["number"])] = event.said
+            last_event[short_number(event.said["number"])] = event.said
 
     def note(text: str) -> None:
-        number = next(reversed(seen), "")
+        number = next(reversed(last_event), "")
         if text.startswith("#"):
-            typed, _, text = text[1:].partition(" ")
-            number = next((key for key in reversed(seen) if typed in (key, key.partition(".")[2])), "")
-        if number not in seen or not text.strip():
+            typed_group, _, text = text[1:].partition(" ")
+            number = next((key for key in reversed(last_event) if typed_group in (key, key.partition(".")[2])), "")
+        if number not in last_event or not text.strip():
             raise RequestFailed(
                 USAGE, "type `note TEXT` for the last message, or `note #NUMBER TEXT` for an earlier one"
             )
-        click.echo(f"noted in {take_note(place.directory, name, seen[number], text)}")
+        click.echo(f"noted in {take_note(location.directory, name, last_event[number], text)}")
 
     async def watch() -> None:
         async def handle(line: str) -> None:
@@ -134,7 +134,7 @@ def censor(name: str, directory: Path) -> None:
                 raise RequestFailed(USAGE, HOW_TO_WATCH)
 
         with open_sockets() as sockets:
-            person = Censor(place.config, name, sockets, on_event)
+            person = Censor(location.config, name, sockets, on_event)
             try:
                 click.echo("\n".join([*await person.groups(), HOW_TO_WATCH]))
                 await _run_prompt(handle)
@@ -157,22 +157,22 @@ def advertise(name: str, group: str, text: str, directory: Path) -> None:
     Example:
       aulario chat advertise libreria "Biología" "Books: 20 % off" --dir campus
     """
-    place = place_of(directory)
+    location = place_of(directory)
 
     async def send() -> tuple[str, int]:
         with open_sockets() as sockets:
-            person = Advertiser(place.config, name, sockets)
+            person = Advertiser(location.config, name, sockets)
             try:
-                known = named(group, await person.groups())
+                group_name = named(group, await person.groups())
                 try:
-                    return known, await person.send(known, text)
+                    return group_name, await person.send(group_name, text)
                 except DeliveryUnknown as failed:
-                    return known, await person.send_again(failed.message)
+                    return group_name, await person.send_again(failed.message)
             finally:
                 await person.close()
 
-    known, screens = run(send())
-    click.echo(f"sent to {known}: {count(screens, 'screen')}")
+    group_name, screens = run(send())
+    click.echo(f"sent to {group_name}: {count(screens, 'screen')}")
 
 
 def show(event: ChatEvent) -> None:
@@ -188,9 +188,9 @@ def show(event: ChatEvent) -> None:
     else:
         at = local(fields["at_us"]).strftime("%H:%M")
         author = f"{fields['author']} (advert)" if kind == "ADVERT" else fields["author"]
-        first, *more = map(printable, fields["text"].split("\n"))
+        first, *other_lines = map(printable, fields["text"].split("\n"))
         click.echo(f"{at} #{short_number(fields['number'])} {printable(fields['group'])} · {author}: {first}")
-        for line in more:
+        for line in other_lines:
             click.echo(f"      {line}")
 
 

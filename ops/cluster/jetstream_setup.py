@@ -198,19 +198,24 @@ async def _fill(
             found_replicas = f"the stream {stream.name} has {count(stream.replicas, 'replica')}"
             click.echo(f"warning: {found_replicas}, but engine.replicas is {engine.replicas}", err=True)
         with opened(data) as log:
-            found = await stream.find(end.seq)
-            known = log.stamp_at(found.seq) if found.seq else None
-            if known is not None and (known.last_seq, known.hash) != (found.seq, found.hash):
+            stream_position = await stream.find(end.seq)
+            local_stamp = log.stamp_at(stream_position.seq) if stream_position.seq else None
+            if local_stamp is not None and (local_stamp.last_seq, local_stamp.hash) != (
+                stream_position.seq,
+                stream_position.hash,
+            ):
                 problem = f"the history in stream {stream.name} diverges from the log in {data}"
                 raise CommandExit(f"{problem}: compare the logs", INTEGRITY)
-            if present > found.position:
+            if present > stream_position.position:
                 return present, 0
             for checkpoint in signed:
                 if (checkpoint.epoch, checkpoint.seq) > end:
-                    why = f"server {checkpoint.node} committed events up to {checkpoint.seq}, but no local log has them"
-                    raise CommandExit(f"{why}: run this command on that server's machine", REFUSED)
-            missing = committed(log, found.seq + 1, end.seq) if end.seq else [first_batch(config)]
-            return present, await _append(stream, found.position, missing)
+                    reason = (
+                        f"server {checkpoint.node} committed events up to {checkpoint.seq}, but no local log has them"
+                    )
+                    raise CommandExit(f"{reason}: run this command on that server's machine", REFUSED)
+            missing = committed(log, stream_position.seq + 1, end.seq) if end.seq else [first_batch(config)]
+            return present, await _append(stream, stream_position.position, missing)
     finally:
         await stream.close()
 
@@ -244,9 +249,9 @@ async def _open_stream(engine: JetStreamConfig) -> tuple[LogStream, int]:
                     await asyncio.sleep(AGAIN_S)
     except (TimeoutError, NatsError) as error:
         await stream.close()
-        why = errors[-1] if isinstance(error, TimeoutError) else str(error)
+        reason = errors[-1] if isinstance(error, TimeoutError) else str(error)
         urls = " ".join(engine.redacted().urls)
-        raise CommandExit(f"could not open the stream at {urls}: {why}", UNREACHABLE) from None
+        raise CommandExit(f"could not open the stream at {urls}: {reason}", UNREACHABLE) from None
     except ConfigError:
         await stream.close()
         raise

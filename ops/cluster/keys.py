@@ -130,11 +130,11 @@ def allow(file: Path, directory: Path, config_file: Path | None) -> None:
     """
     config = configuration(directory, config_file)
     public = load_public(file, kinds_of(config))
-    others = allow_key(config.keys, public)
+    other_keys = allow_key(config.keys, public)
     allowed = f"allowed: {public.principal} {public.fingerprint}"
     with telling(allowed):
         click.echo(allowed)
-        _print_still_allowed(public.principal, others, where_of(directory, config_file))
+        _print_still_allowed(public.principal, other_keys, where_of(directory, config_file))
 
 
 @keys.command()
@@ -184,16 +184,16 @@ def rotate(principal: Principal, keep_old: bool, directory: Path, config_file: P
       aulario keys rotate server:b
       aulario keys rotate server:b --keep-old
     """
-    keys_dir, where = configuration(directory, config_file).keys, where_of(directory, config_file)
+    keys_dir, cluster_option = configuration(directory, config_file).keys, where_of(directory, config_file)
     rotated = rotate_keys(keys_dir, principal, keep_old=keep_old)
     with telling(f"{principal} has the key {rotated.public.fingerprint} now; copy its public file to other hosts"):
         file = _print_created(keys_dir, rotated.public, allowed=True)
         for key in rotated.ended:
             click.echo(f"revoked: {principal} {key}")
         click.echo("next, on every other host of this cluster, once the public file is there:")
-        click.echo(f"  aulario keys allow {file.name} {where}")
-        _print_revoke_commands(principal, rotated.ended, where)
-        _print_still_allowed(principal, rotated.others, where)
+        click.echo(f"  aulario keys allow {file.name} {cluster_option}")
+        _print_revoke_commands(principal, rotated.ended, cluster_option)
+        _print_still_allowed(principal, rotated.others, cluster_option)
 
 
 def _is_configured(owner: Principal, config: ClusterConfig) -> bool:
@@ -215,15 +215,15 @@ def _print_created(keys_dir: Path, public: PublicKeys, *, allowed: bool) -> Path
     return file
 
 
-def _print_still_allowed(principal: Principal, others: Iterable[str], where: str) -> None:
-    for key in others:
+def _print_still_allowed(principal: Principal, other_keys: Iterable[str], cluster_option: str) -> None:
+    for key in other_keys:
         click.echo(f"still allowed: {principal} {key}; once it is no longer in use, run on every host:")
-        _print_revoke_commands(principal, [key], where)
+        _print_revoke_commands(principal, [key], cluster_option)
 
 
-def _print_revoke_commands(principal: Principal, fingerprints: Iterable[str], where: str) -> None:
+def _print_revoke_commands(principal: Principal, fingerprints: Iterable[str], cluster_option: str) -> None:
     for key in fingerprints:
-        click.echo(f"  {_revoke_command(principal, key)} {where}")
+        click.echo(f"  {_revoke_command(principal, key)} {cluster_option}")
 
 
 def _revoke_command(principal: Principal, fingerprint: str) -> str:

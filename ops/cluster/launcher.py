@@ -101,7 +101,12 @@ class _FailedProcesses:
     """Track the servers and faculties that cannot start because of their own data, so that the others can start."""
 
     def __init__(
-        self, supervisor: Supervisor, config: ClusterConfig, commands: Mapping[str, list[str]], *, whole: bool
+        self,
+        supervisor: Supervisor,
+        config: ClusterConfig,
+        commands: Mapping[str, list[str]],
+        *,
+        whole: bool,
     ) -> None:
         self.names: list[str] = []
         self._commands = dict(commands)
@@ -140,9 +145,9 @@ class _FailedProcesses:
         failures = [self._supervisor.failure(name) for name in self.names if name in servers]
         return CommandExit(f"{'; '.join(map(str, failures))}{consequence}", failures[0].exit_code)
 
-    def explain(self, why: str | None) -> str | None:
-        """Append the errors of the failed processes to `why`, the reason that the cluster is not ready."""
-        return why and "; ".join([why, *(str(self._supervisor.failure(name)) for name in self.names)])
+    def explain(self, reason: str | None) -> str | None:
+        """Append the errors of the failed processes to `reason`, the reason that the cluster is not ready."""
+        return reason and "; ".join([reason, *(str(self._supervisor.failure(name)) for name in self.names)])
 
     def without(self, observed: dict[str, Any]) -> dict[str, Any]:
         """Return the cluster status without the processes that failed to start."""
@@ -181,8 +186,8 @@ def _start(
     def why_not_ready() -> str | None:
         ready.update(observe(config))
         absent.refuse_without(ready.get("witness", {}).get("in_sync") or ())
-        others = absent.without(ready)
-        return absent.explain(not_ours(others, supervisor.pids()) or unreadiness(others))
+        other_processes = absent.without(ready)
+        return absent.explain(not_ours(other_processes, supervisor.pids()) or unreadiness(other_processes))
 
     supervisor.await_ready(why_not_ready, READY_WITHIN_S, absent.may_end)
     return ready
@@ -204,12 +209,12 @@ def faculty_processes(
     commands, members = {}, {}
     for start in range(0, len(names), size):
         group = names[start : start + size]
-        kind, first_id, *where = separate[group[0]]
+        kind, first_id, *cluster_option = separate[group[0]]
         process = group[0]
         if len(group) > 1:
             process = FACULTIES if is_first and start == 0 else f"{FACULTIES}-{first_id}"
             members[process] = group
-        commands[process] = [kind, *(separate[name][1] for name in group), *where]
+        commands[process] = [kind, *(separate[name][1] for name in group), *cluster_option]
     return commands, members
 
 
@@ -237,8 +242,8 @@ def process_command(config: ClusterConfig, name: str) -> list[str]:
 
 def _command(config: ClusterConfig, name: str, directory: Path, surroundings: LaunchOptions) -> list[str]:
     config_file = surroundings.config_file
-    where = ["--dir", str(directory)] if config_file is None else ["--config", str(config_file)]
-    return [*process_command(config, name), *where]
+    cluster_option = ["--dir", str(directory)] if config_file is None else ["--config", str(config_file)]
+    return [*process_command(config, name), *cluster_option]
 
 
 def _initialise(directory: Path) -> None:

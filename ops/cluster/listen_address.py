@@ -50,7 +50,7 @@ def listening(server: str, address: IpAddress | None, port: int) -> Iterator[lis
     address = address or LOOPBACK
     addresses = [address] if address == LOOPBACK or address.is_unspecified else [LOOPBACK, address]
     with ExitStack() as stack:
-        yield [stack.enter_context(_listen(server, each, port)) for each in addresses]
+        yield [stack.enter_context(_listen(server, ip, port)) for ip in addresses]
 
 
 def _listen(server: str, address: IpAddress, port: int) -> socket.socket:
@@ -62,8 +62,8 @@ def _listen(server: str, address: IpAddress, port: int) -> socket.socket:
             dualstack_ipv6=is_ipv6 and address.is_unspecified and socket.has_dualstack_ipv6(),
         )
     except OSError as error:
-        why = os.strerror(error.errno or 0)
-        raise CommandExit(f"{server} cannot listen on {host_and_port(address, port)}: {why}", UNREACHABLE) from None
+        reason = os.strerror(error.errno or 0)
+        raise CommandExit(f"{server} cannot listen on {host_and_port(address, port)}: {reason}", UNREACHABLE) from None
     # Connections inherit this. Without it, a response's body waits 40 ms for the acknowledgement of its headers.
     listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     return listener

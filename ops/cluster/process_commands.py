@@ -112,8 +112,8 @@ def faculty(faculty_ids: tuple[int, ...], pattern: str | None, **options: Any) -
     for faculty_id in faculty_ids:
         config.faculty(faculty_id)
     if pattern is not None:
-        chosen = (replace(item, pattern=pattern) if item.id in faculty_ids else item for item in config.faculties)
-        config = replace(config, faculties=tuple(chosen))
+        faculties = (replace(item, pattern=pattern) if item.id in faculty_ids else item for item in config.faculties)
+        config = replace(config, faculties=tuple(faculties))
     from nodes.rooms.faculty import process
 
     process.run(config, tuple(dict.fromkeys(faculty_ids)))

@@ -47,24 +47,24 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
     for stored in stored_secrets(new / "keys", kinds_of(config)):
         if stored.public is not None:
             _allow(config.keys, stored.public)
-    known = known_servers(witness.data)
-    missing = [server.name for server in config.servers if server.name not in known]
-    where = f"the machine of server {missing[0]}: this command" if missing else (
+    known_names = known_servers(witness.data)
+    missing = [server.name for server in config.servers if server.name not in known_names]
+    location = f"the machine of server {missing[0]}: this command" if missing else (
         "the new machine, as its cluster's directory: aulario witness --rebuild"
     )  # fmt: skip
-    saved = " and ".join(f"server {name}" for name in known)
-    click.echo(f"{new}: saved the state of {saved}; next, on {where}")
+    saved = " and ".join(f"server {name}" for name in known_names)
+    click.echo(f"{new}: saved the state of {saved}; next, on {location}")
 
 
 def _create_directory(new: Path, config: ClusterConfig, directory: Path, *, witness_only: bool) -> None:
     """Create the new cluster directory, with new keys for the processes of the lost machine."""
     new.mkdir(mode=0o700, parents=True, exist_ok=True)
     shutil.copytree(config.keys, new / "keys", ignore=shutil.ignore_patterns("secret", "public"), dirs_exist_ok=True)
-    lost = [WITNESS]
+    lost_principals = [WITNESS]
     for faculty in () if witness_only else config.faculties:
         (new / faculty.data.name).mkdir(mode=0o700, exist_ok=True)
-        lost += principals.faculty(faculty.id), principals.program(faculty.id)
-    for owner in lost:
+        lost_principals += principals.faculty(faculty.id), principals.program(faculty.id)
+    for owner in lost_principals:
         _allow(new / "keys", make_keys(new / "keys", owner, let_in=True))
     shutil.copy(config_path(directory), new)  # last, because this file marks the directory as complete
 
@@ -74,6 +74,6 @@ def _allow(keys: Path, public: PublicKeys) -> None:
 
     Program keys are not revoked, because programs on other machines may share the principal.
     """
-    for former in allow_key(keys, public):
+    for old_fingerprint in allow_key(keys, public):
         if public.principal.kind != "program":
-            revoke_keys(keys, public.principal, former)
+            revoke_keys(keys, public.principal, old_fingerprint)

@@ -56,13 +56,13 @@ def new_code(directory: Path, alone: str = "", *, expires: bool = True) -> str:
     return "-".join(letters[i : i + _GROUP] for i in range(0, _LENGTH, _GROUP))
 
 
-def take(directory: Path, typed: str, *, expires: bool = True) -> str | None:
+def take(directory: Path, code_text: str, *, expires: bool = True) -> str | None:
     """Redeem a code, so that it cannot be used again.
 
     Return the principal that it is restricted to, an empty string if it is unrestricted, or None if it is invalid or
     expired. Raises OSError.
     """
-    path = _folder(directory, expires) / _hash(typed.upper().translate(_NORMALIZATION))
+    path = _folder(directory, expires) / _hash(code_text.upper().translate(_NORMALIZATION))
     try:
         status, alone = path.stat(), path.read_text(encoding="utf-8")
         path.unlink()

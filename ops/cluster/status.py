@@ -95,14 +95,18 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
         print_table(_table_rows(processes), columns)
         for line in digest_lines(observed["servers"]):
             echo(line)
-    for name, who, url in strangers(observed):
-        echo(f"{name}'s port is used by another process: {who} answers at {url}", err=True)
-    disallowed, where = _disallowed_keys(config, processes), where_of(directory, config_file)
+    for name, identity, url in strangers(observed):
+        echo(f"{name}'s port is used by another process: {identity} answers at {url}", err=True)
+    disallowed, cluster_option = _disallowed_keys(config, processes), where_of(directory, config_file)
     for name, key in disallowed.items():
-        command = f"aulario keys allow {name}.{key}.toml {where}"
+        command = f"aulario keys allow {name}.{key}.toml {cluster_option}"
         echo(f"{name}'s key is not allowed here: {command}", err=True)
-    for why in (*_warnings(observed, disallowed), *single_copy_warnings(observed, where), *clock_warnings(observed)):
-        echo(why, err=True)
+    for warning in (
+        *_warnings(observed, disallowed),
+        *single_copy_warnings(observed, cluster_option),
+        *clock_warnings(observed),
+    ):
+        echo(warning, err=True)
     if not any(process["alive"] for process in processes):
         which = f"of {config_file}" if config_file is not None else f"in {directory.absolute()}"
         raise CommandExit(f"no process of the cluster {which} answers", UNREACHABLE)
@@ -113,7 +117,7 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
 def _disallowed_keys(config: ClusterConfig, processes: Iterable[Mapping[str, Any]]) -> dict[str, str]:
     """Return the fingerprints of process keys that are missing from this machine's allow-list, by process name."""
     keys = {label(process): process["key"] for process in processes if process["key"]}
-    allowed = {one.fingerprint for one in AllowList(config.keys).all()} if keys else set()
+    allowed = {key.fingerprint for key in AllowList(config.keys).all()} if keys else set()
     return {name: key for name, key in keys.items() if key not in allowed}
 
 
@@ -146,9 +150,9 @@ def _lock_holder(process: dict[str, Any]) -> int | None:
     """
     pid = holder_of(Path(process["data"]))
     with suppress(OSError):
-        words = Path(f"/proc/{pid}/cmdline").read_text(errors="replace").replace("\0", " ").split()
+        arguments = Path(f"/proc/{pid}/cmdline").read_text(errors="replace").replace("\0", " ").split()
         name = label(process)
-        return pid if name in words or {*name.split("-", 1)} <= {*words} else None
+        return pid if name in arguments or {*name.split("-", 1)} <= {*arguments} else None
     return None
 
 

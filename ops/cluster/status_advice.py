@@ -11,8 +11,8 @@ SKEW_S_MAX: Final = 5
 """The largest difference between log time and a clock that is not reported. The alert ClockSkew uses the same value."""
 
 
-def single_copy_warnings(observed: Mapping[str, Any], where: str) -> Iterator[str]:
-    """Yield a warning and the remedy if the primary commits alone. `where` is the option that selects the cluster."""
+def single_copy_warnings(observed: Mapping[str, Any], cluster_option: str) -> Iterator[str]:
+    """Yield a warning and the remedy if the primary commits alone."""
     servers = observed["servers"]
     primary = max((server for server in servers if server["active"]), key=lambda server: server["epoch"], default=None)
     if primary is None or "engine" in observed or len(primary["in_sync"]) > 1 or len(servers) == 1:
@@ -29,7 +29,7 @@ def single_copy_warnings(observed: Mapping[str, Any], where: str) -> Iterator[st
         elif server["pid"] is not None:
             yield f"  {label(server)} is not responding; resume or restart process {server['pid']}"
         else:
-            yield f"  start {label(server)} on its machine: aulario server {server['name']} {where}"
+            yield f"  start {label(server)} on its machine: aulario server {server['name']} {cluster_option}"
 
 
 def clock_warnings(observed: Mapping[str, Any]) -> Iterator[str]:

@@ -75,8 +75,8 @@ def assemble(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plai
         foreign = None
         if answer is not None and not ({"cluster_id": config.cluster_id} | identity).items() <= answer.items():
             foreign, answer = _describe_process(answer), None
-        own = {key: None if answer is None else answer.get(key) for key in (*keys, "key", "version")}
-        return {"alive": answer is not None, "foreign": foreign, **own}
+        fields = {key: None if answer is None else answer.get(key) for key in (*keys, "key", "version")}
+        return {"alive": answer is not None, "foreign": foreign, **fields}
 
     return {
         "cluster_id": config.cluster_id,
@@ -132,8 +132,8 @@ def _parts(parts: list[Plain]) -> list[Plain]:
 
 
 def _part(part: ServiceConfig, state: Plain) -> Plain:
-    own = {"part": part.name, "standby": part.standby, **state}
-    return {**own, "data": str(part.data or ""), "endpoint": part.endpoint, "http": part.http}
+    fields = {"part": part.name, "standby": part.standby, **state}
+    return {**fields, "data": str(part.data or ""), "endpoint": part.endpoint, "http": part.http}
 
 
 def _describe_process(answer: Plain) -> str:
@@ -141,8 +141,8 @@ def _describe_process(answer: Plain) -> str:
     kind, cluster_id = answer.get("kind"), answer.get("cluster_id")
     if kind not in ("server", "witness", "faculty", "part"):
         return "no process of Aulario"
-    own = answer.get("id") if kind == "faculty" else answer.get("name")
-    name = f"{kind} {own!r}" if isinstance(own, int | str) else kind
+    reported_name = answer.get("id") if kind == "faculty" else answer.get("name")
+    name = f"{kind} {reported_name!r}" if isinstance(reported_name, int | str) else kind
     return f"{name} of cluster {cluster_id!r}" if isinstance(cluster_id, str) else name
 
 
@@ -161,8 +161,10 @@ def not_ours(observed: Plain, pids: Mapping[str, int]) -> str | None:
     This detects a cluster started from a copy of the directory, which has the same names and ports.
     """
     processes = processes_in(observed)
-    others = (entry for entry in processes if entry["alive"] and entry["pid"] != pids.get(label(entry)))
-    messages = (f"{label(entry)}'s port is in use by process {entry['pid']} at {entry['http']}" for entry in others)
+    replacements = (entry for entry in processes if entry["alive"] and entry["pid"] != pids.get(label(entry)))
+    messages = (
+        f"{label(entry)}'s port is in use by process {entry['pid']} at {entry['http']}" for entry in replacements
+    )
     return "; ".join(messages) or None
 
 

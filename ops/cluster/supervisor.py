@@ -118,11 +118,7 @@ class Supervisor:
 
     def pids(self) -> dict[str, int]:
         """Return the process ids by name. A process that has exited keeps its last id."""
-        return {
-            member: child.process.pid
-            for name, child in self._children.items()
-            for member in self.members(name)
-        }
+        return {member: child.process.pid for name, child in self._children.items() for member in self.members(name)}
 
     def members(self, name: str) -> Sequence[str]:
         """Return the names of the faculties that run in the process `name` if it is shared, otherwise just `name`."""
@@ -153,13 +149,13 @@ class Supervisor:
 
     def turn(self) -> list[str]:
         """Return the names of the processes that have exited since the last call."""
-        ended = []
+        exited = []
         for child in self._children.values():
             if child.ended_s is None and child.process.poll() is not None:
                 child.ended_s = time.monotonic()
                 child.pause_s = pause_after(child.pause_s, child.ended_s - child.started_s)
-                ended.append(child.name)
-        return ended
+                exited.append(child.name)
+        return exited
 
     def restart(self) -> list[str]:
         """Restart each exited process whose delay has elapsed, unless its exit status is in `NOT_RESTARTED`.
@@ -210,8 +206,7 @@ class Supervisor:
         self._publish_pids()
 
     def renew(self, name: str) -> int:
-        """Stop a process with SIGTERM, restart it, and return its exit status. Raise `CommandExit` if it does not exit.
-        """
+        """Restart a process with SIGTERM and return its exit status. Raise `CommandExit` if it does not exit."""
         child = self._children[name]
         child.process.terminate()
         try:
@@ -229,8 +224,8 @@ class Supervisor:
         message = self._last_error(child)
         if code < 0:
             return CommandExit(f"{name} was killed by {signal.Signals(-code).name}", UNREACHABLE)
-        known = code if OK < code <= INTEGRITY else UNREACHABLE
-        return CommandExit(f"{name}: {message or f'exited with status {code}'}", known)
+        exit_status = code if OK < code <= INTEGRITY else UNREACHABLE
+        return CommandExit(f"{name}: {message or f'exited with status {code}'}", exit_status)
 
     def await_ready(
         self, unreadiness: Callable[[], str | None], time_limit_s: float, may_end: Callable[[str], bool] = _never
@@ -242,16 +237,16 @@ class Supervisor:
         """
         deadline_s = time.monotonic() + time_limit_s
         while True:
-            why = unreadiness()
-            for name in (ended := self.turn()):
+            reason = unreadiness()
+            for name in (exited := self.turn()):
                 if not may_end(name):
                     raise self.failure(name)
-            if why is None and not ended:
+            if reason is None and not exited:
                 return
             if any(self._has_progressed(child) for child in self._children.values()):
                 deadline_s = time.monotonic() + time_limit_s
             if time.monotonic() > deadline_s:
-                raise CommandExit(f"the cluster was not ready within {time_limit_s:g} s: {why}", UNREACHABLE)
+                raise CommandExit(f"the cluster was not ready within {time_limit_s:g} s: {reason}", UNREACHABLE)
             time.sleep(READY_POLL_S)
 
     def stop(self) -> None:

@@ -71,9 +71,9 @@ def units(config: ClusterConfig, directory: Path) -> Iterator[SystemdUnit]:
     def command(*arguments: str) -> str:
         return " ".join(map(_quoted, (*_program(), *arguments, "--dir", str(directory))))
 
-    def service(name: str, what: str, *arguments: str, type_: str = "notify") -> SystemdUnit:
+    def service(name: str, description: str, *arguments: str, type_: str = "notify") -> SystemdUnit:
         watchdog = "WatchdogSec=30\n" if type_ == "notify" else ""
-        text = SERVICE.format(what=what, type=type_, user=user, command=command(*arguments), watchdog=watchdog)
+        text = SERVICE.format(what=description, type=type_, user=user, command=command(*arguments), watchdog=watchdog)
         return SystemdUnit(f"aulario-{name}.service", text)
 
     servers = [server for server in config.servers if server.data.exists()]

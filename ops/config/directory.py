@@ -136,7 +136,7 @@ def prepare(
     path = config_path(directory)
     if not path.exists():
         names = faculty_names()
-        here = one_host(
+        local_config = one_host(
             directory,
             cluster_id=f"aulario-{secrets.token_hex(4)}",
             faculties=FACULTIES if faculties is None else faculties,
@@ -150,22 +150,22 @@ def prepare(
         fresh = replace(
             defaults,
             time_zone=defaults.time_zone or machine_zone(),
-            cluster_id=here.cluster_id,
+            cluster_id=local_config.cluster_id,
             term=term_on(datetime.now(UTC).astimezone().date()),
             catalog=None if rooms is None else directory / ROOMS_FILE,
-            servers=here.servers,
-            witness=here.witness,
-            faculties=here.faculties,
-            base_port=here.base_port,
-            engine=trial_engine(here) if engine else None,
+            servers=local_config.servers,
+            witness=local_config.witness,
+            faculties=local_config.faculties,
+            base_port=local_config.base_port,
+            engine=trial_engine(local_config) if engine else None,
         )
         directory.mkdir(parents=True, exist_ok=True)
         with alone_in(directory):
             _create_cluster(fresh, directory, rooms)
     config = load(path, os.environ, overrides, names=faculty_names())
     if servers not in (None, len(config.servers)):
-        why = f"the cluster has {len(config.servers)} servers, not {servers}: see its [[servers]] tables"
-        raise ConfigError("", f"{path}: {why}")
+        reason = f"the cluster has {len(config.servers)} servers, not {servers}: see its [[servers]] tables"
+        raise ConfigError("", f"{path}: {reason}")
     config = _with_options(config, directory, base_port, faculties, pattern)
     if one_round_trip:
         return config
@@ -209,8 +209,8 @@ def alone_in(directory: Path) -> Iterator[None]:
 def _refuse_orphans(directory: Path) -> None:
     """Raise ConfigError if the directory holds server or witness data, which would not match a new cluster id."""
     for name in ("data.mdb", "register"):
-        for found in sorted(directory.glob(f"*/{name}")):
-            data = f"{directory} has data of a cluster ({found.parent.name})"
+        for key_path in sorted(directory.glob(f"*/{name}")):
+            data = f"{directory} has data of a cluster ({key_path.parent.name})"
             raise ConfigError("", f"{data}, and its aulario.toml is missing: restore that file")
 
 
@@ -228,12 +228,14 @@ def is_on_trial(config: ClusterConfig) -> bool:
 def _with_options(
     config: ClusterConfig, directory: Path, base_port: int | None, faculties: int | None, pattern: str | None
 ) -> ClusterConfig:
-    chosen = config.faculties if faculties is None else _faculties(config, directory, faculties)
+    selected_faculties = config.faculties if faculties is None else _faculties(config, directory, faculties)
     if pattern is not None:
-        chosen = tuple(replace(faculty, pattern=pattern_of(faculty.id, pattern)) for faculty in chosen)
+        selected_faculties = tuple(
+            replace(faculty, pattern=pattern_of(faculty.id, pattern)) for faculty in selected_faculties
+        )
     if base_port is None:
-        return replace(config, faculties=chosen)
-    return _with_base_port(replace(config, faculties=chosen), directory, base_port)
+        return replace(config, faculties=selected_faculties)
+    return _with_base_port(replace(config, faculties=selected_faculties), directory, base_port)
 
 
 def additional_faculty(
@@ -251,9 +253,11 @@ def additional_faculty(
 
 
 def _faculties(config: ClusterConfig, directory: Path, count: int) -> tuple[FacultyConfig, ...]:
-    known = {faculty.id: faculty for faculty in config.faculties}
+    faculties_by_id = {faculty.id: faculty for faculty in config.faculties}
     names = faculty_names()
-    return tuple(known.get(i) or additional_faculty(config, directory, i, names.get(i)) for i in range(1, count + 1))
+    return tuple(
+        faculties_by_id.get(i) or additional_faculty(config, directory, i, names.get(i)) for i in range(1, count + 1)
+    )
 
 
 def _with_base_port(config: ClusterConfig, directory: Path, base_port: int) -> ClusterConfig:
@@ -265,8 +269,8 @@ def _with_base_port(config: ClusterConfig, directory: Path, base_port: int) -> C
     )
     faculties = []
     for faculty in config.faculties:
-        there = default_faculty(faculty.id, directory, base_port)
-        faculties.append(replace(faculty, endpoint=there.endpoint, http=there.http))
+        default = default_faculty(faculty.id, directory, base_port)
+        faculties.append(replace(faculty, endpoint=default.endpoint, http=default.http))
     witness = replace(default_witness(directory, base_port), data=config.witness.data)
     moved = replace(config, servers=servers, witness=witness, faculties=tuple(faculties), base_port=base_port)
     return replace(moved, engine=trial_engine(moved)) if is_on_trial(config) else moved

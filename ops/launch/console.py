@@ -43,12 +43,16 @@ def print_ready(ready: Mapping[str, Any], directory: Path) -> None:
 
 
 def _ready_line(ready: Mapping[str, Any]) -> str:
-    servers = ", ".join(f"{each['name']} {each['requests']} ({each['role'] or 'down'})" for each in ready["servers"])
+    servers = ", ".join(
+        f"{server['name']} {server['requests']} ({server['role'] or 'down'})" for server in ready["servers"]
+    )
     faculties = ready["faculties"]
-    ends = dict.fromkeys([faculties[0]["endpoint"], faculties[-1]["endpoint"]] if faculties else [])
-    summary = " ".join([count(len(faculties), "faculty", "faculties"), *filter(None, [" … ".join(ends)])])
-    place = f"witness {ready['witness']['endpoint']}" if "witness" in ready else f"log in {ready['engine']['urls'][0]}"
-    return f"ready: servers {servers}; {place}; {summary}"
+    endpoints = dict.fromkeys([faculties[0]["endpoint"], faculties[-1]["endpoint"]] if faculties else [])
+    summary = " ".join([count(len(faculties), "faculty", "faculties"), *filter(None, [" … ".join(endpoints)])])
+    coordinator = (
+        f"witness {ready['witness']['endpoint']}" if "witness" in ready else f"log in {ready['engine']['urls'][0]}"
+    )
+    return f"ready: servers {servers}; {coordinator}; {summary}"
 
 
 def _term_line(term: Mapping[str, Any], directory: Path) -> str:
@@ -63,8 +67,8 @@ def _print_chat(chat: Mapping[str, Any]) -> None:
         echo(f"chat: not ready: {chat['trouble']}")
         return
     click.echo(f"chat: {count(chat['groups'], 'group')}{'. Open two of these side by side:' if chat['links'] else ''}")
-    for who, url in chat["links"].items():
-        click.echo(f"  {who:<20} {url}")
+    for person, url in chat["links"].items():
+        click.echo(f"  {person:<20} {url}")
 
 
 def warn(message: str) -> None:
@@ -101,9 +105,9 @@ def wrap_command(command: str, width: int | None) -> str:
 
 
 def _fill(pieces: Iterable[str], width: int) -> list[str]:
-    first, *others = pieces
+    first, *other_pieces = pieces
     lines = [first]
-    for piece in others:
+    for piece in other_pieces:
         if len(lines[-1]) + 1 + len(piece) <= width:
             lines[-1] += f" {piece}"
         else:

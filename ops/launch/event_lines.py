@@ -98,9 +98,9 @@ class EventReporter:
             yield EventLine(f"alert: further alerts are only recorded in the log for the next {pause_s} s")
 
 
-def _new_events(statuses: Iterable[Plain], listing: str, position: str, *, after: int) -> list[Plain]:
-    """Return the events in any server's `listing` whose field `position` exceeds `after`, each once and in order."""
-    events = {event[position]: event for status in statuses for event in status.get(listing, ())}
+def _new_events(statuses: Iterable[Plain], list_key: str, position: str, *, after: int) -> list[Plain]:
+    """Return the events in any server's `list_key` whose field `position` exceeds `after`, each once and in order."""
+    events = {event[position]: event for status in statuses for event in status.get(list_key, ())}
     return [events[number] for number in sorted(events) if number > after]
 
 
@@ -120,8 +120,8 @@ def _takeover_text(epoch: Plain, previous_primary: str, polled_outage_s: float) 
 
 
 def _servers(names: Iterable[str]) -> str:
-    *others, last = sorted(names)
-    return f"servers {', '.join(others)} and {last}" if others else f"server {last}"
+    *first_names, last = sorted(names)
+    return f"servers {', '.join(first_names)} and {last}" if first_names else f"server {last}"
 
 
 class _Outage:

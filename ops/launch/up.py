@@ -142,9 +142,9 @@ def up(
         raise click.UsageError("options for reading a room list require --rooms")
     if parent is not None:
         die_with_parent(parent)
-    found = None
+    room_import = None
     if file is not None:
-        found = first_rooms(file, reading, faculties_of(directory, number=faculties), quiet=output == JSON)
+        room_import = first_rooms(file, reading, faculties_of(directory, number=faculties), quiet=output == JSON)
     overrides = {"security": security, "timing.profile": profile}
     config = prepare(
         directory,
@@ -152,13 +152,13 @@ def up(
         base_port=base_port,
         faculties=faculties,
         pattern=pattern,
-        rooms=None if found is None else catalog_text(found.rooms),
+        rooms=None if room_import is None else catalog_text(room_import.rooms),
         engine=engine,
         one_round_trip=not full_exchange,
         overrides={key: value for key, value in overrides.items() if value is not None},
     )
-    if found is not None and file is not None:
-        refuse_others(config, found, file, directory)
+    if room_import is not None and file is not None:
+        refuse_others(config, room_import, file, directory)
     if engine and config.engine is None:
         raise click.UsageError(f"--engine is for a new cluster, and the one in {directory} has a witness")
     unused_profile = None if profile else profile_note(config_path(directory.absolute()), os.environ)
@@ -251,8 +251,8 @@ def _observe(cluster: RunningCluster, directory: Path, *, chat: bool) -> None:
     options = ["--chat"] if chat else []
     cluster.supervisor.start({PROGRAM: [PROGRAM, "--dir", str(directory.absolute()), *options]})
     url = observed_url(cluster.config)
-    waiting = f"Prometheus at {url} does not respond, or has not scraped every process yet"
-    cluster.supervisor.await_ready(lambda: None if is_ready(cluster.config) else waiting, READY_WITHIN_S)
+    waiting_reason = f"Prometheus at {url} does not respond, or has not scraped every process yet"
+    cluster.supervisor.await_ready(lambda: None if is_ready(cluster.config) else waiting_reason, READY_WITHIN_S)
     cluster.ready["prometheus"] = {"url": url}
 
 
@@ -318,18 +318,18 @@ def _watch(
     refused: list[str] = []
     standby = _standby(cluster, directory)
     while True:
-        ended = supervisor.turn()
-        if standby is not None and (replaced := standby.turn(ended)):
+        exited = supervisor.turn()
+        if standby is not None and (replaced := standby.turn(exited)):
             warn(replaced)
-            ended = [name for name in ended if name in supervisor.pids()]
-        for name in ended:
+            exited = [name for name in exited if name in supervisor.pids()]
+        for name in exited:
             _report_exit(cluster, name, restart=restart)
-        if ended and supervisor.is_over(restarts=restart):
-            raise CommandExit("every process of the cluster has ended", supervisor.failure(ended[-1]).exit_code)
+        if exited and supervisor.is_over(restarts=restart):
+            raise CommandExit("every process of the cluster has ended", supervisor.failure(exited[-1]).exit_code)
         if restart:
-            before, refused = refused, supervisor.restart()
+            previously_refused, refused = refused, supervisor.restart()
             for message in refused:
-                if message not in before:
+                if message not in previously_refused:
                     warn(f"{message}; trying again")
         if control is not None:
             control.serve_one()

@@ -29,36 +29,38 @@ def short_ids(ids: Iterable[str], known_ids: Iterable[str]) -> dict[str, str]:
     Only UUIDs are abbreviated. Any other id was chosen by a user, and its end may be what identifies it.
     """
     ids = set(ids)
-    lengths = {one: ID_CHARS_MIN for one in ids if _UUID.fullmatch(one)}
-    prefixes = {one[:ID_CHARS_MIN] for one in lengths}
-    rivals = {known for known in known_ids if known[:ID_CHARS_MIN] in prefixes}
+    lengths = {uuid: ID_CHARS_MIN for uuid in ids if _UUID.fullmatch(uuid)}
+    prefixes = {uuid[:ID_CHARS_MIN] for uuid in lengths}
+    rivals = {known_id for known_id in known_ids if known_id[:ID_CHARS_MIN] in prefixes}
     # In sorted order, the id that shares the longest prefix with another is next to it.
     for before, after in pairwise(sorted(rivals.union(lengths))):
-        for one, neighbor in ((before, after), (after, before)):
-            while one in lengths and lengths[one] < len(one) and neighbor.startswith(one[: lengths[one]]):
-                lengths[one] += 1
-    return {one: one[: lengths.get(one)] for one in ids}
+        for uuid, neighbor in ((before, after), (after, before)):
+            while uuid in lengths and lengths[uuid] < len(uuid) and neighbor.startswith(uuid[: lengths[uuid]]):
+                lengths[uuid] += 1
+    return {uuid: uuid[: lengths.get(uuid)] for uuid in ids}
 
 
-def may_be_abbreviated(typed: str) -> bool:
+def may_be_abbreviated(typed_id: str) -> bool:
     """Return whether text is the start of a UUID, and long enough to stand for it."""
-    return _UUID_PREFIX.fullmatch(typed.lower()) is not None
+    return _UUID_PREFIX.fullmatch(typed_id.lower()) is not None
 
 
-def full_id(typed: str, known_ids: Iterable[str]) -> str:
-    """Return the known UUID that `typed` abbreviates. If there is none, or `typed` is a known id, return it unchanged.
+def full_id(typed_id: str, known_ids: Iterable[str]) -> str:
+    """Return the known UUID that `typed_id` abbreviates. Return a known id, or one without a match, unchanged.
 
     Raise CommandExit if several UUIDs start with it.
     """
-    if not may_be_abbreviated(typed):
-        return typed
-    prefix, candidates = typed.lower(), set()
-    for known in known_ids:
-        if known == typed:
-            return typed
-        if known.startswith(prefix) and _UUID.fullmatch(known):
-            candidates.add(known)
+    if not may_be_abbreviated(typed_id):
+        return typed_id
+    prefix, candidates = typed_id.lower(), set()
+    for known_id in known_ids:
+        if known_id == typed_id:
+            return typed_id
+        if known_id.startswith(prefix) and _UUID.fullmatch(known_id):
+            candidates.add(known_id)
     if len(candidates) > 1:
-        listed = "".join(f"\n  {one}" for one in sorted(candidates)[:CANDIDATES_SHOWN_MAX])
-        raise CommandExit(f"transaction id {typed} is ambiguous; {len(candidates)} ids start with it:{listed}", USAGE)
-    return candidates.pop() if candidates else typed
+        candidate_lines = "".join(f"\n  {uuid}" for uuid in sorted(candidates)[:CANDIDATES_SHOWN_MAX])
+        raise CommandExit(
+            f"transaction id {typed_id} is ambiguous; {len(candidates)} ids start with it:{candidate_lines}", USAGE
+        )
+    return candidates.pop() if candidates else typed_id

@@ -41,8 +41,8 @@ class StdoutWriteFailed(Exception):
     With `reader_left` (a broken pipe, as with `| head`), the command exits without a message.
     """
 
-    def __init__(self, why: str, exit_code: int = UNREACHABLE, *, reader_left: bool = False) -> None:
-        super().__init__(why)
+    def __init__(self, reason: str, exit_code: int = UNREACHABLE, *, reader_left: bool = False) -> None:
+        super().__init__(reason)
         self.exit_code = READER_LEFT if reader_left else exit_code
         self.is_silent = reader_left
 
@@ -78,12 +78,12 @@ def ending(error: Exception) -> tuple[str, int] | None:
     if isinstance(error, EsError):
         return str(error), _EXIT_CODES.get(error.code, REFUSED)
     if isinstance(error, OSError):
-        what = error.strerror or str(error)
+        reason = error.strerror or str(error)
         if error.errno in DISK_REFUSES:
             exit_code = UNREACHABLE
         else:
             exit_code = USAGE if error.filename and error.errno in _BAD_PATH_ERRNOS else REFUSED
-        return (f"{error.filename}: {what}" if error.filename else what), exit_code
+        return (f"{error.filename}: {reason}" if error.filename else reason), exit_code
     if isinstance(error, MemoryError):
         return "out of memory", UNREACHABLE
     return None
@@ -98,8 +98,8 @@ def leave_with(command: Callable[[], object]) -> NoReturn:
     exit_code = _exit_code_of(command)
     try:
         sys.stdout.flush()
-    except StdoutWriteFailed as lost:
-        exit_code = exit_code or _report_lost_output(lost)
+    except StdoutWriteFailed as error:
+        exit_code = exit_code or _report_lost_output(error)
     gc.freeze()  # skip the full garbage collection at interpreter shutdown
     sys.exit(exit_code)
 
@@ -116,15 +116,15 @@ def _exit_code_of(command: Callable[[], object]) -> int:
         error.show()
         return error.exit_code
     except Exception as error:
-        known = ending(error)
-        if known is None:
+        known_ending = ending(error)
+        if known_ending is None:
             raise
-        sentence, exit_code = known
+        sentence, exit_code = known_ending
         echo(f"Error: {sentence}", err=True)
         return exit_code
 
 
-def _report_lost_output(lost: StdoutWriteFailed) -> int:
-    if not lost.is_silent:
-        click.echo(f"Error: the output was lost: {lost}", err=True)
-    return lost.exit_code
+def _report_lost_output(error: StdoutWriteFailed) -> int:
+    if not error.is_silent:
+        click.echo(f"Error: the output was lost: {error}", err=True)
+    return error.exit_code

@@ -23,9 +23,9 @@ class LazyGroup(click.Group):
         return sorted(self._lazy)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        if (place := self._lazy.get(cmd_name)) is None:
+        if (import_path := self._lazy.get(cmd_name)) is None:
             return None
-        module, _, attribute = place.partition(":")
+        module, _, attribute = import_path.partition(":")
         gc.disable()  # imported objects are permanent, and scanning them takes a tenth of a short command's time
         command = getattr(import_module(module), attribute)
         gc.freeze()

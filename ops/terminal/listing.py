@@ -94,14 +94,14 @@ def _split_heading(
 def _columns_that_fit(columns: Sequence[_Column], optional: Sequence[str], width: int) -> list[_Column]:
     """Return the required columns and the optional ones that fit. The last to fit may be narrowed."""
     by_name = {column.name: column for column in columns}
-    chosen = [column for column in columns if column.name not in optional]
+    chosen_columns = [column for column in columns if column.name not in optional]
     for column in (by_name[name] for name in optional if name in by_name):
-        available = width - line_width([one.width for one in chosen]) - GAP
+        available = width - line_width([shown_column.width for shown_column in chosen_columns]) - GAP
         if available >= min(column.width, OPTIONAL_WIDTH_MIN):
             column.width = min(column.width, available)
             column.is_clipped = True
-            chosen.append(column)
-    return [column for column in columns if column in chosen]
+            chosen_columns.append(column)
+    return [column for column in columns if column in chosen_columns]
 
 
 def _print_lines(columns: Sequence[_Column], width: int) -> int:

@@ -178,12 +178,12 @@ def _restart_on_failure(command: Command) -> Command:
         except (click.ClickException, click.Abort, click.exceptions.Exit):
             raise
         except Exception as error:
-            known = ending(error)
-            if known is None:
+            known_ending = ending(error)
+            if known_ending is None:
                 traceback.print_exception(error)
                 raise click.exceptions.Exit(UNREACHABLE) from None
-            if isinstance(error, OSError) and known[1] == REFUSED:
-                raise CommandExit(known[0], UNREACHABLE) from None
+            if isinstance(error, OSError) and known_ending[1] == REFUSED:
+                raise CommandExit(known_ending[0], UNREACHABLE) from None
             raise
 
     wrapped: Any = update_wrapper(run, command)
@@ -207,23 +207,23 @@ def pasteable_command(verb: str, arguments: Sequence[object], *options: str) -> 
     Empty `options` are omitted. If an argument starts with `-`, all arguments go last, after `--`.
     """
     texts = [str(argument) for argument in arguments]
-    given, wanted = [shlex.quote(text) for text in texts], [option for option in options if option]
+    quoted_arguments, present_options = [shlex.quote(text) for text in texts], [option for option in options if option]
     if any(text.startswith("-") for text in texts):
-        return " ".join(["aulario", verb, *wanted, "--", *given])
-    return " ".join(["aulario", verb, *given, *wanted])
+        return " ".join(["aulario", verb, *present_options, "--", *quoted_arguments])
+    return " ".join(["aulario", verb, *quoted_arguments, *present_options])
 
 
-def commands_if_not_reached(where: str) -> tuple[str, ...]:
+def commands_if_not_reached(cluster_option: str) -> tuple[str, ...]:
     """Return the lines that suggest how to diagnose an unreachable cluster."""
     return (
         "Check that the processes are running and their keys are allowed (add a new key with aulario keys allow):",
-        f"  aulario status {where}",
-        f"  aulario keys list {where}",
+        f"  aulario status {cluster_option}",
+        f"  aulario keys list {cluster_option}",
     )
 
 
 def require_name(argument: str, text: str) -> None:
     """Raise click.UsageError if `text` is not a valid name."""
     if fault := name_fault(text):
-        shown = repr(text) if len(text) <= TEXT_CHARS_MAX else f"{len(text)} characters"
-        raise click.UsageError(f"{argument} {fault}, not {shown}")
+        description = repr(text) if len(text) <= TEXT_CHARS_MAX else f"{len(text)} characters"
+        raise click.UsageError(f"{argument} {fault}, not {description}")

@@ -16,7 +16,7 @@ _ERASE_LINE: Final = "\r\x1b[K"
 
 
 @contextmanager
-def progress(what: str, clock: Callable[[], float] = time.monotonic) -> Iterator[Callable[[int, int], None]]:
+def progress(label: str, clock: Callable[[], float] = time.monotonic) -> Iterator[Callable[[int, int], None]]:
     """Yield a function to call with the amount done and the total. A short job prints nothing.
 
     On a terminal one line is redrawn, and erased at the end. Elsewhere a new line is written every few seconds.
@@ -29,7 +29,7 @@ def progress(what: str, clock: Callable[[], float] = time.monotonic) -> Iterator
         nonlocal shown_s
         if clock() - shown_s >= interval_s:
             shown_s = clock()
-            line = f"{what}: {done} of {total} ({100 * done // max(total, 1)} %)"
+            line = f"{label}: {done} of {total} ({100 * done // max(total, 1)} %)"
             click.echo(_ERASE_LINE + line if is_terminal else line, err=True, nl=not is_terminal)
 
     try:

@@ -25,13 +25,13 @@ class _Stream(io.FileIO):
         if self._failed:
             return len(data)
         try:
-            while (taken := super().write(data)) is None:
+            while (written_bytes := super().write(data)) is None:
                 select.select([], [self], [])  # the descriptor is non-blocking
         except OSError as error:
             self._failed = True
             self._on_error(error)
             return len(data)
-        return taken
+        return written_bytes
 
     def _on_error(self, error: OSError) -> None:
         """Handle a write error. The default, for stderr, ignores it because there is nowhere to report it."""
@@ -82,10 +82,10 @@ def ready_streams() -> None:
     sys.stderr = _text(io.BufferedWriter(_Stream(2, "wb", closefd=False)), sys.stderr, "backslashreplace")
 
 
-def _text(stream: Any, before: Any, errors: str) -> io.TextIOWrapper:
-    """Wrap `stream` for text with the settings of the original stream `before`, which is None if it was closed."""
-    encoding = "utf-8" if before is None else before.encoding
-    line_buffering = before is not None and before.line_buffering
+def _text(stream: Any, original: Any, errors: str) -> io.TextIOWrapper:
+    """Wrap `stream` for text with the settings of the original stream `original`, which is None if it was closed."""
+    encoding = "utf-8" if original is None else original.encoding
+    line_buffering = original is not None and original.line_buffering
     return io.TextIOWrapper(stream, encoding, errors, line_buffering=line_buffering)
 
 

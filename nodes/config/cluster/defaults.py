@@ -92,37 +92,37 @@ def default_faculty(
     directory: Path,
     base_port: int | None = None,
     pattern: str | None = None,
-    known: FacultyName | None = None,
-    places: tuple[str, str] | None = None,
+    faculty_name: FacultyName | None = None,
+    endpoints: tuple[str, str] | None = None,
     *,
     one_round_trip: bool = False,
 ) -> FacultyConfig:
     """Return the default configuration of a faculty on this host.
 
-    `places` overrides its (endpoint, HTTP endpoint). `one_round_trip` is set only if its pattern is `async`. Raises
-    ConfigError if `places` is omitted and the id has no default ports.
+    `endpoints` overrides its (endpoint, HTTP endpoint). `one_round_trip` is set only if its pattern is `async`. Raises
+    ConfigError if `endpoints` is omitted and the id has no default ports.
     """
-    known = known or FacultyName(f"Facultad {faculty_id}", {})
-    endpoint, http = places or _default_endpoints(faculty_id, base_port)
+    faculty_name = faculty_name or FacultyName(f"Facultad {faculty_id}", {})
+    endpoint, http = endpoints or _default_endpoints(faculty_id, base_port)
     pattern = pattern_of(faculty_id, pattern or BOTH)
     return FacultyConfig(
         id=faculty_id,
-        name=known.name,
+        name=faculty_name.name,
         pattern=pattern,
         endpoint=endpoint,
         http=http,
         data=directory / f"faculty-{faculty_id}",
-        programs=known.programs,
+        programs=faculty_name.programs,
         one_round_trip=one_round_trip and pattern == ASYNC,
     )
 
 
-def pattern_of(faculty_id: int, wanted: str) -> str:
+def pattern_of(faculty_id: int, requested_pattern: str) -> str:
     """Return a faculty's connection pattern: `async`, or `lbb` (request-reply through a load-balancing broker).
 
-    `wanted` is the choice for the whole cluster. With BOTH, odd faculty ids get `async` and even ones `lbb`.
+    `requested_pattern` is the choice for the whole cluster. With BOTH, odd faculty ids get `async` and even ones `lbb`.
     """
-    return PATTERNS[(faculty_id - 1) % 2] if wanted == BOTH else wanted
+    return PATTERNS[(faculty_id - 1) % 2] if requested_pattern == BOTH else requested_pattern
 
 
 def _default_endpoints(faculty_id: int, base_port: int | None) -> tuple[str, str]:

@@ -114,8 +114,8 @@ class TimingConfig:
         lesser_ms, greater_ms = getattr(self, lesser), getattr(self, greater)
         if not order.holds(lesser_ms, greater_ms):
             relation = "<=" if order.equal_allowed else "<"
-            why = f"must be {relation} {greater}, but {lesser_ms} is not {relation} {greater_ms}"
-            raise ConfigError(f"timing.{lesser}", why, (f"timing.{greater}",))
+            reason = f"must be {relation} {greater}, but {lesser_ms} is not {relation} {greater_ms}"
+            raise ConfigError(f"timing.{lesser}", reason, (f"timing.{greater}",))
 
 
 PROFILES: Mapping[str, TimingConfig] = {
@@ -274,11 +274,11 @@ class ClusterConfig:
         """Raise ConfigError for endpoints that are not on loopback: with security off, any host could use them."""
         for key, address in self.endpoints():
             if not key.endswith(".http") and not _is_loopback(address):
-                why = (
+                reason = (
                     f"{NONE!r} would expose {key} at {address} without authentication; "
                     f"use {CURVE!r} to require keys, or {NONE_EXPOSED!r} to accept the risk"
                 )
-                raise ConfigError("security", why, (key,))
+                raise ConfigError("security", reason, (key,))
 
     def server(self, name: str) -> ServerConfig:
         """Return the server with this name. Raises ConfigError if there is none."""
@@ -290,8 +290,8 @@ class ClusterConfig:
 
     def rank(self, server: ServerConfig) -> int:
         """Return a server's priority for becoming primary. Lower ranks go first, and the preferred server has 0."""
-        others = [other.name for other in self.servers if other.name != self.preferred]
-        return [self.preferred, *others].index(server.name)
+        other_names = [other.name for other in self.servers if other.name != self.preferred]
+        return [self.preferred, *other_names].index(server.name)
 
     @property
     def uses_one_round_trip(self) -> bool:
@@ -310,12 +310,12 @@ class ClusterConfig:
         """Return the names of the faculties by id."""
         return {faculty.id: faculty.name for faculty in self.faculties}
 
-    def adopt_faculties(self, newer: ClusterConfig) -> None:
+    def adopt_faculties(self, newer_config: ClusterConfig) -> None:
         """Replace the faculties in place with those of a newer configuration of the same cluster.
 
         They are the only setting that changes while a cluster runs, and every holder of this object must see that.
         """
-        object.__setattr__(self, "faculties", newer.faculties)
+        object.__setattr__(self, "faculties", newer_config.faculties)
 
     def part(self, name: str) -> ServiceConfig:
         """Return the auxiliary service with this name. Raises ConfigError if there is none."""
@@ -353,11 +353,11 @@ class ClusterConfig:
 
 
 def _check_unique(pairs: Iterator[tuple[str, object]]) -> None:
-    seen: dict[object, str] = {}
+    keys_by_value: dict[object, str] = {}
     for key, value in pairs:
-        if value in seen:
-            raise ConfigError(key, f"{value} is already used by {seen[value]}")
-        seen[value] = key
+        if value in keys_by_value:
+            raise ConfigError(key, f"{value} is already used by {keys_by_value[value]}")
+        keys_by_value[value] = key
 
 
 def _is_loopback(address: str) -> bool:

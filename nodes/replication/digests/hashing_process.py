@@ -54,8 +54,8 @@ class DigestProcess:
                 return result[:HASH_BYTES]
             if code == _RAISED:
                 raise DigestFailed(result[:].rstrip(b"\0").decode(errors="replace"))
-        how = f"was killed by signal {-code}" if code < 0 else f"exited with status {code}"
-        raise DigestFailed(f"the hashing process {how}")
+        ending = f"was killed by signal {-code}" if code < 0 else f"exited with status {code}"
+        raise DigestFailed(f"the hashing process {ending}")
 
     def kill(self) -> None:
         """Kill the child without waiting for it. Call `poll` or `close` later to reap it."""

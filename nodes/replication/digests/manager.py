@@ -142,22 +142,22 @@ class DigestManager:
 
     # -- reporting
 
-    def _log_failure(self, seq: int, why: str) -> None:
+    def _log_failure(self, seq: int, reason: str) -> None:
         """Log a failure to hash the state, unless the previous failure had the same reason."""
-        if why != self._logged_failure:
-            self._logged_failure = why
-            logger().warning(NO_DIGEST, seq=seq, why=why)
+        if reason != self._logged_failure:
+            self._logged_failure = reason
+            logger().warning(NO_DIGEST, seq=seq, why=reason)
 
     def _compare(self, digest: StateDigest) -> None:
-        comparer, own = self.comparer, self._latest
+        comparer, own_digest = self.comparer, self._latest
         comparer.add(digest)
-        if own is None:
+        if own_digest is None:
             return
         differing, outliers = comparer.differing(), comparer.outliers()
         self.status = {
-            "seq": own.seq,
-            "digest": own.digest.hex(),
-            "layout": own.layout,
+            "seq": own_digest.seq,
+            "digest": own_digest.digest.hex(),
+            "layout": own_digest.layout,
             "comparisons": [
                 {"server": peer, "seq": comparison.own.seq, "equal": comparison.is_equal}
                 for peer, comparison in sorted(comparer.latest.items())
@@ -168,7 +168,7 @@ class DigestManager:
             return
         self._logged_differing, self._logged_outliers = differing, outliers
         if not differing:
-            logger().info(MISMATCH_RESOLVED, seq=own.seq)
+            logger().info(MISMATCH_RESOLVED, seq=own_digest.seq)
         for peer in differing:
             ours, theirs = comparer.latest[peer]
             logger().error(

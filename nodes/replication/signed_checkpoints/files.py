@@ -63,19 +63,19 @@ def read(path: Path, bytes_max: int) -> CheckpointFileContents | None:
             content = file.read(bytes_max)
     except FileNotFoundError:
         return None
-    found: list[SignedCheckpoint] = []
+    checkpoints: list[SignedCheckpoint] = []
     at = 0
     while at < len(content):
-        begin = at + _LENGTH_BYTES
-        end = begin + int.from_bytes(content[at:begin], "big")
-        if not begin < end <= min(len(content), begin + CHECKPOINT_BYTES_MAX):
-            return CheckpointFileContents(tuple(found), at)
+        start = at + _LENGTH_BYTES
+        end = start + int.from_bytes(content[at:start], "big")
+        if not start < end <= min(len(content), start + CHECKPOINT_BYTES_MAX):
+            return CheckpointFileContents(tuple(checkpoints), at)
         try:
-            found.append(decode(content[begin:end]))
+            checkpoints.append(decode(content[start:end]))
         except RemoteProtocolError:
-            return CheckpointFileContents(tuple(found), at)
+            return CheckpointFileContents(tuple(checkpoints), at)
         at = end
-    return CheckpointFileContents(tuple(found), None)
+    return CheckpointFileContents(tuple(checkpoints), None)
 
 
 def create(path: Path) -> None:

@@ -51,22 +51,22 @@ class CheckpointIssuer:
     the server signed earlier.
     """
 
-    def __init__(self, config: ClusterConfig, own: ServerConfig, log: EventLog, keys: SigningKeys) -> None:
-        self._own = own.name
-        self._data = own.data
+    def __init__(self, config: ClusterConfig, own_server: ServerConfig, log: EventLog, keys: SigningKeys) -> None:
+        self._name = own_server.name
+        self._data = own_server.data
         self._log = log
         self._keys = keys
-        others = [server.name for server in config.servers if server.name != own.name]
-        self._others = (*others, WITNESS)
+        other_servers = [server.name for server in config.servers if server.name != own_server.name]
+        self._peers = (*other_servers, WITNESS)
         self._resend_us = 0
         self._is_contradicted = False
-        lasting, self._newest = self._load_own()
-        self._schedule = CheckpointSchedule(_head(self._newest), _head(lasting))
+        last_permanent, self._newest = self._load_own()
+        self._schedule = CheckpointSchedule(_head(self._newest), _head(last_permanent))
         if (committed := log.batch_at(log.commit_seq())) is not None:  # the previous run may have left it unsigned
             self._schedule.committed(head_of(committed), now_us=0)
-        self._writer = CheckpointWriter(own.data)
+        self._writer = CheckpointWriter(own_server.data)
         self.keeper = PeerCheckpointStore(
-            own.data, config.cluster_id, others, self._keys, self._writer.keep, self._is_plausible
+            own_server.data, config.cluster_id, other_servers, self._keys, self._writer.keep, self._is_plausible
         )
 
     @property
@@ -86,7 +86,9 @@ class CheckpointIssuer:
             if self._keys.refresh():
                 self._schedule.begin_again(now.boot_us)
             messages = messages or self._announcements()
-            messages += [SendMessage(node, _message(one)) for node in self._others for one in self.keeper.kept(node)]
+            messages += [
+                SendMessage(node, _message(candidate)) for node in self._peers for candidate in self.keeper.kept(node)
+            ]
         return messages
 
     def on_message(self, message: Checkpointed, now: ClockReading) -> list[SendMessage]:
@@ -97,11 +99,15 @@ class CheckpointIssuer:
         signed = self.keeper.read(message.signed, now.boot_us)
         if signed is None:
             return []
-        if signed.checkpoint.node == self._own:
+        if signed.checkpoint.node == self._name:
             self._check(signed)
             return []
-        newer = self.keeper.take(signed)
-        return [] if newer is None else [SendMessage(newer.checkpoint.node, _message(newer))]
+        newer_checkpoint = self.keeper.take(signed)
+        return (
+            []
+            if newer_checkpoint is None
+            else [SendMessage(newer_checkpoint.checkpoint.node, _message(newer_checkpoint))]
+        )
 
     def last(self, now: ClockReading, durable_seq: int) -> list[SendMessage]:
         """Sign a checkpoint of the last committed event now, and return the messages to send. Call this at shutdown."""
@@ -113,34 +119,38 @@ class CheckpointIssuer:
 
     def _sign(self, now_us: int, durable_seq: int, *, last: bool = False) -> list[SendMessage]:
         seed = self._keys.seed
-        if seed is None or self._is_contradicted or (due := self._schedule.due(durable_seq, now_us, last=last)) is None:
+        if (
+            seed is None
+            or self._is_contradicted
+            or (due_checkpoint := self._schedule.due(durable_seq, now_us, last=last)) is None
+        ):
             return []
-        self._newest = sign(seed, checkpoint_at(self._log.identity, due.head))
-        self._writer.keep(self._own, [self._newest])
-        if due.lasting:
+        self._newest = sign(seed, checkpoint_at(self._log.identity, due_checkpoint.head))
+        self._writer.keep(self._name, [self._newest])
+        if due_checkpoint.lasting:
             self._writer.append(self._newest)
         return self._announcements()
 
     def _announcements(self) -> list[SendMessage]:
         newest = self._newest
-        return [] if newest is None else [SendMessage(node, _message(newest)) for node in self._others]
+        return [] if newest is None else [SendMessage(node, _message(newest)) for node in self._peers]
 
     def _check(self, signed: SignedCheckpoint) -> None:
         if signed == self._newest:
             return
-        what = contradiction(self._log, signed.checkpoint)
-        if what is None:
+        problem = contradiction(self._log, signed.checkpoint)
+        if problem is None:
             return
-        if not is_signed_by(signed, self._keys.of(self._own)):
+        if not is_signed_by(signed, self._keys.of(self._name)):
             self.keeper.ignored[UNSIGNED] += 1
             return
         self._is_contradicted = True
-        raise LogContradicted(self._contradiction_message(what, "kept by another node"))
+        raise LogContradicted(self._contradiction_message(problem, "kept by another node"))
 
-    def _contradiction_message(self, what: str, where: str) -> str:
+    def _contradiction_message(self, problem: str, location: str) -> str:
         return (
-            f"the log in {self._data} contradicts this server's checkpoints: {what} (a checkpoint {where}); "
-            f"{how_to_refill(self._own, self._data)}"
+            f"the log in {self._data} contradicts this server's checkpoints: {problem} (a checkpoint {location}); "
+            f"{how_to_refill(self._name, self._data)}"
         )
 
     def _is_plausible(self, checkpoint: Checkpoint) -> bool:
@@ -158,12 +168,12 @@ class CheckpointIssuer:
 
         Raises LogContradicted if the log does not match them.
         """
-        lasting = self._last_own(self._history())
-        newest = max((self._last_own(self._heads()), lasting), key=lambda one: _head(one).seq)
-        for one in (lasting, newest):
-            if one is not None and (what := contradiction(self._log, one.checkpoint)):
-                raise LogContradicted(self._contradiction_message(what, "of its own"))
-        return lasting, newest
+        last_permanent = self._last_own(self._history())
+        newest = max((self._last_own(self._heads()), last_permanent), key=lambda candidate: _head(candidate).seq)
+        for candidate in (last_permanent, newest):
+            if candidate is not None and (problem := contradiction(self._log, candidate.checkpoint)):
+                raise LogContradicted(self._contradiction_message(problem, "of its own"))
+        return last_permanent, newest
 
     def _history(self) -> Sequence[SignedCheckpoint]:
         path = history_path(self._data)
@@ -180,7 +190,7 @@ class CheckpointIssuer:
         return () if records is None else records.signed
 
     def _heads(self) -> Sequence[SignedCheckpoint]:
-        path = head_path(self._data, self._own)
+        path = head_path(self._data, self._name)
         try:
             records = checkpoint_files.read(path, HEADS_BYTES_MAX)
         except OSError as error:
@@ -190,21 +200,21 @@ class CheckpointIssuer:
 
     def _last_own(self, signed: Sequence[SignedCheckpoint]) -> SignedCheckpoint | None:
         """Return the last checkpoint that was signed for this data directory with a key that is still allowed."""
-        identity, keys = self._log.identity, self._keys.of(self._own)
-        for one in reversed(signed):
-            checkpoint = one.checkpoint
+        identity, keys = self._log.identity, self._keys.of(self._name)
+        for candidate in reversed(signed):
+            checkpoint = candidate.checkpoint
             owner = (checkpoint.cluster_id, checkpoint.node, checkpoint.incarnation)
-            if owner == (identity.cluster_id, identity.node, identity.incarnation) and is_signed_by(one, keys):
-                return one
+            if owner == (identity.cluster_id, identity.node, identity.incarnation) and is_signed_by(candidate, keys):
+                return candidate
         return None
 
 
 def how_to_refill(server: str, data: Path) -> str:
     """Return instructions for recovering a server whose log was rolled back."""
-    where = f"--dir {quote(str(data.parent))}"
+    location = f"--dir {quote(str(data.parent))}"
     return (
         f"{REBUILD_CONDITION}, move the directory {data} away and run "
-        f"`aulario init --only {server} {where}`, then `aulario server {server} {where}`"
+        f"`aulario init --only {server} {location}`, then `aulario server {server} {location}`"
     )
 
 
@@ -217,4 +227,3 @@ def _head(signed: SignedCheckpoint | None) -> LogHead:
         return EMPTY
     checkpoint = signed.checkpoint
     return LogHead(checkpoint.seq, checkpoint.epoch, checkpoint.hash, checkpoint.ts_us)
-

@@ -67,14 +67,14 @@ class PeerCheckpointStore:
         self._store = store
         self._is_plausible = is_plausible
         self.ignored: Counter[str] = Counter(dict.fromkeys(WHYS, 0))
-        self._kept = {name: self._load(head_path(data, name), name) for name in names}
+        self._stored = {name: self._load(head_path(data, name), name) for name in names}
         self._checked: dict[str, tuple[tuple[bytes, ...], Kept]] = {}
         self._checks = 0
         self._checks_from_us = 0
 
     def kept(self, node: str) -> tuple[SignedCheckpoint, ...]:
         """Return a node's valid stored checkpoints: the newest for each data directory that it has had."""
-        return tuple(self._valid(node).values()) if node in self._kept else ()
+        return tuple(self._valid(node).values()) if node in self._stored else ()
 
     def read(self, encoded: bytes, now_us: int) -> SignedCheckpoint | None:
         """Decode a checkpoint without checking its signature.
@@ -104,45 +104,45 @@ class PeerCheckpointStore:
         """
         checkpoint = signed.checkpoint
         node = checkpoint.node
-        if node not in self._kept:
+        if node not in self._stored:
             self.ignored[STRANGER] += 1
             return None
         valid = self._valid(node)
-        before = valid.get(checkpoint.incarnation)
-        if before == signed:
+        previous = valid.get(checkpoint.incarnation)
+        if previous == signed:
             return None
-        if before is not None and checkpoint.seq < before.checkpoint.seq:
-            return before
+        if previous is not None and checkpoint.seq < previous.checkpoint.seq:
+            return previous
         if not is_signed_by(signed, self._keys.of(node)):
             self.ignored[UNSIGNED] += 1
             return None
         if not self._is_plausible(checkpoint):
             self.ignored[IMPLAUSIBLE] += 1
             return None
-        if before is not None and checkpoint.seq == before.checkpoint.seq and checkpoint != before.checkpoint:
+        if previous is not None and checkpoint.seq == previous.checkpoint.seq and checkpoint != previous.checkpoint:
             logger().error("a server signed conflicting checkpoints", node=node, seq=checkpoint.seq)
             self.ignored[TWO_HISTORIES] += 1
             return None
-        self._keep(signed, self._kept[node], valid)
+        self._keep(signed, self._stored[node], valid)
         return None
 
-    def _keep(self, signed: SignedCheckpoint, kept: Kept, valid: Kept) -> None:
+    def _keep(self, signed: SignedCheckpoint, stored: Kept, valid: Kept) -> None:
         incarnation = signed.checkpoint.incarnation
-        kept[incarnation] = valid[incarnation] = signed
-        if len(kept) > INCARNATIONS_MAX:
-            others = (one for one in kept if one != incarnation)
-            least = min(others, key=lambda one: (one in valid, kept[one].checkpoint.seq))
-            del kept[least]
+        stored[incarnation] = valid[incarnation] = signed
+        if len(stored) > INCARNATIONS_MAX:
+            other_incarnations = (entry for entry in stored if entry != incarnation)
+            least = min(other_incarnations, key=lambda entry: (entry in valid, stored[entry].checkpoint.seq))
+            del stored[least]
             valid.pop(least, None)
-        self._store(signed.checkpoint.node, kept.values())
+        self._store(signed.checkpoint.node, stored.values())
 
     def _valid(self, node: str) -> Kept:
         """Return the stored checkpoints of a node that are signed with a currently allowed key."""
         keys = self._keys.of(node)
         checked = self._checked.get(node)
         if checked is None or checked[0] != keys:
-            valid = {inc: one for inc, one in self._kept[node].items() if is_signed_by(one, keys)}
-            if len(valid) < len(self._kept[node]):
+            valid = {inc: entry for inc, entry in self._stored[node].items() if is_signed_by(entry, keys)}
+            if len(valid) < len(self._stored[node]):
                 logger().warning("ignoring stored checkpoints that no allowed key has signed", node=node)
             checked = self._checked[node] = keys, valid
         return checked[1]
@@ -156,11 +156,11 @@ class PeerCheckpointStore:
             return {}
         if records is None:
             return {}
-        found = {
-            one.checkpoint.incarnation: one
-            for one in records.signed[:INCARNATIONS_MAX]
-            if one.checkpoint.node == node
+        checkpoints = {
+            entry.checkpoint.incarnation: entry
+            for entry in records.signed[:INCARNATIONS_MAX]
+            if entry.checkpoint.node == node
         }
-        if records.torn is not None or len(found) < len(records.signed):
+        if records.torn is not None or len(checkpoints) < len(records.signed):
             logger().warning("ignoring invalid records in a checkpoint file", node=node, path=str(path))
-        return found
+        return checkpoints

@@ -30,9 +30,9 @@ class CheckpointSchedule:
     is none.
     """
 
-    def __init__(self, signed: LogHead = EMPTY, kept: LogHead = EMPTY) -> None:
+    def __init__(self, signed: LogHead = EMPTY, last_permanent: LogHead = EMPTY) -> None:
         self._signed = signed
-        self._kept = kept
+        self._last_permanent = last_permanent
         self._newest = signed
         self._uncovered_us = 0
         self._signed_us = -INTERVAL_US
@@ -47,7 +47,7 @@ class CheckpointSchedule:
 
     def begin_again(self, now_us: int) -> None:
         """Treat the whole log as unsigned, because the signing key has changed."""
-        self._signed = self._kept = EMPTY
+        self._signed = self._last_permanent = EMPTY
         self._uncovered_us = now_us
 
     def due_us(self, durable_seq: int) -> int | None:
@@ -58,7 +58,7 @@ class CheckpointSchedule:
         """
         if self._newest == self._signed or self._newest.seq > durable_seq:
             return None
-        at_us = self._uncovered_us if self._lasting() else self._uncovered_us + DELAY_US
+        at_us = self._uncovered_us if self._is_permanent() else self._uncovered_us + DELAY_US
         return max(at_us, self._signed_us + INTERVAL_US)
 
     def due(self, durable_seq: int, now_us: int, *, last: bool = False) -> DueCheckpoint | None:
@@ -69,12 +69,14 @@ class CheckpointSchedule:
         due_us = self.due_us(durable_seq)
         if due_us is None or (now_us < due_us and not last):
             return None
-        due = DueCheckpoint(self._newest, self._lasting())
+        due = DueCheckpoint(self._newest, self._is_permanent())
         self._signed, self._signed_us = self._newest, now_us
         if due.lasting:
-            self._kept = self._newest
+            self._last_permanent = self._newest
         return due
 
-    def _lasting(self) -> bool:
-        newest, kept = self._newest, self._kept
-        return newest.epoch > kept.epoch or newest.seq // SPACING_EVENTS > kept.seq // SPACING_EVENTS
+    def _is_permanent(self) -> bool:
+        newest, last_permanent = self._newest, self._last_permanent
+        return (
+            newest.epoch > last_permanent.epoch or newest.seq // SPACING_EVENTS > last_permanent.seq // SPACING_EVENTS
+        )

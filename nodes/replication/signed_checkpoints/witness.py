@@ -64,9 +64,9 @@ class WitnessCheckpoints:
 
     def _take(self, message: Checkpointed, now_us: int) -> list[Checkpointed]:
         signed = self.keeper.read(message.signed, now_us)
-        newer = self.keeper.take(signed) if signed is not None else None
-        return [] if newer is None else _messages([newer])
+        newer_checkpoint = self.keeper.take(signed) if signed is not None else None
+        return [] if newer_checkpoint is None else _messages([newer_checkpoint])
 
 
 def _messages(signed: Iterable[SignedCheckpoint]) -> list[Checkpointed]:
-    return [Checkpointed(one.checkpoint.cluster_id, encode(one)) for one in signed]
+    return [Checkpointed(stored.checkpoint.cluster_id, encode(stored)) for stored in signed]

@@ -53,11 +53,11 @@ class SnapshotFiles(NamedTuple):
         path = self.path(projection)
         path.parent.mkdir(mode=0o700, exist_ok=True)
         partial = path.with_suffix(".new")
-        left = memoryview(encode(projection, log, seed, fresh))
+        unwritten = memoryview(encode(projection, log, seed, fresh))
         fd = open_file(partial, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
         try:
-            while left:
-                left = left[os.write(fd, left[:PIECE_BYTES]) :]
+            while unwritten:
+                unwritten = unwritten[os.write(fd, unwritten[:PIECE_BYTES]) :]
                 os.fdatasync(fd)
                 time.sleep(PAUSE_S)
             partial.replace(path)

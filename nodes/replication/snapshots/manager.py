@@ -40,9 +40,11 @@ class SnapshotManager:
     Call `open_log` first, `state` whenever the state must be rebuilt, and `on_turn` several times per second.
     """
 
-    def __init__(self, config: ClusterConfig, own: ServerConfig, application: Application, keys: SigningKeys) -> None:
+    def __init__(
+        self, config: ClusterConfig, server: ServerConfig, application: Application, keys: SigningKeys
+    ) -> None:
         self._config = config
-        self._own = own
+        self._server = server
         self._application = application
         self._keys = keys
         self._seed = keys.seed
@@ -60,18 +62,18 @@ class SnapshotManager:
         """
         try:
             snapshot = self._files().read(self._fold())
-            log = datadir.open_log(self._config, self._own, from_seq=snapshot.seq + 1)
+            log = datadir.open_log(self._config, self._server, from_seq=snapshot.seq + 1)
             if snapshot.is_of(log):
                 self._seq = snapshot.seq
                 Thread(target=self._verify_all, name="log-verifier", daemon=True).start()
                 return log
             log.close()
-            why = "the snapshot belongs to another log"
+            reason = "the snapshot belongs to another log"
         except SnapshotUnusable as unusable:
-            why = str(unusable)
-        log = datadir.open_log(self._config, self._own)
+            reason = str(unusable)
+        log = datadir.open_log(self._config, self._server)
         if log.head().seq:
-            logger().info("the server starts without its snapshot and reads the whole log", why=why)
+            logger().info("the server starts without its snapshot and reads the whole log", why=reason)
         return log
 
     def state(self, log: EventLog) -> Fold:
@@ -89,13 +91,13 @@ class SnapshotManager:
         return Fold([self._application.machine])
 
     def _files(self) -> SnapshotFiles:
-        return SnapshotFiles(self._own.data, self._keys.of(self._own.name))
+        return SnapshotFiles(self._server.data, self._keys.of(self._server.name))
 
     def _verify_all(self) -> None:
         try:
-            verify_in_child(self._own.data, is_beside=True)
+            verify_in_child(self._server.data, is_beside=True)
         except LogDamaged as damage:
-            self._damage = datadir.with_advice(damage, self._own)
+            self._damage = datadir.with_advice(damage, self._server)
         except (LogError, OSError) as error:
             logger().warning("could not verify the events before the snapshot", why=str(error))
 

@@ -56,7 +56,7 @@ def plan_faculties(names: Sequence[str], running: ClusterConfig, stored: Cluster
             f"cannot add {len(names)} faculties at once (the limit is {NEW_FACULTIES_MAX}); "
             "check that the column lists faculties, not teachers or courses"
         )
-    before, free_ids = len(running.faculties), _free_ids(running, stored, root)
+    existing_count, free_ids = len(running.faculties), _free_ids(running, stored, root)
     try:
         for name in names:
             if fault := name_fault(name):
@@ -74,7 +74,7 @@ def plan_faculties(names: Sequence[str], running: ClusterConfig, stored: Cluster
             running = _with_faculty(running, faculty)
     except ConfigError as error:
         raise FacultiesNotAdded(f"the cluster has no ports left for the new faculties: {error.why}") from None
-    return FacultyPlan(running.faculties[before:], running, stored)
+    return FacultyPlan(running.faculties[existing_count:], running, stored)
 
 
 def check_host(faculties: Sequence[FacultyConfig]) -> None:
@@ -89,8 +89,8 @@ def check_host(faculties: Sequence[FacultyConfig]) -> None:
             try:
                 socket.create_server((host, port)).close()
             except OSError as error:
-                why = os.strerror(error.errno or 0)
-                raise FacultiesNotAdded(f"faculty {faculty.name} cannot listen on {host}:{port}: {why}") from None
+                reason = os.strerror(error.errno or 0)
+                raise FacultiesNotAdded(f"faculty {faculty.name} cannot listen on {host}:{port}: {reason}") from None
 
 
 def _id_of(name: str, config: ClusterConfig) -> int | None:

@@ -81,11 +81,11 @@ class FacultyProvisioner:
         if not added:
             return
         path = config_path(self._directory).resolve()  # a symbolic link must stay one
-        before = path.read_bytes()
+        old_content = path.read_bytes()
         if not os.access(path, os.W_OK):
             raise FacultiesNotAdded(f"{path} is read-only")
-        _replace_content(path, with_faculties(before, stored.faculties, added, self._directory))
-        undo.callback(_replace_content, path, before)
+        _replace_content(path, with_faculties(old_content, stored.faculties, added, self._directory))
+        undo.callback(_replace_content, path, old_content)
         next_config(self._directory)  # the next start must be able to load the file
 
     def _create_data_and_keys(self, plan: FacultyPlan, undo: ExitStack) -> None:

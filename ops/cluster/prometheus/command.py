@@ -80,8 +80,8 @@ def _check_port(port: int) -> None:
     try:
         socket.create_server((HOST, port)).close()
     except OSError as error:
-        why = os.strerror(error.errno or 0)
-        raise CommandExit(f"prometheus cannot listen on {HOST}:{port}: {why}", UNREACHABLE) from None
+        reason = os.strerror(error.errno or 0)
+        raise CommandExit(f"prometheus cannot listen on {HOST}:{port}: {reason}", UNREACHABLE) from None
 
 
 def write_configuration(directory: Path, clusters: Sequence[ClusterConfig], interval_s: int) -> Path:
@@ -123,11 +123,11 @@ def prometheus(directory: Path, interval_s: int, chat: bool, write_only: bool, p
         click.echo(write_configuration(directory, clusters, interval_s))
         return
     _check_port(listen_port(config))
-    written = write_configuration(directory, clusters, interval_s)
+    config_file = write_configuration(directory, clusters, interval_s)
     arguments = [
         program,
-        f"--config.file={written}",
-        f"--storage.tsdb.path={written.parent / 'data'}",
+        f"--config.file={config_file}",
+        f"--storage.tsdb.path={config_file.parent / 'data'}",
         f"--web.listen-address={HOST}:{listen_port(config)}",
         *RETENTION,
     ]

@@ -67,7 +67,7 @@ def test_an_identifier_separates_namesakes_and_joins_the_rows_of_one_person(titl
     rows = [f"Name,{title},Group", f"Li Wei,{one},Law", f"Li Wei,{other},Art", f"Li Wei,{one.upper()},Music"]
     people = read_people("\n".join(rows).encode(), lambda *_: pytest.fail("there is nothing to ask"))
     assert people == {f"Li Wei ({one})": ["Law", "Music"], f"Li Wei ({other})": ["Art"]}
-    assert read_people("\n".join(rows[:2]).encode(), known=people) == {f"Li Wei ({one})": ["Law"]}
+    assert read_people("\n".join(rows[:2]).encode(), existing_names=people) == {f"Li Wei ({one})": ["Law"]}
 
 
 @pytest.mark.parametrize("third", ["Email\nLi,Law,\nAna,Law,a@x.org", "Código\nLi,Law,L1\nAna,Law,L1"])
