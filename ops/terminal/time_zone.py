@@ -9,9 +9,8 @@ import time
 from datetime import UTC, datetime
 from zoneinfo import ZoneInfo
 
-import click
-
 from ops.config.machine_zone import machine_uses_utc, machine_zone_name
+from ops.terminal.wrapping import echo
 
 _configured: ZoneInfo | None = None
 
@@ -53,7 +52,7 @@ def is_zone_unknown() -> bool:
 
 def warn_if_zone_is_unknown() -> None:
     if is_zone_unknown():
-        click.echo(
+        echo(
             "warning: no time_zone is configured and this machine uses UTC, so calendars take meeting times to be UTC; "
             'set it at the top of aulario.toml, such as time_zone = "America/Bogota", and restart the cluster',
             err=True,

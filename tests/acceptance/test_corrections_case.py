@@ -128,7 +128,7 @@ def test_reopen_asks_to_move_sections_back_and_detects_a_concurrent_move(running
         answer = process.communicate(timeout=WITHIN_S)[0].decode()
     os.close(keyboard)
     os.close(terminal)
-    assert "\nLaw: A1 instead of A2, September 8\nMove 1 displaced section back?" in question.decode()
+    assert question.decode().startswith("Law: A1 instead of A2, September 8\nMove 1 displaced section back?")
     assert (move_result.returncode, process.returncode, "OVERTAKEN" in answer) == (0, 1, True), (
         move_result.stderr,
         answer,
