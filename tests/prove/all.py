@@ -46,6 +46,7 @@ PROOFS: Final = {
     "sim": Proof("aulario sim --seeds", 50_000),
     "sim_one_round_trip": Proof("aulario sim --one-round-trip --seeds", 10_000),
     "three_servers": Proof("python -m tests.simulation.three_servers --count", 10_000),
+    "installations": Proof("python -m tests.prove.installations --count", 1),
     "acceptance": Proof("python -m tests.prove.acceptance --count", 10),
 }
 

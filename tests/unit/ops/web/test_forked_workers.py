@@ -88,3 +88,8 @@ def test_calls_are_limited_and_cancelling_one_ends_its_child(tmp_path, monkeypat
         assert not Path("/proc", (tmp_path / "pid").read_text()).exists()
 
     asyncio.run(main())
+
+
+def test_a_worker_runs_on_a_python_without_memfd_create(monkeypatch):
+    monkeypatch.delattr(os, "memfd_create", raising=False)
+    assert asyncio.run(ForkedWorkerPool().call(lambda: "result")) == "result"
