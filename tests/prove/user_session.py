@@ -36,6 +36,12 @@ for name in ("es", "projections", "nodes", "ops"):
             importlib.import_module(module.name)
 """
 
+SECTIONS: Final = """\
+Facultad;Asignatura;Grupo;Estudiantes;Horario
+Ingeniería;Cálculo I;01;55;LMi 8-10
+Medicina;Anatomía;01;100;Ma 9-11, Ju 9-11
+"""
+
 # Each command is followed by text that its output must contain.
 COMMANDS: Final = {
     "status --wait 60": "primary",
@@ -106,8 +112,8 @@ class UserSession:
 
     def run(self) -> None:
         self._directory.mkdir()
-        for name in ("rooms.csv", "sections.csv"):
-            shutil.copy(REPOSITORY / "docs/examples" / name, self._directory)
+        shutil.copy(REPOSITORY / "docs/examples/rooms.csv", self._directory)
+        (self._directory / "sections.csv").write_text(SECTIONS, encoding="cp1252")  # as Excel saves it
         self._command(shlex.join(["-c", IMPORT_EVERYTHING]), program="python")
         with self._cluster("cluster", "--chat", "--guests", "--pattern", "both") as is_ready:
             if is_ready:
