@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import sys
+from pathlib import Path
+
+import pytest
 
 from tests.packaging.environments import Environment
 from tests.packaging.test_lock import pinned
@@ -10,13 +13,13 @@ from tests.prove import installations
 from tests.prove.user_session import UserSession
 
 
-def program(path, script):
+def program(path: Path, script: str) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(f"#!/bin/sh\n{script}\n")
     path.chmod(0o755)
 
 
-def test_supported_pythons_are_found_on_path_and_in_pyenv(tmp_path, monkeypatch):
+def test_supported_pythons_are_found_on_path_and_in_pyenv(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     program(tmp_path / "bin/python3.100", "echo 3 100 0")
     program(tmp_path / "bin/python3.101", "exit 127")
     program(tmp_path / "bin/python3.102-config", "echo 3 102 0")
@@ -28,8 +31,8 @@ def test_supported_pythons_are_found_on_path_and_in_pyenv(tmp_path, monkeypatch)
     assert [python.version for python in found] == [sys.version_info[:3], (3, 99, 2), (3, 100, 0)]
 
 
-def test_every_locked_version_is_at_least_the_declared_minimum():
-    def numbers(version):
+def test_every_locked_version_is_at_least_the_declared_minimum() -> None:
+    def numbers(version: str) -> list[int]:
         return [int(number) for number in version.split(".")]
 
     locked = pinned("requirements-dev.lock")
@@ -37,7 +40,7 @@ def test_every_locked_version_is_at_least_the_declared_minimum():
     assert [name for name, minimum in minimums.items() if numbers(locked[name][0]) < numbers(minimum)] == []
 
 
-def test_a_session_reports_a_failure_a_traceback_and_missing_output(tmp_path):
+def test_a_session_reports_a_failure_a_traceback_and_missing_output(tmp_path: Path) -> None:
     program(tmp_path / "bin/aulario", 'echo "$1" >&2; exit "$2"')
     session = UserSession(Environment(tmp_path, tmp_path), tmp_path)
     for arguments in ("fine 0", "fine 1", "Traceback 0", "other 0"):
