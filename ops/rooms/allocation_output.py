@@ -64,7 +64,7 @@ def print_allocations(history: RequestHistory, selected: AllocationFilter, outpu
     """Print the selected allocations. The fields about corrections appear only if any room was ever moved."""
     allocations = list(selected.allocations(history))
     is_room_history = selected.include_ended and selected.room is not None
-    appended = [_dated_fields(history, one, output, is_room_history) for one in allocations]
+    appended = [_dated_fields(history, allocation, output, is_room_history) for allocation in allocations]
     if output == TABLE:
         columns = COLUMNS + ENDING_COLUMNS if selected.include_ended else COLUMNS
         details = _ROOM_HISTORY_DETAILS if is_room_history else _ENDED_DETAILS if selected.include_ended else _DETAILS
@@ -80,7 +80,9 @@ def print_changes(history: RequestHistory, changes: Sequence[AllocationChange], 
     if output == TABLE:
         _print_table(history, map(_change_row, changes), appended, CHANGE_COLUMNS, _CHANGE_DETAILS)
     else:
-        records = (_fields(one.allocation) | {name: getattr(one, name) for name in CHANGE_FIELDS} for one in changes)
+        records = (
+            _fields(change.allocation) | {name: getattr(change, name) for name in CHANGE_FIELDS} for change in changes
+        )
         _print(records, appended, FIELDS + CHANGE_FIELDS, output)
 
 
@@ -148,7 +150,9 @@ def _dated_change_fields(history: RequestHistory, change: AllocationChange, outp
         return filled(also=_names(allocation, output))
     request = allocation.request
     before, after = (schedule_of(history, request, seq) for seq in (change.since_seq, change.changed_seq))
-    revisions = [one for one in revisions_of(history, request) if change.since_seq < one.seq <= change.changed_seq]
+    revisions = [
+        revision for revision in revisions_of(history, request) if change.since_seq < revision.seq <= change.changed_seq
+    ]
     amendments: Iterable[str] = ()
     if revisions and change.change != ADDED:
         amendments = amendments_in_words(revisions[0].before, revisions[-1].after, after.when.calendar, say)

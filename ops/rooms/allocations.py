@@ -78,11 +78,11 @@ def allocations(
     """
     into.check(selected, output)
 
-    def checked(history: RequestHistory) -> RequestHistory:
+    def check_filter(history: RequestHistory) -> RequestHistory:
         selected.check(history)
         return history
 
-    history = from_longest_log(cluster, RequestHistory(), checked, at=at)
+    history = from_longest_log(cluster, RequestHistory(), check_filter, at=at)
     if into.path is None:
         print_allocations(history, selected, output)
     else:
@@ -108,9 +108,13 @@ def list_terms(cluster: ClusterOptions, output: str) -> None:
     def rows(history: RequestHistory) -> list[dict[str, Any]]:
         allocations = AllocationHistory(history)
         return [
-            (_term_row(name, use, allocations.rooms_in_use(name)) if output == TABLE else _term_fields(name, use))
+            (
+                _term_row(name, summary, allocations.rooms_in_use(name))
+                if output == TABLE
+                else _term_fields(name, summary)
+            )
             | _date_fields(calendar_of(history, name, {}), output)
-            for name, use in allocations.use().items()
+            for name, summary in allocations.use().items()
         ]
 
     terms = from_longest_log(cluster, RequestHistory(), rows)
@@ -133,20 +137,28 @@ def _date_fields(calendar: TermCalendar | None, output: str) -> dict[str, Any]:
     return fields
 
 
-def _term_fields(name: str, use: TermSummary) -> dict[str, Any]:
-    state = "open" if use.closed is None else "closed"
+def _term_fields(name: str, summary: TermSummary) -> dict[str, Any]:
+    state = "open" if summary.closed is None else "closed"
     values = (
-        name, state, use.opened, use.closed, use.closed_by, use.allocations, use.classrooms, use.labs, *use.totals,
-    )  # fmt: skip
+        name,
+        state,
+        summary.opened,
+        summary.closed,
+        summary.closed_by,
+        summary.allocations,
+        summary.classrooms,
+        summary.labs,
+        *summary.totals,
+    )
     return dict(zip(TERM_FIELDS, values, strict=True))
 
 
-def _term_row(name: str, use: TermSummary, in_use: tuple[int, int]) -> dict[str, Any]:
-    classrooms, labs = use.totals
+def _term_row(name: str, summary: TermSummary, in_use: tuple[int, int]) -> dict[str, Any]:
+    classrooms, labs = summary.totals
     return {
-        **_term_fields(name, use),
-        "opened": time_cell(use.opened),
-        "closed": time_cell(use.closed),
+        **_term_fields(name, summary),
+        "opened": time_cell(summary.opened),
+        "closed": time_cell(summary.closed),
         "classrooms": f"{in_use[0]} of {classrooms}",
         "labs": f"{in_use[1]} of {labs}",
     }

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Any, NamedTuple
 
@@ -40,7 +40,7 @@ LANGUAGE = "en"
 class ExplainedRequest(NamedTuple):
     """A request, the reason for its result, and the requests that were pending or decided shortly before it."""
 
-    story: RequestLifecycle
+    lifecycle: RequestLifecycle
     reason: ResultExplanation
     others: Sequence[RequestLifecycle]
     shortfall: Shortfall
@@ -79,78 +79,89 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
     def read(history: RequestHistory) -> Explanations:
         return _find(history, what)
 
-    found = from_longest_log(cluster, RequestHistory(), read)
+    explanations = from_longest_log(cluster, RequestHistory(), read)
     if output == JSON:
-        for one in found.explained:
-            print_json(_fields(one))
+        for explained in explanations.explained:
+            print_json(_fields(explained))
         return
-    if found.about is not None:
-        echo(found.about)
-    for index, one in enumerate(found.explained):
-        if index or found.about is not None:
+    if explanations.about is not None:
+        echo(explanations.about)
+    for index, explained in enumerate(explanations.explained):
+        if index or explanations.about is not None:
             click.echo()
-        echo("\n".join(_lines(one)))
-        _print_shortfall(one)
-    if found.more:
-        left_out = count(found.more, "older request")
-        echo(f"\n{left_out} left out: `aulario allocations --all` has those that got rooms.")
+        echo("\n".join(_lines(explained)))
+        _print_shortfall(explained)
+    if explanations.more:
+        omitted = count(explanations.more, "older request")
+        echo(f"\n{omitted} left out: `aulario allocations --all` has those that got rooms.")
 
 
 def _find(history: RequestHistory, what: str) -> Explanations:
     """Explain the requests of the transaction, room or program named `what`. Raise CommandExit if it is unknown."""
     requests = RequestQuery(history)
-    stories = sorted(requests.with_id(what), reverse=True)
-    about = None
-    if not stories and (room := _room(history, what)) is not None:
+    lifecycles = sorted(requests.with_id(what), reverse=True)
+    room_status = None
+    if not lifecycles and (room := _room(history, what)) is not None:
         tenures = RoomStatusQuery(history).history(room)
-        stories = [story for one in reversed(tenures) if (story := requests.story(one.request)) is not None]
-        state = _state(history, room, was_allocated=bool(stories))
-        about = f"{printable(room)} {state}.{_describe_closures(history, room)}{_describe_reservation(history, room)}"
-    elif not stories:
-        stories = [
-            one for one in requests.search(program=what, limit=history.seq)
-            if plain(what) in (plain(one.program), plain(one.asked_as or ""))
-            or is_listed_under(plain(what), [plain(name) for name in (one.fit.also if one.fit else ())])
+        lifecycles = [
+            lifecycle for tenure in reversed(tenures) if (lifecycle := requests.story(tenure.request)) is not None
+        ]
+        state = _state(history, room, was_allocated=bool(lifecycles))
+        room_status = (
+            f"{printable(room)} {state}.{_describe_closures(history, room)}{_describe_reservation(history, room)}"
+        )
+    elif not lifecycles:
+        lifecycles = [
+            lifecycle for lifecycle in requests.search(program=what, limit=history.seq)
+            if plain(what) in (plain(lifecycle.program), plain(lifecycle.asked_as or ""))
+            or is_listed_under(plain(what), [plain(name) for name in (lifecycle.fit.also if lifecycle.fit else ())])
         ]  # fmt: skip
         # An abbreviation is tried last, so that a room or program with exactly this name wins.
-        stories = stories or sorted(requests.with_id(full_id(what, history.transaction_ids())), reverse=True)
-        if not stories:
+        lifecycles = lifecycles or sorted(requests.with_id(full_id(what, history.transaction_ids())), reverse=True)
+        if not lifecycles:
             raise CommandExit(f"no transaction, room or program is called {what!r}", USAGE)
-    explained = [_explained(history, requests, one) for one in stories[:SHOWN_MAX]]
-    return Explanations(explained, len(stories[SHOWN_MAX:]), about)
+    explained = [_explained(history, requests, lifecycle) for lifecycle in lifecycles[:SHOWN_MAX]]
+    return Explanations(explained, len(lifecycles[SHOWN_MAX:]), room_status)
 
 
 def _state(history: RequestHistory, room: str, *, was_allocated: bool) -> str:
     """Describe a room's state in the open terms as the end of a sentence, such as "is free"."""
-    campus, states = RoomStatusQuery(history), set[str]()
-    tenants: dict[Booking, str] = {}
+    status, states = RoomStatusQuery(history), set[str]()
+    term_of_booking: dict[Booking, str] = {}
     for term in history.terms.values():
         if term.closed_seq is None and (position := term.position_of(room)) is not None:
-            singles = term.catalog.rooms[position].parts or (term.catalog.ids[position],)
-            states |= {one.state for one in campus.rooms(term.name) if one.room.id in singles}
+            part_ids = term.catalog.rooms[position].parts or (term.catalog.ids[position],)
+            states |= {state.state for state in status.rooms(term.name) if state.room.id in part_ids}
             by_room = bookings_of(history, term.name)
-            tenants |= {tenant: term.name for single in singles for tenant in by_room.get(single, ())}
-    if not tenants:
+            term_of_booking |= {booking: term.name for single in part_ids for booking in by_room.get(single, ())}
+    if not term_of_booking:
         if states == {CLOSED}:
             return "is closed"
         if SHARED in states:
             return "has no bookings"
         return "is free" if was_allocated else "is free and has never been allocated"
-    is_shared = any(tenant.when.hours or not tenant.when.is_whole for tenant in tenants)
-    names_terms, say = len(set(tenants.values())) > 1, texts_of(LANGUAGE)
+    return _describe_bookings(history, term_of_booking)
+
+
+def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[Booking, str]) -> str:
+    """Say who has a room as the end of a sentence, such as "belongs to Física"."""
+    is_shared = any(booking.when.hours or not booking.when.is_whole for booking in term_of_booking)
+    names_terms, say = len(set(term_of_booking.values())) > 1, texts_of(LANGUAGE)
     descriptions = []
-    for tenant, term_name in islice(tenants.items(), SHOWN_MAX):
-        story = RequestQuery(history).story(tenant.request)
-        assert story is not None, "a room is given by a request"
+    for booking, term_name in islice(term_of_booking.items(), SHOWN_MAX):
+        lifecycle = RequestQuery(history).story(booking.request)
+        assert lifecycle is not None, "a room is given by a request"
         if is_shared:
-            is_limited = not tenant.when.is_whole or limits_in_words(tenant.when, say)
-            when = f"({meetings_in_words(tenant.when, say)})" if is_limited else when_in_words(story.hours, say)
-            description = f"{printable(story.called)} {when}"
+            is_limited = not booking.when.is_whole or limits_in_words(booking.when, say)
+            when = f"({meetings_in_words(booking.when, say)})" if is_limited else when_in_words(lifecycle.hours, say)
+            description = f"{printable(lifecycle.called)} {when}"
         else:
-            description = f"{'is held for' if story.result == HELD else 'belongs to'} {printable(story.program)}"
+            description = (
+                f"{'is held for' if lifecycle.result == HELD else 'belongs to'} {printable(lifecycle.program)}"
+            )
         descriptions.append(f"{description} in {printable(term_name)}" if names_terms else description)
-    if len(tenants) > SHOWN_MAX:
-        descriptions.append(f"{len(tenants) - SHOWN_MAX} more")
+    if len(term_of_booking) > SHOWN_MAX:
+        descriptions.append(f"{len(term_of_booking) - SHOWN_MAX} more")
     return f"is used by {'; '.join(descriptions)}" if is_shared else " and ".join(descriptions)
 
 
@@ -159,15 +170,17 @@ def _describe_closures(history: RequestHistory, room: str) -> str:
     closures = []
     for term in history.terms.values():
         if term.closed_seq is None and (position := term.position_of(room)) is not None:
-            singles = term.catalog.rooms[position].parts or (term.catalog.ids[position],)
-            closures += [one for single, one in limited_closures(history, term.name).items() if single in singles]
+            part_ids = term.catalog.rooms[position].parts or (term.catalog.ids[position],)
+            closures += [
+                closure for single, closure in limited_closures(history, term.name).items() if single in part_ids
+            ]
     return "".join(f" {printable(sentence)}." for sentence in closures_in_words(closures, texts_of(LANGUAGE)))
 
 
 def _describe_reservation(history: RequestHistory, room: str) -> str:
     """Return a sentence naming the faculties that a room is reserved for in open terms, or an empty string."""
     catalogs = [term.catalog for term in history.terms.values() if term.closed_seq is None]
-    kept_for = {str(faculty): None for one in catalogs for also in one.offered if also.id == room
+    kept_for = {str(faculty): None for catalog in catalogs for also in catalog.offered if also.id == room
                 for faculty in also.kept_for}  # fmt: skip
     return f" It is kept for {printable(', '.join(kept_for))}." if kept_for else ""
 
@@ -176,33 +189,42 @@ def _room(history: RequestHistory, name: str) -> str | None:
     terms = history.terms.values()
     ids = [(room, room) for term in terms for room in term.catalog.ids]
     ids += [(former, term.catalog.ids[position]) for term in terms for former, position in term.former.items()]
-    return next((room for called, room in ids if plain(called) == plain(name)), None)
+    return next((room for known_id, room in ids if plain(known_id) == plain(name)), None)
 
 
-def _explained(history: RequestHistory, requests: RequestQuery, story: RequestLifecycle) -> ExplainedRequest:
-    reason = reason_of(history, story.number)
+def _explained(history: RequestHistory, requests: RequestQuery, lifecycle: RequestLifecycle) -> ExplainedRequest:
+    reason = reason_of(history, lifecycle.number)
     others = [other for number in reason.others if (other := requests.story(number)) is not None]
-    shortfall, say = shortfall_of(history, story.number, reason), texts_of(LANGUAGE)
+    shortfall, say = shortfall_of(history, lifecycle.number, reason), texts_of(LANGUAGE)
     return ExplainedRequest(
-        story, reason, others, shortfall, schedule_of(history, story.number), list(steps(history, story, say)),
-        blocked_rows(history, story, shortfall.blocked, say),
-    )  # fmt: skip
+        lifecycle,
+        reason,
+        others,
+        shortfall,
+        schedule_of(history, lifecycle.number),
+        list(steps(history, lifecycle, say)),
+        blocked_rows(history, lifecycle, shortfall.blocked, say),
+    )
 
 
 def _lines(explained: ExplainedRequest) -> Iterator[str]:
-    story, say = explained.story, texts_of(LANGUAGE)
-    yield f"{printable(story.called)}, {printable(story.faculty)}, term {printable(story.term)}: {story.result}"
-    yield f"transaction  {printable(story.transaction_id)}"
-    for title, rooms in (("classrooms", story.classrooms), ("labs", story.labs), ("mobile labs", story.mobile)):
+    lifecycle, say = explained.lifecycle, texts_of(LANGUAGE)
+    yield printable(f"{lifecycle.called}, {lifecycle.faculty}, term {lifecycle.term}: {lifecycle.result}")
+    yield f"transaction  {printable(lifecycle.transaction_id)}"
+    for title, rooms in (
+        ("classrooms", lifecycle.classrooms),
+        ("labs", lifecycle.labs),
+        ("mobile labs", lifecycle.mobile),
+    ):
         if rooms:
             yield f"{title:<12} {len(rooms)}: {shortened(rooms)}"
-    if story.now is not None:
-        yield f"now          {len(story.now)}: {shortened(story.now)}"
+    if lifecycle.now is not None:
+        yield f"now          {len(lifecycle.now)}: {shortened(lifecycle.now)}"
     if (schedule := explained.schedule).is_split:
         for phrase in placements_in_words(schedule.placements, schedule.unplaced, say):
             yield f"dates        {printable(phrase)}"
-    if story.fit and story.fit.also:
-        yield f"also         {printable('; '.join(story.fit.also))}"
+    if lifecycle.fit and lifecycle.fit.also:
+        yield f"also         {printable('; '.join(lifecycle.fit.also))}"
     for seq, ts_us, sentence in explained.steps:
         yield f"  {time_text(ts_us)}  event {seq}: {printable(sentence)}"
     yield printable(in_words(explained.reason, LANGUAGE, lists_rooms=False, calendar=schedule.when.calendar))
@@ -224,9 +246,9 @@ def _print_shortfall(explained: ExplainedRequest) -> None:
         echo(f"{say('request.others')}:")
     for other in explained.others:
         if other.number in shortfall.competitors:
-            asked = rooms_in_words(say, other.asked_classrooms, other.asked_labs)
+            requested = rooms_in_words(say, other.asked_classrooms, other.asked_labs)
             when = f" {when_in_words(other.hours, say)}" if other.hours else ""
-            echo(f"  {time_text(other.decided.ts_us)}  {printable(other.called)}: {asked}{when}, {other.result}")
+            echo(f"  {time_text(other.decided.ts_us)}  {printable(other.called)}: {requested}{when}, {other.result}")
     if shortfall.remedies:
         echo(f"\n{say('shortfall.remedies')}:")
     for remedy in shortfall.remedies:
@@ -240,7 +262,7 @@ def _fields(explained: ExplainedRequest) -> dict[str, Any]:
     dates = schedule_in_words(schedule, texts_of(LANGUAGE))
     appended = filled(dates=dates, placements=dates and placement_fields(schedule.placements, schedule.unplaced))
     others = [{name: _plain(getattr(other, name)) for name in _OF_OTHERS} for other in explained.others]
-    return {**_plain_fields(explained.story), "reason": reason, "others": others, **appended}
+    return {**_plain_fields(explained.lifecycle), "reason": reason, "others": others, **appended}
 
 
 _OF_OTHERS = ("number", "transaction_id", "faculty_id", "program", "asked_classrooms", "asked_labs", "result", "fit")
@@ -257,4 +279,4 @@ def _plain(value: Any) -> Any:
         return value._asdict() | {"hours": hour_texts(value.hours), "weeks": week_texts(weeks)}
     if hasattr(value, "_asdict"):
         return _plain_fields(value)
-    return [_plain(one) for one in value] if isinstance(value, (list, tuple)) else value
+    return [_plain(item) for item in value] if isinstance(value, (list, tuple)) else value

@@ -106,9 +106,9 @@ def _schedule_cells(history: RequestHistory, term: str) -> Mapping[_Program, Map
     for section in PlacementQuery(history, term).sections:
         sections[_program_of(history, history.row_of(section.request))].append(section)
     cells = {}
-    for program, own in sections.items():
-        times = {hours_in_short(section.fit.times) or ALL_WEEK for section in own}
-        rooms = {room for section in own for room, _ in section.placements}
+    for program, program_sections in sections.items():
+        times = {hours_in_short(section.fit.times) or ALL_WEEK for section in program_sections}
+        rooms = {room for section in program_sections for room, _ in section.placements}
         hours = times.pop() if len(times) == 1 else f"{len(times)} different times"
         cells[program] = {"hours": hours, "rooms": shortened(sorted(rooms, key=in_order))}
     return cells
@@ -116,17 +116,19 @@ def _schedule_cells(history: RequestHistory, term: str) -> Mapping[_Program, Map
 
 def _rows(history: RequestHistory, term: str) -> Mapping[_Program, Mapping[str, Any]]:
     counts: defaultdict[_Program, Counter[str]] = defaultdict(Counter)
-    wishes = {number: wish for number, wish in enumerate(history.wishes.values) if wish.term == term}
+    term_requests = {number: request for number, request in enumerate(history.wishes.values) if request.term == term}
     denied = RESULTS.index(DENIED)
     for row, number in enumerate(history.wish):
-        if (wish := wishes.get(number)) is not None:
-            asked = Counter(requests=1, denied=int(history.result[row] == denied),
-                            asked_classrooms=wish.classrooms, asked_labs=wish.labs)  # fmt: skip
-            counts[_program_of(history, row)].update(asked)
+        if (request := term_requests.get(number)) is not None:
+            request_counts = Counter(requests=1, denied=int(history.result[row] == denied),
+                            asked_classrooms=request.classrooms, asked_labs=request.labs)  # fmt: skip
+            counts[_program_of(history, row)].update(request_counts)
     if term in history.terms:
         labs = {room.id for room in history.terms[term].catalog.single if room.kind == LAB}
         for room, tenants in RoomStatusQuery(history).tenants(term).items():
-            for program in {_program_of(history, history.row_of(one.request)) for one in tenants if not one.waits}:
+            for program in {
+                _program_of(history, history.row_of(tenant.request)) for tenant in tenants if not tenant.waits
+            }:
                 counts[program]["labs" if room in labs else "classrooms"] += 1
     names: defaultdict[int, SimilarNameIndex] = defaultdict(SimilarNameIndex)
     for (faculty_id, _), name in history.programs.items():
@@ -147,7 +149,9 @@ def _appended_fields(history: RequestHistory, term: str) -> Mapping[_Program, Ma
     for section in PlacementQuery(history, term).sections:
         program = _program_of(history, history.row_of(section.request))
         also[program] += section.fit.also
-        if section.revisions and (section.unplaced or not all(one.when.is_whole for one in section.placements)):
+        if section.revisions and (
+            section.unplaced or not all(placement.when.is_whole for placement in section.placements)
+        ):
             rooms = "; ".join(placements_in_words(section.placements, section.unplaced, texts_of("en")))
             dates[program].append(f"{section.names[0]}: {rooms}")
     return {program: filled(also="; ".join(also[program]), dates=". ".join(dates[program])) for program in also}

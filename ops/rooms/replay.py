@@ -115,9 +115,9 @@ def _replay(source: LogSource, at: LogPoint | None, since: LogPoint | None) -> G
         for batches in _in_chunks(batches_until(log, 1, end_seq)):
             if not replayed.history.terms:
                 _refuse_other_application(source, batches)
-            if broken := replayed.apply(batches):
-                where = f"the log in {source.data_dir} breaks a rule at seq {broken.seq}"
-                raise CommandExit(f"{where}: {broken.rule}: {broken.sentence}", INTEGRITY)
+            if violation := replayed.apply(batches):
+                where = f"the log in {source.data_dir} breaks a rule at seq {violation.seq}"
+                raise CommandExit(f"{where}: {violation.rule}: {violation.sentence}", INTEGRITY)
             report(replayed.history.seq, end_seq)
             yield replayed.history.seq
         uncommitted = log.head().seq - commit_seq if end_seq == commit_seq else 0
@@ -140,6 +140,6 @@ def _in_chunks(batches: Iterable[Batch]) -> Iterator[Sequence[Batch]]:
 
 
 def _refuse_other_application(source: LogSource, batches: Iterable[Batch]) -> None:
-    if others := {batch.entries[0].application for batch in batches} - {ROOMS, KERNEL}:
-        what = f"{source.data_dir} holds a log of the application {min(others)!r}, not of rooms"
-        raise CommandExit(f"{what}; verify it with aulario audit check", USAGE)
+    if applications := {batch.entries[0].application for batch in batches} - {ROOMS, KERNEL}:
+        problem = f"{source.data_dir} holds a log of the application {min(applications)!r}, not of rooms"
+        raise CommandExit(f"{problem}; verify it with aulario audit check", USAGE)

@@ -77,43 +77,50 @@ def list_rooms(
     hours = times_typed(when, 0, cluster, term)
 
     def rooms(history: RequestHistory) -> Sequence[Mapping[str, Any]]:
-        wanted = default_term(cluster, history.terms) if term is None else term
+        term_name = default_term(cluster, history.terms) if term is None else term
         # Today's configuration says nothing about the rooms at an earlier point.
-        config = config_of_log(cluster) if wanted not in history.terms and at is None else None
-        if config is not None and wanted in (config.term, *(config.terms or ())):
+        config = config_of_log(cluster) if term_name not in history.terms and at is None else None
+        if config is not None and term_name in (config.term, *(config.terms or ())):
             return [_row(RoomState(room, FREE)) for room in configured_catalog(config).rooms]
-        require_term(wanted, history.terms)
-        is_open = history.terms[wanted].closed_seq is None
-        bookings, closures = (bookings_of(history, wanted), limited_closures(history, wanted)) if is_open else ({}, {})
-        states = room_states(history, wanted, history.seq, hours)
+        require_term(term_name, history.terms)
+        is_open = history.terms[term_name].closed_seq is None
+        bookings, closures = (
+            (bookings_of(history, term_name), limited_closures(history, term_name)) if is_open else ({}, {})
+        )
+        states = room_states(history, term_name, history.seq, hours)
         return [
             _row(state) | (_occupant_fields(history, booking) if booking else {}) | _closure_field(state.room, closures)
             for state in states for booking in _bookings_in(state.room, bookings, hours) or (None,)
         ]  # fmt: skip
 
-    found = from_longest_log(cluster, RequestHistory(), rooms, at=at)
-    chosen = [
-        row for row in found
+    all_rows = from_longest_log(cluster, RequestHistory(), rooms, at=at)
+    selected_rows = [
+        row for row in all_rows
         if (not free or row["state"] == FREE)
         and (not taken or row["transaction"] is not None)
         and (row["seats"] or 0) >= (seats or 0)
         and all(has_feature(need, row["id"], row["building"], row["labels"]) for need in needs)
     ]  # fmt: skip
     if output == JSON:
-        print_rows(chosen, COLUMNS, output)
-        return
+        print_rows(selected_rows, COLUMNS, output)
+    else:
+        _print_rooms(selected_rows, output)
+
+
+def _print_rooms(selected_rows: Sequence[Mapping[str, Any]], output: str) -> None:
+    """Print a table, CSV or XLSX, without the optional columns that are empty."""
     hidden = {"transaction"} if output == TABLE else set()
-    if not any(row["labels"] for row in chosen) and output == TABLE:
+    if not any(row["labels"] for row in selected_rows) and output == TABLE:
         hidden.add("labels")
-    hidden |= {column for column in ("kept_for", "group", "hours") if not any(row[column] for row in chosen)}
+    hidden |= {column for column in ("kept_for", "group", "hours") if not any(row[column] for row in selected_rows)}
     rows = [
         {**row, "labels": ", ".join(row["labels"]), "kept_for": "; ".join(row["kept_for"]),
          "hours": ", ".join(row["hours"]), "also": "; ".join(row.get("also", ())) or None}
-        for row in chosen
+        for row in selected_rows
     ]  # fmt: skip
     columns = [*(column for column in COLUMNS if column not in hidden), *used_columns(rows, APPENDED_COLUMNS)]
     if output == TABLE:
-        for row, fields in zip(rows, chosen, strict=True):
+        for row, fields in zip(rows, selected_rows, strict=True):
             row["hours"] = hours_in_short(hours_of(fields["hours"]))
         optional = "dates", "closed", "faculty", "labels", "kept_for", "kind", "building", "also"
         print_listing(rows, columns, keep=("id", "program", "group", "hours", "dates", "closed"), optional=optional)
@@ -123,8 +130,10 @@ def list_rooms(
 
 def _bookings_in(room: Room, bookings: Mapping[str, Sequence[Booking]], hours: Hours) -> Sequence[Booking]:
     """Return the distinct bookings of a room or its parts at these times, in weekly order."""
-    there = {one for part in room.parts or (room.id,) for one in bookings.get(part, ()) if one.overlaps(hours)}
-    return sorted(there, key=weekly_order)
+    overlapping = {
+        booking for part in room.parts or (room.id,) for booking in bookings.get(part, ()) if booking.overlaps(hours)
+    }
+    return sorted(overlapping, key=weekly_order)
 
 
 def _row(state: RoomState) -> dict[str, Any]:
@@ -137,15 +146,20 @@ def _row(state: RoomState) -> dict[str, Any]:
 
 
 def _occupant_fields(history: RequestHistory, booking: Booking) -> dict[str, Any]:
-    story = RequestQuery(history).story(booking.request)
-    assert story is not None, "every booking belongs to a request"
+    lifecycle = RequestQuery(history).story(booking.request)
+    assert lifecycle is not None, "every booking belongs to a request"
     return {
-        "faculty": story.faculty, "program": story.program, "transaction": story.transaction_id, "group": story.group,
+        "faculty": lifecycle.faculty,
+        "program": lifecycle.program,
+        "transaction": lifecycle.transaction_id,
+        "group": lifecycle.group,
         "hours": hour_texts(weekly_hours(booking.when)),
-        **filled(also=story.fit and story.fit.also, dates=limits_in_words(booking.when, texts_of("en"))),
-    }  # fmt: skip
+        **filled(also=lifecycle.fit and lifecycle.fit.also, dates=limits_in_words(booking.when, texts_of("en"))),
+    }
 
 
 def _closure_field(room: Room, closures: Mapping[str, RoomClosure]) -> dict[str, Any]:
-    own = [closures[part] for part in room.parts or (room.id,) if part in closures]
-    return filled(closed="; ".join(dict.fromkeys(closure_in_words(one, texts_of("en")) for one in own)))
+    part_closures = [closures[part] for part in room.parts or (room.id,) if part in closures]
+    return filled(
+        closed="; ".join(dict.fromkeys(closure_in_words(closure, texts_of("en")) for closure in part_closures))
+    )

@@ -53,25 +53,25 @@ def use(
     hours = hours_typed(when)
 
     def read(history: RequestHistory) -> tuple[Utilization, Sequence[Mapping[str, Any]], Sequence[str]]:
-        wanted = default_term(cluster, history.terms) if term is None else term
-        require_term(wanted, history.terms)
-        uses, closures = UtilizationQuery(history, wanted, hours), limited_closures(history, wanted).values()
-        return uses.whole(), list(_rows(uses, by)), closures_in_words(closures, texts_of("en"))
+        term_name = default_term(cluster, history.terms) if term is None else term
+        require_term(term_name, history.terms)
+        query, closures = UtilizationQuery(history, term_name, hours), limited_closures(history, term_name).values()
+        return query.whole(), list(_rows(query, by)), closures_in_words(closures, texts_of("en"))
 
-    whole, rows, notes = from_longest_log(cluster, RequestHistory(), read)
-    _, _, used, filled, _ = figures(whole)
-    seats = "" if filled is None else f", and {filled} % of their seats then"
-    echo(f"{count(whole.rooms, 'room')}: {used} % of the hours are used{seats}", err=True)
+    total, rows, notes = from_longest_log(cluster, RequestHistory(), read)
+    _, _, hours_percent, seats_percent, _ = figures(total)
+    seats = "" if seats_percent is None else f", and {seats_percent} % of their seats then"
+    echo(f"{count(total.rooms, 'room')}: {hours_percent} % of the hours are used{seats}", err=True)
     for note in notes:
         echo(f"not counted as available: {printable(note)}", err=True)
     print_rows(rows, (by, *(OF_ROOM if by == ROOM else ["rooms"]), *FIGURES), output)
 
 
-def _rows(uses: UtilizationQuery, by: str) -> Iterator[Mapping[str, Any]]:
+def _rows(query: UtilizationQuery, by: str) -> Iterator[Mapping[str, Any]]:
     if by == ROOM:
-        for room, one in uses.by_room().items():
-            about = {ROOM: room.id, "building": room.building, "kind": room.kind, "seats": room.seats or None}
-            yield about | dict(zip(FIGURES, figures(one), strict=True))
+        for room, utilization in query.by_room().items():
+            room_fields = {ROOM: room.id, "building": room.building, "kind": room.kind, "seats": room.seats or None}
+            yield room_fields | dict(zip(FIGURES, figures(utilization), strict=True))
         return
-    for name, one in (uses.by_building() if by == BUILDING else uses.by_faculty()).items():
-        yield {by: name, "rooms": one.rooms} | dict(zip(FIGURES, figures(one), strict=True))
+    for name, utilization in (query.by_building() if by == BUILDING else query.by_faculty()).items():
+        yield {by: name, "rooms": utilization.rooms} | dict(zip(FIGURES, figures(utilization), strict=True))

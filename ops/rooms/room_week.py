@@ -94,9 +94,9 @@ def week(
         return
 
     def read(history: RequestHistory) -> tuple[Sequence[Mapping[str, Any]], Sequence[str]]:
-        wanted = default_term(cluster, history.terms) if term is None else term
-        meetings, notes = _week(history, wanted, room, building, program)
-        return [timetable_row(history, one, texts_of("en")) for one in meetings], notes
+        term_name = default_term(cluster, history.terms) if term is None else term
+        meetings, notes = _week(history, term_name, room, building, program)
+        return [timetable_row(history, meeting, texts_of("en")) for meeting in meetings], notes
 
     rows, notes = from_longest_log(cluster, RequestHistory(), read, at=at)
     _print_week(rows, notes, output)
@@ -109,8 +109,8 @@ def _print_week(rows: Sequence[Mapping[str, Any]], notes: Sequence[str], output:
         empty = [column for column in ("group", "weeks") if not any(row[column] for row in rows)]
         shown = [column for column in columns if column not in empty]
         rows = [{**row, "day": row["day"] or "all week"} for row in rows]
-        kept = "day", "start", "end", "room", "program", "group", "dates"
-        print_listing(rows, shown, keep=kept, optional=("seats", "faculty", "building", "also"))
+        kept_columns = "day", "start", "end", "room", "program", "group", "dates"
+        print_listing(rows, shown, keep=kept_columns, optional=("seats", "faculty", "building", "also"))
     else:
         print_rows(rows, columns, output)
     for note in notes:
@@ -128,14 +128,14 @@ def _calendar(
         raise click.UsageError("give both days, the earlier one first: --from 2026-08-03 --to 2026-11-28")
 
     def read(history: RequestHistory) -> TermSections:
-        wanted = default_term(cluster, history.terms) if term is None else term
-        require_term(wanted, history.terms)
+        term_name = default_term(cluster, history.terms) if term is None else term
+        require_term(term_name, history.terms)
         names = {}
-        for kind, typed in filters.items():
-            names[kind] = typed and find_subject(history, kind, typed, [wanted])
-            if typed and not names[kind]:
-                raise CommandExit(f"there is no {kind} {typed}", USAGE)
-        return select_sections(history, wanted, **names)
+        for kind, name in filters.items():
+            names[kind] = name and find_subject(history, kind, name, [term_name])
+            if name and not names[kind]:
+                raise CommandExit(f"there is no {kind} {name}", USAGE)
+        return select_sections(history, term_name, **names)
 
     sections = from_longest_log(cluster, RequestHistory(), read, at=at)
     if first and last:
@@ -168,5 +168,7 @@ def _week(
     breaks = break_notes(history.terms[term].calendar_at(history.seq), say)
     if program is not None:
         return meetings, breaks + unplaced_notes(history, term, program, say)
-    shown = {one.id for one in rooms if room in (None, one.id) and building in (None, one.building)}
+    shown = {
+        candidate.id for candidate in rooms if room in (None, candidate.id) and building in (None, candidate.building)
+    }
     return meetings, breaks + closure_notes(history, term, shown, say)

@@ -98,13 +98,13 @@ def _pending_rows(overview: Overview, faculty_id: int | None, say: Translations)
                 "detail": section_in_words(section, say),
             }  # fmt: skip
     for closure in overview.pending.closures:
-        shared = empty | _dates(closure.when, overview.today) | {"detail": closure_in_words(closure, say)}
+        common_fields = empty | _dates(closure.when, overview.today) | {"detail": closure_in_words(closure, say)}
         for room in closure.rooms:
-            yield shared | {"kind": CLOSED_ROOM, "room": room}
+            yield common_fields | {"kind": CLOSED_ROOM, "room": room}
 
 
 def _dates(when: DatedTimes, today: date) -> dict[str, Any]:
-    days = [str(one.day) for one in when.occurrences() if one.day >= today]
+    days = [str(occurrence.day) for occurrence in when.occurrences() if occurrence.day >= today]
     return {"first": days[0], "last": days[-1]} if days else {}
 
 
@@ -112,13 +112,13 @@ def _print_pending(rows: list[Mapping[str, Any]], limit: int | None, say: Transl
     if not rows:
         click.echo(say("today.nothing"))
     for kind, group in groupby(rows, key=itemgetter("kind")):
-        of_kind = list(group)
+        kind_rows = list(group)
         columns = ("room", "detail") if kind == CLOSED_ROOM else ("section", "seats", "detail")
-        title = f"\n{len(of_kind)} {say(f'today.kinds.{kind}', count=len(of_kind))}"
+        title = f"\n{len(kind_rows)} {say(f'today.kinds.{kind}', count=len(kind_rows))}"
         click.echo(title)
-        print_table(of_kind[:limit], columns)
-        if limit is not None and len(of_kind) > limit:
-            click.echo(f"  and {len(of_kind) - limit} more; use --all to list them")
+        print_table(kind_rows[:limit], columns)
+        if limit is not None and len(kind_rows) > limit:
+            click.echo(f"  and {len(kind_rows) - limit} more; use --all to list them")
 
 
 def _free_rows(day: DayAvailability) -> Iterator[Mapping[str, Any]]:

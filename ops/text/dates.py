@@ -81,9 +81,9 @@ def meetings_in_words(when: DatedTimes, say: Translations) -> str:
     weekly = _within_all_weeks(when)
     if weekly.is_whole:
         return hours_in_words(weekly_hours(when), say)
-    own = weekly.occurrences()
-    if len({one.day for one in own}) == 1:
-        return _pattern_in_words(own, (), say)
+    occurrences = weekly.occurrences()
+    if len({occurrence.day for occurrence in occurrences}) == 1:
+        return _pattern_in_words(occurrences, (), say)
     text, has_hours = _describe(weekly, when.calendar, say)
     return text if has_hours else f"{hours_in_words(weekly_hours(when), say)}, {text}"
 
@@ -108,15 +108,17 @@ def _within_all_weeks(when: DatedTimes) -> DatedTimes:
 
 def _describe(when: DatedTimes, calendar: TermCalendar, say: Translations) -> tuple[str, bool]:
     """Describe limited times as date ranges or as weekly patterns, and return whether the text includes hours."""
-    own = when.occurrences()
-    if not own:
+    occurrences = when.occurrences()
+    if not occurrences:
         return say("dates.never"), False
-    every = when._replace(stored=Times.of(when.hours)).occurrences()
-    days, ranges = {one.day for one in own}, when.date_ranges()
-    has_whole_days = own == [one for one in every if one.day in days]
-    if has_whole_days and (len(ranges) <= _RANGES_MAX or _weekdays(own) == _weekdays(every)):
+    all_occurrences = when._replace(stored=Times.of(when.hours)).occurrences()
+    days, ranges = {occurrence.day for occurrence in occurrences}, when.date_ranges()
+    has_whole_days = occurrences == [occurrence for occurrence in all_occurrences if occurrence.day in days]
+    if has_whole_days and (len(ranges) <= _RANGES_MAX or _weekdays(occurrences) == _weekdays(all_occurrences)):
         return _ranges_in_words(ranges, say), False
-    return "; ".join(_pattern_in_words(pattern, every, say) for pattern in _weekly_patterns(own, calendar)), True
+    return "; ".join(
+        _pattern_in_words(pattern, all_occurrences, say) for pattern in _weekly_patterns(occurrences, calendar)
+    ), True
 
 
 def _period_in_words(period: Period, say: Translations) -> str:
@@ -126,7 +128,7 @@ def _period_in_words(period: Period, say: Translations) -> str:
 
 
 def _weekdays(occurrences: Iterable[Occurrence]) -> set[int]:
-    return {one.day.weekday() for one in occurrences}
+    return {occurrence.day.weekday() for occurrence in occurrences}
 
 
 def _ranges_in_words(ranges: Sequence[tuple[date, date]], say: Translations) -> str:
@@ -136,21 +138,24 @@ def _ranges_in_words(ranges: Sequence[tuple[date, date]], say: Translations) -> 
 def _weekly_patterns(occurrences: Iterable[Occurrence], calendar: TermCalendar) -> list[list[Occurrence]]:
     """Group the occurrences of weekly meetings that take place in the same weeks."""
     meetings: dict[tuple[int, int, int], list[Occurrence]] = defaultdict(list)
-    for one in occurrences:
-        meetings[one.day.weekday(), one.start, one.end].append(one)
+    for occurrence in occurrences:
+        meetings[occurrence.day.weekday(), occurrence.start, occurrence.end].append(occurrence)
     patterns: dict[tuple[int, ...], list[Occurrence]] = defaultdict(list)
     for meeting in meetings.values():
-        patterns[tuple(calendar.week_of(one.day) for one in meeting)] += meeting
+        patterns[tuple(calendar.week_of(occurrence.day) for occurrence in meeting)] += meeting
     return list(patterns.values())
 
 
-def _pattern_in_words(pattern: Collection[Occurrence], every: Iterable[Occurrence], say: Translations) -> str:
-    days, weekdays = {one.day for one in pattern}, _weekdays(pattern)
+def _pattern_in_words(pattern: Collection[Occurrence], all_occurrences: Iterable[Occurrence], say: Translations) -> str:
+    days, weekdays = {occurrence.day for occurrence in pattern}, _weekdays(pattern)
     if len(days) == 1:
-        times = [times_in_words(one.start, one.end) for one in pattern]
+        times = [times_in_words(occurrence.start, occurrence.end) for occurrence in pattern]
         return f"{date_in_words(min(days), say)}, {listed(times, say)}"
-    possible = sorted({one.day for one in every if one.day.weekday() in weekdays})
+    possible = sorted({occurrence.day for occurrence in all_occurrences if occurrence.day.weekday() in weekdays})
     runs = [list(run) for is_own, run in groupby(possible, key=days.__contains__) if is_own]
-    slots = {(one.day.weekday() * SLOTS_A_DAY, one.start // SLOT_MINUTES, one.end // SLOT_MINUTES) for one in pattern}
+    slots = {
+        (occurrence.day.weekday() * SLOTS_A_DAY, occurrence.start // SLOT_MINUTES, occurrence.end // SLOT_MINUTES)
+        for occurrence in pattern
+    }
     hours = in_order((midnight + start, midnight + end) for midnight, start, end in slots)
     return f"{hours_in_words(hours, say)}, {_ranges_in_words([(run[0], run[-1]) for run in runs], say)}"

@@ -32,9 +32,9 @@ def when_in_words(hours: Hours, say: Translations) -> str:
     return say("reason.at", hours=days_in_words(hours, say)) if hours else say("reason.all_week")
 
 
-def _in_words(hours: Hours, say: Translations, named: Callable[[Sequence[int]], str]) -> str:
+def _in_words(hours: Hours, say: Translations, name_days: Callable[[Sequence[int]], str]) -> str:
     text = ", ".join(
-        f"{named(days)} {times_in_words(SLOT_MINUTES * start, SLOT_MINUTES * end)}"
+        f"{name_days(days)} {times_in_words(SLOT_MINUTES * start, SLOT_MINUTES * end)}"
         for (start, end), days in by_times(hours).items()
     )
     weeks = weeks_in(hours)

@@ -43,8 +43,8 @@ def in_words(
     fitting = "" if reason.fit is None else "_fitting"
     rooms_left = rooms_in_words(say, *free, is_whole=bool(reason.asked_labs) and sum(free) > 1)
     left = say(f"reason.left{fitting}", count=sum(free), rooms=rooms_left)
-    asked = asked_in_words(say, reason.asked_classrooms, reason.asked_labs, reason.fit, calendar)
-    sentences = [say("reason.asked", rooms=asked)]
+    requested = asked_in_words(say, reason.asked_classrooms, reason.asked_labs, reason.fit, calendar)
+    sentences = [say("reason.asked", rooms=requested)]
     if reason.code in (NOT_ENOUGH, FEWER):
         sentences.append(say("reason.not_enough", left=left, count=reason.missing))
         if reason.shared:
@@ -54,8 +54,8 @@ def in_words(
     else:
         sentences.append(say("reason.enough" if reason.code == MOBILE else "reason.whole", left=left))
     if reason.code == FEWER:
-        given = rooms_in_words(say, reason.classrooms + reason.mobile, reason.labs)
-        sentences.append(say("reason.fewer", rooms=given))
+        granted = rooms_in_words(say, reason.classrooms + reason.mobile, reason.labs)
+        sentences.append(say("reason.fewer", rooms=granted))
     if reason.kept and reason.code != WHOLE:
         sentences.append(say("reason.kept", count=reason.kept, faculties=", ".join(reason.kept_for)))
     if reason.mobile:
@@ -75,9 +75,9 @@ def _taken_in_words(reason: ResultExplanation, say: Translations) -> str:
     for rooms, by in reason.taken:
         who: list[str] = []
         names = listed(rooms, say)
-        for one in by[:HAD_MAX]:
-            when = when_in_words(one.hours, say)
-            who.append(say("reason.had_too" if who else "reason.had", program=one.called, when=when))
+        for blocker in by[:HAD_MAX]:
+            when = when_in_words(blocker.hours, say)
+            who.append(say("reason.had_too" if who else "reason.had", program=blocker.called, when=when))
         if more := len(by[HAD_MAX:]):
             who.append(say("reason.more", count=more))
         if who:
@@ -86,28 +86,32 @@ def _taken_in_words(reason: ResultExplanation, say: Translations) -> str:
             parts.append(say("reason.taken_closed", count=len(rooms), rooms=names))
     if reason.taken_more:
         parts.append(say("reason.more", count=reason.taken_more))
-    count = sum(len(one.rooms) for one in reason.taken) + reason.taken_more
+    count = sum(len(blocker.rooms) for blocker in reason.taken) + reason.taken_more
     return say("reason.taken", count=count, rooms="; ".join(parts))
 
 
 def asked_in_words(
-    say: Translations, classrooms: int, labs: int, fit: Requirements | None, calendar: TermCalendar | None = None
+    say: Translations,
+    classrooms: int,
+    labs: int,
+    requirements: Requirements | None,
+    calendar: TermCalendar | None = None,
 ) -> str:
     """Describe a request as a phrase: its room counts, requirements, section and meeting times."""
-    seats, needs, wishes, hours, group, weeks, *_ = fit or ANY
-    asked = rooms_in_words(say, classrooms, labs)
+    seats, needs, wishes, hours, group, weeks, *_ = requirements or ANY
+    requested = rooms_in_words(say, classrooms, labs)
     if needed := [*([say("reason.seats", count=seats)] if seats else ()), *needs]:
-        asked = say("reason.needs", count=classrooms + labs, rooms=asked, labels=listed(needed, say))
+        requested = say("reason.needs", count=classrooms + labs, rooms=requested, labels=listed(needed, say))
     if wishes:
-        asked = say("reason.wishes", rooms=asked, labels=", ".join(wishes))
+        requested = say("reason.wishes", rooms=requested, labels=", ".join(wishes))
     if group:
-        asked = say("reason.group", rooms=asked, group=group)
-    if fit and weeks and calendar:
-        return f"{asked}, {requested_in_words(fit.times, calendar, say)}"
+        requested = say("reason.group", rooms=requested, group=group)
+    if requirements and weeks and calendar:
+        return f"{requested}, {requested_in_words(requirements.times, calendar, say)}"
     if weeks:
         days, count = days_in_words(hours, say), weeks.bit_count()
-        return say("reason.hours_in_weeks", count=count, rooms=asked, hours=days, weeks=weeks_in_words(weeks))
-    return say("reason.hours", rooms=asked, hours=days_in_words(hours, say)) if hours else asked
+        return say("reason.hours_in_weeks", count=count, rooms=requested, hours=days, weeks=weeks_in_words(weeks))
+    return say("reason.hours", rooms=requested, hours=days_in_words(hours, say)) if hours else requested
 
 
 def rooms_in_words(say: Translations, classrooms: int, labs: int, *, is_whole: bool = False) -> str:
@@ -126,30 +130,34 @@ class LifecycleStep(NamedTuple):
     sentence: str
 
 
-def steps(history: RequestHistory, story: RequestLifecycle, say: Translations) -> Iterator[LifecycleStep]:
+def steps(history: RequestHistory, lifecycle: RequestLifecycle, say: Translations) -> Iterator[LifecycleStep]:
     """Yield the steps of a request's lifecycle in order."""
-    revisions, calendar = revisions_of(history, story.number), history.terms[story.term].calendar_at(history.seq)
-    fit = revisions[0].before if revisions else story.fit
-    asked = asked_in_words(say, story.asked_classrooms, story.asked_labs, fit, calendar)
-    yield LifecycleStep(*story.decided, say("story.fewer" if story.partial else "story.asked", rooms=asked))
-    if story.result == DENIED:
-        yield LifecycleStep(*story.decided, say("story.denied"))
+    revisions, calendar = (
+        revisions_of(history, lifecycle.number),
+        history.terms[lifecycle.term].calendar_at(history.seq),
+    )
+    requirements = revisions[0].before if revisions else lifecycle.fit
+    requested = asked_in_words(say, lifecycle.asked_classrooms, lifecycle.asked_labs, requirements, calendar)
+    yield LifecycleStep(*lifecycle.decided, say("story.fewer" if lifecycle.partial else "story.asked", rooms=requested))
+    if lifecycle.result == DENIED:
+        yield LifecycleStep(*lifecycle.decided, say("story.denied"))
         return
     yield LifecycleStep(
-        *story.decided, say("story.proposed", count=len(story.classrooms) + len(story.labs) + len(story.mobile))
+        *lifecycle.decided,
+        say("story.proposed", count=len(lifecycle.classrooms) + len(lifecycle.labs) + len(lifecycle.mobile)),
     )
-    if story.answered is not None:
-        answer = story.result if story.result in (REJECTED, EXPIRED) else CONFIRMED
-        yield LifecycleStep(*story.answered, say(f"story.{answer}"))
+    if lifecycle.answered is not None:
+        answer = lifecycle.result if lifecycle.result in (REJECTED, EXPIRED) else CONFIRMED
+        yield LifecycleStep(*lifecycle.answered, say(f"story.{answer}"))
     for revision in revisions:
         for sentence in revision_in_words(revision, say):
             yield LifecycleStep(revision.seq, revision.ts_us, sentence)
-    if story.ended is not None:
-        is_own = story.ended.actor == f"faculty:{story.faculty_id}"
-        who = story.faculty if is_own else actor_in_words(story.ended.actor, say)
-        reason = reason_in_words(story.ended, say)
+    if lifecycle.ended is not None:
+        is_own = lifecycle.ended.actor == f"faculty:{lifecycle.faculty_id}"
+        who = lifecycle.faculty if is_own else actor_in_words(lifecycle.ended.actor, say)
+        reason = reason_in_words(lifecycle.ended, say)
         why = f": {reason}" if reason else "."
-        yield LifecycleStep(*story.ended[:2], say(f"story.{story.result}", who=who, why=why))
+        yield LifecycleStep(*lifecycle.ended[:2], say(f"story.{lifecycle.result}", who=who, why=why))
 
 
 def revision_in_words(revision: Revision, say: Translations) -> Iterator[str]:
@@ -185,5 +193,5 @@ def translated_reason(reason: str, say: Translations) -> str:
 def actor_in_words(actor: str, say: Translations) -> str:
     """Return the display name of an event's actor, such as `Operación (ana)` for the operator ana."""
     kind, _, name = actor.partition(":")
-    called = say(f"people.{kind}")
-    return f"{called} ({name})" if name else called
+    role = say(f"people.{kind}")
+    return f"{role} ({name})" if name else role

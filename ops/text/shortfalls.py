@@ -38,11 +38,11 @@ class BlockedRow(NamedTuple):
 
 
 def blocked_rows(
-    history: RequestHistory, story: RequestLifecycle, groups: Iterable[BlockedRooms], say: Translations
+    history: RequestHistory, lifecycle: RequestLifecycle, groups: Iterable[BlockedRooms], say: Translations
 ) -> list[BlockedRow]:
     """Describe the rooms that a request could not get, with the dates and closures at the time of its decision."""
-    calendar = history.terms[story.term].calendar_at(story.number)
-    closures = limited_closures(history, story.term, story.number)
+    calendar = history.terms[lifecycle.term].calendar_at(lifecycle.number)
+    closures = limited_closures(history, lifecycle.term, lifecycle.number)
     return [_blocked_row(group, say, calendar, closures) for group in groups]
 
 
@@ -51,12 +51,14 @@ def _blocked_row(
 ) -> BlockedRow:
     """Describe a group of rooms and the meetings or closures that blocked them."""
     blockers = [
-        Blocker(requested_in_words(one.hours, calendar, say) or say("reason.all_week"), one.called, one.request)
-        for one in group.by
+        Blocker(
+            requested_in_words(blocker.hours, calendar, say) or say("reason.all_week"), blocker.called, blocker.request
+        )
+        for blocker in group.by
     ]
     if len(blockers) > BLOCKERS_MAX:
-        shown = BLOCKERS_MAX - 1
-        blockers[shown:] = [Blocker("", say("reason.more", count=len(blockers) - shown))]
+        shown_count = BLOCKERS_MAX - 1
+        blockers[shown_count:] = [Blocker("", say("reason.more", count=len(blockers) - shown_count))]
     dates = (dates_in_words(closures[room].when, say) if room in closures else "" for room in group.rooms)
     closed = [
         Blocker(when or say("reason.all_week"), say("shortfall.closed", count=count))

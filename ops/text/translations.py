@@ -43,27 +43,27 @@ class Translations:
 
     def table(self, key: str) -> Mapping[str, str]:
         """Return a whole table of translations, for use by a script. Raises KeyError."""
-        found = self._lookup(key)
-        assert isinstance(found, dict), f"{key} is a single text, not a table"
-        return found
+        entry = self._lookup(key)
+        assert isinstance(entry, dict), f"{key} is a single text, not a table"
+        return entry
 
     def number(self, value: float) -> str:
         """Format a number with this language's separators."""
         return f"{value:,}".translate(_NUMBERS[self.language])
 
     def _pattern(self, key: str, fields: Mapping[str, object]) -> str:
-        found = self._lookup(key)
-        if isinstance(found, dict):
+        entry = self._lookup(key)
+        if isinstance(entry, dict):
             form = {0: "none", 1: "one"}.get(fields["count"], "other")  # type: ignore[call-overload]
-            found = found.get(form, found["other"])
-        assert isinstance(found, str)
-        return found
+            entry = entry.get(form, entry["other"])
+        assert isinstance(entry, str)
+        return entry
 
     def _lookup(self, key: str) -> Any:
-        found: Any = self._tables
+        entry: Any = self._tables
         for step in key.split("."):
-            found = found[step]
-        return found
+            entry = entry[step]
+        return entry
 
     def _format_fields(self, fields: Mapping[str, object]) -> dict[str, object]:
         return {name: self.number(value) if type(value) is int else value for name, value in fields.items()}

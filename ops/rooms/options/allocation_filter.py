@@ -70,9 +70,11 @@ class AllocationFilter(NamedTuple):
         """Return whether an allocation belongs to the selected program, by id or by name ignoring case and accents."""
         if self.program is None or self.program == str(allocation.program_id):
             return True
-        wanted = plain(self.program)
-        is_cross_listed = any(f"{plain(name)} ".startswith(f"{wanted} ") for name in allocation.also)
-        return is_cross_listed or wanted in {plain(name) for name in (allocation.program, allocation.asked_as) if name}
+        wanted_name = plain(self.program)
+        is_cross_listed = any(f"{plain(name)} ".startswith(f"{wanted_name} ") for name in allocation.also)
+        return is_cross_listed or wanted_name in {
+            plain(name) for name in (allocation.program, allocation.asked_as) if name
+        }
 
 
 def filter_options(command: Command) -> Command:

@@ -75,13 +75,13 @@ def print_copy(
     assert into.path is not None
     term, config = selected.term or default_term(cluster, history.terms), config_of_log(cluster)
     require_term(term, history.terms)
-    faculties = {**history.faculties, **{one.id: one.name for one in (config.faculties if config else ())}}
+    faculties = {**history.faculties, **{faculty.id: faculty.name for faculty in (config.faculties if config else ())}}
     options = ReadOptions(selected.faculty_id, into.columns, into.sheets, into.first_day)
     requests = TermRequests(history, term)
     try:
         result = file_with_rooms(into.path.read_bytes(), requests, faculties, options, texts_of("en"))
-    except InvalidImportFile as invalid:
-        raise import_error(into.path, invalid) from None
+    except InvalidImportFile as error:
+        raise import_error(into.path, error) from None
     if sys.stdout.isatty() and result.copy.data.startswith(b"PK\x03\x04"):
         raise click.UsageError("cannot write a spreadsheet to a terminal; redirect it to a file: > rooms.xlsx")
     print_warnings(result.notes)

@@ -29,11 +29,13 @@ def row_of(meeting: Meeting) -> Mapping[str, Any]:
     }  # fmt: skip
 
 
-def figures(use: Utilization) -> Sequence[float | None]:
+def figures(utilization: Utilization) -> Sequence[float | None]:
     """Return a utilization row's values (FIGURES): hours per week, and percentages of time used and seats filled."""
-    filled = None if use.filled is None else _rounded(100 * use.filled)
-    hours, used, unknown = (_rounded(minutes / 60) for minutes in (use.open, use.used, use.used - use.known))
-    return hours, used, _rounded(100 * use.share), filled, unknown
+    seats_percent = None if utilization.filled is None else _rounded(100 * utilization.filled)
+    hours, used, unknown = (
+        _rounded(minutes / 60) for minutes in (utilization.open, utilization.used, utilization.used - utilization.known)
+    )
+    return hours, used, _rounded(100 * utilization.share), seats_percent, unknown
 
 
 def _rounded(value: float) -> float:

@@ -10,7 +10,7 @@ from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
 
 def times_fields(when: DatedTimes) -> dict[str, Any]:
     """Return `times`, a list of weekly hours and weeks as in `log export`, and `days`, every date that they touch."""
-    days = dict.fromkeys(str(one.day) for one in when.occurrences())
+    days = dict.fromkeys(str(occurrence.day) for occurrence in when.occurrences())
     return {"times": [period.texts() for period in when.periods], "days": list(days)}
 
 

@@ -48,72 +48,85 @@ class TermRequests:
         self.term, self.calendar, self.catalog = term, query.calendar, history.terms[term].catalog
         self._by_name = defaultdict[str, list[TermRequest]](list)
         for row in range(history.rows_until(history.seq)):
-            if (sent := history.wish_at(row, 0)).term == term:
-                asker, number, fit = history.asker_of(row), history.decided[row], history.wish_of(row).fit or ANY
+            if (original := history.wish_at(row, 0)).term == term:
+                asker, number, requirements = (
+                    history.asker_of(row),
+                    history.decided[row],
+                    history.wish_of(row).fit or ANY,
+                )
                 request = TermRequest(
-                    number, asker.faculty_id, (sent.classrooms, sent.labs), sent.fit or ANY, fit,
+                    number, asker.faculty_id, (original.classrooms, original.labs), original.fit or ANY, requirements,
                     RESULTS[history.result[row]], query.section(number),
                 )  # fmt: skip
-                names = (f"{program} {fit.group}" for program in (asker.program, history.program_of(row)))
-                for name in {*map(name_key, (*names, *fit.also))}:
+                names = (f"{program} {requirements.group}" for program in (asker.program, history.program_of(row)))
+                for name in {*map(name_key, (*names, *requirements.also))}:
                     self._by_name[name].append(request)
 
     @property
     def has_shared_names(self) -> bool:
         """Whether two faculties have a section of the same name."""
-        return any(len({request.faculty_id for request in found}) > 1 for found in self._by_name.values())
+        return any(len({request.faculty_id for request in requests}) > 1 for requests in self._by_name.values())
 
     def is_split(self, row: ImportedRequest) -> bool:
         """Return whether a row's meetings were requested separately, as with `--apart`."""
-        fit = row.fit or ANY
+        requirements = row.fit or ANY
         hours = {
-            one.original.hours for one in self._candidates(row)
-            if _is_same_activity(fit, one.original) and do_meet(fit.times, one.original.times)
-        }  # fmt: skip
-        return len(hours) > 1 and not any(_has_same_times(row, one) for one in self._candidates(row))
+            candidate.original.hours
+            for candidate in self._candidates(row)
+            if _is_same_activity(requirements, candidate.original)
+            and do_meet(requirements.times, candidate.original.times)
+        }
+        return len(hours) > 1 and not any(_has_same_times(row, candidate) for candidate in self._candidates(row))
 
     def match(self, rows: Sequence[ImportedRequest]) -> RowMatches:
         """Give each row the most similar request of its section that no other row of that name has.
 
         Confirmed requests come first. Among the others, the latest one explains why a row has no room.
         """
-        found: dict[str, TermRequest] = {}
+        matched: dict[str, TermRequest] = {}
         taken, ambiguous = set[tuple[str, int]](), set[str]()
         pending = [(row, _name(row), self._candidates(row)) for row in rows]
 
         def assign(matches: Callable[[ImportedRequest, TermRequest], bool], *, confirmed: bool) -> None:
             for row, name, candidates in pending:
-                if row.transaction_id in found or row.transaction_id in ambiguous:
+                if row.transaction_id in matched or row.transaction_id in ambiguous:
                     continue
-                free = [
-                    one for one in candidates
-                    if (one.section is not None) == confirmed and (name, one.number) not in taken and matches(row, one)
-                ]  # fmt: skip
-                if row.faculty_id == ANY_FACULTY and len({one.faculty_id for one in free}) > 1:
+                unmatched = [
+                    candidate
+                    for candidate in candidates
+                    if (candidate.section is not None) == confirmed
+                    and (name, candidate.number) not in taken
+                    and matches(row, candidate)
+                ]
+                if row.faculty_id == ANY_FACULTY and len({candidate.faculty_id for candidate in unmatched}) > 1:
                     ambiguous.add(row.transaction_id)
-                elif free:
-                    found[row.transaction_id] = request = free[0 if confirmed else -1]
+                elif unmatched:
+                    matched[row.transaction_id] = request = unmatched[0 if confirmed else -1]
                     taken.add((name, request.number))
 
         for test in (_is_identical, _has_same_values, _has_same_times, self._is_rescheduled):
             assign(test, confirmed=True)
         for test in (_has_same_values, _has_same_times, _overlaps):
             assign(test, confirmed=False)
-        return RowMatches(found, frozenset(ambiguous))
+        return RowMatches(matched, frozenset(ambiguous))
 
     def _candidates(self, row: ImportedRequest) -> Sequence[TermRequest]:
         """Return the requests with a row's name. Cross-listed sections may belong to different faculties."""
-        named = self._by_name.get(_name(row), ())
-        return [one for one in named if row.faculty_id in (ANY_FACULTY, one.faculty_id) or one.current.also]
+        same_name = self._by_name.get(_name(row), ())
+        return [
+            candidate
+            for candidate in same_name
+            if row.faculty_id in (ANY_FACULTY, candidate.faculty_id) or candidate.current.also
+        ]
 
     def _is_rescheduled(self, row: ImportedRequest, request: TermRequest) -> bool:
         """Return whether a request is for a row's class at other times, and the row was not requested after it."""
-        fit = row.fit or ANY
+        requirements = row.fit or ANY
         is_later = any(
-            one.section is None and one.number > request.number and _has_same_times(row, one)
-            for one in self._candidates(row)
+            candidate.section is None and candidate.number > request.number and _has_same_times(row, candidate)
+            for candidate in self._candidates(row)
         )
-        is_named = bool(fit.group) and _is_same_activity(fit, request.current)
+        is_named = bool(requirements.group) and _is_same_activity(requirements, request.current)
         return not is_later and (is_named or _overlaps(row, request))
 
 
@@ -126,24 +139,24 @@ def _is_identical(row: ImportedRequest, request: TermRequest) -> bool:
 
 
 def _has_same_values(row: ImportedRequest, request: TermRequest) -> bool:
-    fit = row.fit or ANY
+    requirements = row.fit or ANY
     return (row.classrooms, row.labs) == request.counts and any(
-        (fit.seats, fit.needs, fit.times) == (one.seats, one.needs, one.times)
-        for one in (request.current, request.original)
+        (requirements.seats, requirements.needs, requirements.times) == (version.seats, version.needs, version.times)
+        for version in (request.current, request.original)
     )
 
 
 def _has_same_times(row: ImportedRequest, request: TermRequest) -> bool:
-    fit = row.fit or ANY
-    return bool(fit.hours) and fit.times in (request.current.times, request.original.times)
+    requirements = row.fit or ANY
+    return bool(requirements.hours) and requirements.times in (request.current.times, request.original.times)
 
 
 def _overlaps(row: ImportedRequest, request: TermRequest) -> bool:
-    fit = row.fit or ANY
-    return _is_same_activity(fit, request.current) and do_meet(fit.times, request.current.times)
+    requirements = row.fit or ANY
+    return _is_same_activity(requirements, request.current) and do_meet(requirements.times, request.current.times)
 
 
-def _is_same_activity(one: Requirements, other: Requirements) -> bool:
+def _is_same_activity(first: Requirements, other: Requirements) -> bool:
     """Return whether both are weekly classes, or both are exams or other short events."""
-    is_short = [0 < fit.weeks.bit_count() <= EXAM_WEEKS_MAX for fit in (one, other)]
-    return bool(one.hours and other.hours) and is_short[0] == is_short[1]
+    is_short = [0 < requirements.weeks.bit_count() <= EXAM_WEEKS_MAX for requirements in (first, other)]
+    return bool(first.hours and other.hours) and is_short[0] == is_short[1]

@@ -40,11 +40,11 @@ def resolve_filters(
     history: RequestHistory, term: str, rooms: Sequence[Room], typed: TimetableFilters
 ) -> TimetableFilters:
     """Return the registered spelling of each name, given the term's rooms. Raises UnknownName."""
-    single = [one for one in rooms if not one.parts]
+    single = [room for room in rooms if not room.parts]
     programs = [] if typed.program is None else [*history.programs.values(), *programs_in(history, term)]
     return TimetableFilters(
-        _resolve_name("room", typed.room, [one.id for one in single]),
-        _resolve_name("building", typed.building, [one.building for one in single]),
+        _resolve_name("room", typed.room, [room.id for room in single]),
+        _resolve_name("building", typed.building, [room.building for room in single]),
         _resolve_name("program", typed.program, programs),
     )
 
@@ -52,10 +52,10 @@ def resolve_filters(
 def _resolve_name(kind: str, typed: str | None, names: Sequence[str]) -> str | None:
     if typed is None or typed in names:
         return typed
-    found = next((name for name in names if spelling(name) == spelling(typed)), None)
-    if found is None:
+    match = next((name for name in names if spelling(name) == spelling(typed)), None)
+    if match is None:
         raise UnknownName(kind, typed)
-    return found
+    return match
 
 
 def timetable_row(
@@ -76,7 +76,7 @@ def date_footnotes(
 ) -> dict[str, set[tuple[str, int]]]:
     """Return the (room, request) pairs of the meetings that are limited to some dates, by the text of those dates."""
     footnotes = defaultdict[str, set[tuple[str, int]]](set)
-    for room, request in dict.fromkeys((one.room.id, one.request) for one in meetings):
+    for room, request in dict.fromkeys((meeting.room.id, meeting.request) for meeting in meetings):
         for booking in bookings.get(room, ()):
             if booking.request == request and (dates := limits_in_words(booking.when, say)):
                 footnotes[dates].add((room, request))
@@ -93,13 +93,15 @@ def break_notes(calendar: TermCalendar | None, say: Translations) -> list[str]:
 
 def closure_notes(history: RequestHistory, term: str, rooms: Collection[str], say: Translations) -> list[str]:
     """Describe the limited closures of these rooms."""
-    return closures_in_words((one for room, one in limited_closures(history, term).items() if room in rooms), say)
+    return closures_in_words(
+        (closure for room, closure in limited_closures(history, term).items() if room in rooms), say
+    )
 
 
 def unplaced_notes(history: RequestHistory, term: str, program: str, say: Translations) -> list[str]:
     """Describe the meetings of a program that have no room, and are therefore missing from its timetable."""
     return [
-        f"{one.names[0]}: {with_dates(say('placements.no_room'), one.unplaced, say)}"
-        for one in PlacementQuery(history, term).unplaced()
-        if one.unplaced is not None and (one.program == program or is_listed_under(program, one.fit.also))
+        f"{section.names[0]}: {with_dates(say('placements.no_room'), section.unplaced, say)}"
+        for section in PlacementQuery(history, term).unplaced()
+        if section.unplaced is not None and (section.program == program or is_listed_under(program, section.fit.also))
     ]

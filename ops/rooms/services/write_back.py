@@ -62,21 +62,21 @@ def file_with_rooms(
     `describe` translates an import note.
     """
     source = read_source(data)
-    found = _read(source, requests, faculties, options)
-    results = dict(_skipped_rows(found, describe))
-    matches = requests.match(found.requests)
-    for row in found.requests:
+    imported = _read(source, requests, faculties, options)
+    results = dict(_skipped_rows(imported, describe))
+    matches = requests.match(imported.requests)
+    for row in imported.requests:
         if row.transaction_id in matches.ambiguous:
             result = "", say("copy.ambiguous")
         else:
             result = _result(row, matches.requests.get(row.transaction_id), requests, say)
-        results.update(dict.fromkeys(found.source_rows[row.transaction_id], result))
-    text = printable if found.sheets else _csv_text
+        results.update(dict.fromkeys(imported.source_rows[row.transaction_id], result))
+    text = printable if imported.sheets else _csv_text
     cells = {row: (text(room), text(note)) for row, (room, note) in results.items()}
-    words = SECTIONS if found.has_hours else REQUEST_COLUMNS
-    copy = with_result_columns(data, source, cells, words, options.columns, found.sheets)
+    words = SECTIONS if imported.has_hours else REQUEST_COLUMNS
+    copy = with_result_columns(data, source, cells, words, options.columns, imported.sheets)
     with_room = sum(bool(room) for room, _ in results.values())
-    return FileWithRooms(copy, found.notes, with_room, len(results) - with_room)
+    return FileWithRooms(copy, imported.notes, with_room, len(results) - with_room)
 
 
 def _read(
@@ -91,10 +91,10 @@ def _read(
     faculty_id = ANY_FACULTY if options.faculty_id is None else options.faculty_id
     if faculty_id == ANY_FACULTY and requests.has_shared_names:
         with suppress(InvalidImportFile):  # sheet names and college columns count only without a default faculty
-            if not (named := read()).unknown_faculties and named.requests:
-                return read(apart=True) if any(map(requests.is_split, named.requests)) else named
-    found = read(faculty_id=faculty_id)
-    return read(faculty_id=faculty_id, apart=True) if any(map(requests.is_split, found.requests)) else found
+            if not (with_faculties := read()).unknown_faculties and with_faculties.requests:
+                return read(apart=True) if any(map(requests.is_split, with_faculties.requests)) else with_faculties
+    imported = read(faculty_id=faculty_id)
+    return read(faculty_id=faculty_id, apart=True) if any(map(requests.is_split, imported.requests)) else imported
 
 
 def _csv_text(text: str) -> str:
@@ -103,16 +103,20 @@ def _csv_text(text: str) -> str:
 
 
 def _skipped_rows(
-    found: RequestImport, describe: Callable[[Diagnostic], str]
+    imported: RequestImport, describe: Callable[[Diagnostic], str]
 ) -> Iterator[tuple[SourceRow, tuple[str, str]]]:
     """Yield the rows that request nothing, each with an empty room and the reasons."""
-    notes = [note for note in found.notes if note.code in _SKIPPED]
-    errors = [error._replace(lines=(one.row.line,), sheet=one.row.sheet) for one in found.left_out for error in one.why]
+    notes = [note for note in imported.notes if note.code in _SKIPPED]
+    errors = [
+        error._replace(lines=(skipped.row.line,), sheet=skipped.row.sheet)
+        for skipped in imported.left_out
+        for error in skipped.why
+    ]
     reasons = defaultdict[SourceRow, list[str]](list)
-    for diagnostic in (*notes, *found.problems, *errors):
+    for diagnostic in (*notes, *imported.problems, *errors):
         text = describe(diagnostic._replace(lines=(), sheet=None))
         for line in diagnostic.lines:
-            reasons[SourceRow(diagnostic.sheet or next(iter(found.sheets), None), line)].append(text)
+            reasons[SourceRow(diagnostic.sheet or next(iter(imported.sheets), None), line)].append(text)
     for row, texts in reasons.items():
         yield row, ("", "; ".join(texts))
 
@@ -121,21 +125,25 @@ def _result(
     row: ImportedRequest, request: TermRequest | None, requests: TermRequests, say: Translations
 ) -> tuple[str, str]:
     """Return a row's rooms and note."""
-    fit = row.fit or ANY
+    requirements = row.fit or ANY
     if request is None:
         # Servers refuse a request that no room could satisfy without logging it.
-        if suited(requests.catalog, fit):
+        if suited(requests.catalog, requirements):
             return "", say("copy.not_requested", term=requests.term)
         largest = max((room.seats for room in requests.catalog.rooms), default=0)
-        return "", say("copy.too_large", count=largest) if fit.seats > largest > 0 else say("copy.unsuitable")
+        return "", say("copy.too_large", count=largest) if requirements.seats > largest > 0 else say("copy.unsuitable")
     if (section := request.section) is None:
         return "", say(f"copy.results.{request.result}")
     rooms = _usual_rooms(section, sum(request.counts))
     notes = list(_exceptions(section, rooms, say))
-    if fit.hours != section.fit.hours or (fit.weeks and section.fit.weeks and fit.weeks != section.fit.weeks):
+    if requirements.hours != section.fit.hours or (
+        requirements.weeks and section.fit.weeks and requirements.weeks != section.fit.weeks
+    ):
         notes.insert(0, say("copy.other_times", times=hours_in_words(section.fit.times, say)))
-    seats = section.fit.seats if section.fit.also else max(section.fit.seats, fit.seats)
-    for room in (requests.catalog.rooms[requests.catalog.ids.index(one.room)] for one in section.placements):
+    seats = section.fit.seats if section.fit.also else max(section.fit.seats, requirements.seats)
+    for room in (
+        requests.catalog.rooms[requests.catalog.ids.index(placement.room)] for placement in section.placements
+    ):
         if 0 < room.seats < seats:
             notes.append(say("copy.over_capacity", room=room.id, seats=room.seats, students=seats))
     if section.fit.also:
@@ -147,9 +155,9 @@ def _usual_rooms(section: PlacedSection, count: int) -> Sequence[str]:
     """Return the `count` rooms in which a section meets most often, in catalog order."""
     placements = section.placements
     if len(placements) > count:
-        usual = sorted(placements, key=lambda one: -_meeting_count(one.when))[:count]
-        placements = [one for one in placements if one in usual]
-    return [one.room for one in placements]
+        usual_rooms = sorted(placements, key=lambda placement: -_meeting_count(placement.when))[:count]
+        placements = [placement for placement in placements if placement in usual_rooms]
+    return [placement.room for placement in placements]
 
 
 def _meeting_count(when: DatedTimes) -> int:
@@ -158,13 +166,13 @@ def _meeting_count(when: DatedTimes) -> int:
     return sum(len(list(meetings(period.hours))) * (period.weeks.bit_count() or 53) for period in when.periods)
 
 
-def _exceptions(section: PlacedSection, usual: Sequence[str], say: Translations) -> Iterator[str]:
+def _exceptions(section: PlacedSection, usual_rooms: Sequence[str], say: Translations) -> Iterator[str]:
     """Describe the dates on which a section meets in another room, or has none."""
     for room, when in section.placements:
-        if room not in usual and when.times:
+        if room not in usual_rooms and when.times:
             yield f"{dates_in_words(when, say)}: {room}"
     dates = "" if section.unplaced is None else dates_in_words(section.unplaced, say)
     if dates:
         yield say("copy.unplaced_on", dates=dates)
-    elif not usual:
+    elif not usual_rooms:
         yield say("copy.unplaced")
