@@ -40,7 +40,7 @@ VERBS = {
     "metrics": _LazyCommand("ops.cluster.prometheus.gateway_command:metrics", "Serve a cluster's metrics on one port."),
     "program": _LazyCommand("ops.rooms.program_list:program", "Show each program's requests and rooms."),
     "prometheus": _LazyCommand("ops.cluster.prometheus.command:prometheus", "Run Prometheus for a cluster."),
-    "release": _LazyCommand("ops.rooms.release_and_close:release", "Release the rooms of a confirmed transaction."),
+    "release": _LazyCommand("ops.rooms.release:release", "Release the rooms of a confirmed transaction."),
     "replace-witness": _LazyCommand(
         "ops.cluster.replace_witness:replace_witness", "Prepare a new machine to replace a lost witness."
     ),

@@ -1,85 +1,127 @@
-"""`aulario request --change`: amend the enrollment or meeting times of a confirmed request."""
+"""`aulario request --change`: amend the enrollment, meetings or details of a confirmed request."""
 
 from __future__ import annotations
 
+import re
 from datetime import date
-from typing import Final
+from typing import Final, NamedTuple
 from uuid import uuid4
 
 import click
 from click.core import ParameterSource
 
 from ops.cluster.keys import named_principal
-from ops.rooms.correction_submission import CorrectionDraft, SubmissionOptions, read_draft, retry_options, submit
+from ops.rooms.correction_submission import (
+    ENGLISH,
+    CorrectionDraft,
+    SubmissionOptions,
+    read_draft,
+    retry_options,
+    submit,
+)
 from ops.rooms.operator_requests import OPERATOR
 from ops.rooms.options.booking_times import date_times_typed
+from ops.rooms.options.correction_scope import ScopeOptions
 from ops.rooms.options.meeting_times import hours_typed, weeks_typed
-from ops.rooms.services.term_dates import calendar_of
+from ops.rooms.services.amendments import amendment_command, move_to_date, series_bounds_command
+from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.terminal.abbreviations import full_id
 from ops.terminal.exit_codes import REFUSED, CommandExit
-from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option
+from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option, require_name
 from ops.terminal.output import printable
-from ops.terminal.time_zone import today
 from projections.rooms.commands import Amendment, CorrectPlacements
-from projections.rooms.domain.meeting_times import Hours, Weeks, weeks_in, without_weeks
-from projections.rooms.domain.requirements import ANY, NamedTexts
+from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.meeting_times import weeks_in, without_weeks
+from projections.rooms.domain.requirements import NamedTexts
 from projections.rooms.history.store import CONFIRMED, RequestHistory
+from projections.rooms.queries.effects import current_booking
 from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
 
 _OPTIONS: Final = frozenset((
-    "--change", "--seats", "--when", "--weeks", "--faculty", "--term", "--transaction-id", "--as", "--dir", "--config",
-    "--output",
+    "--change", "--seats", "--when", "--weeks", "--detail", "--from", "--until", "--on", "--whole-term", "--reason",
+    "--dry-run", "--faculty", "--term", "--transaction-id", "--as", "--dir", "--config", "--output",
 ))  # fmt: skip
+
+_CLOCK: Final = r"\s*\d\d?([:.h]\d\d)?\s*([ap]m)?\s*"
+_TIMES_ONLY: Final = re.compile(rf"{_CLOCK}(-|\N{{EN DASH}}|to){_CLOCK}", re.IGNORECASE)
+"""Times without a day, such as `10-12`. With `--on`, they mean that day."""
+
+
+class _NewValues(NamedTuple):
+    seats: int | None
+    when: str | None
+    weeks: str | None
+    details: NamedTexts
+
+    def retry_options(self) -> list[str]:
+        values = {"--seats": self.seats, "--when": self.when, "--weeks": self.weeks}
+        options = [pasteable_option(name, value) for name, value in values.items() if value is not None]
+        return options + [pasteable_option("--detail", f"{name}={text}") for name, text in self.details]
+
+    @property
+    def default_reason(self) -> str:
+        has_times = self.when is not None or self.weeks is not None
+        kinds = {"new enrollment": self.seats is not None, "new meeting times": has_times, "new details": self.details}
+        reasons = [reason for reason, is_changed in kinds.items() if is_changed] or ["new dates"]
+        return reasons[0] if len(reasons) == 1 else "request amended"
 
 
 def amend(
     changed: str, cluster: ClusterOptions, principal: str | None, output: str, *, faculty_id: int | None,
     term: str | None, seats: int | None, when: str | None, weeks: str | None, transaction_id: str | None,
-    first: date | None, last: date | None, whole_term: bool, details: NamedTexts,
+    first: date | None, last: date | None, whole_term: bool, details: NamedTexts, reason: str | None, is_dry_run: bool,
 ) -> None:  # fmt: skip
     """Amend the request with the transaction id `changed`, print the result and raise click's Exit."""
     _reject_other_options()
-    sender = SubmissionOptions(OPERATOR if principal is None else named_principal(principal), cluster, output)
-    values = {"--seats": seats, "--when": when, "--weeks": weeks}
-    options = [pasteable_option(name, value) for name, value in values.items() if value is not None]
-    if not options:
-        raise click.UsageError("--change requires --seats, --when or --weeks")
-    new_weeks = weeks_typed(weeks)
-    reason = "new meeting times" if seats is None else "new enrollment" if len(options) == 1 else "request amended"
+    actor = OPERATOR if principal is None else named_principal(principal)
+    sender = SubmissionOptions(actor, cluster, output, is_dry_run)
+    values, limits = _NewValues(seats, when, weeks, details), ScopeOptions(first, last, is_whole_term=whole_term)
+    if not values.retry_options() and first == last:
+        raise click.UsageError("--change requires --seats, --when, --weeks, --detail, or a new --from or --until")
+    weeks_typed(weeks)  # report a typing error before the log is read
+    if reason is not None:
+        require_name("--reason", reason)
+    cluster.configuration()  # sets the time zone, on which today's date depends
+    scope = limits.scope()
 
     def build(history: RequestHistory) -> CorrectionDraft:
         lifecycle = _confirmed_request(history, full_id(changed, history.transaction_ids(faculty_id)), faculty_id, term)
-        amendment = Amendment(
-            lifecycle.faculty_id, lifecycle.transaction_id, seats, *_times(history, lifecycle, when, new_weeks)
+        base = CorrectPlacements(
+            transaction_id or str(uuid4()), lifecycle.term, str(actor), reason or values.default_reason
         )
-        command = CorrectPlacements(
-            transaction_id or str(uuid4()), lifecycle.term, str(sender.principal), reason, amendments=(amendment,)
-        )
-        command = command._replace(
-            amendments=(amendment._replace(details=details or None),), since="" if whole_term else str(today()),
-            first=str(first or ""), last=str(last or ""),
-        )  # fmt: skip
         retry_command = pasteable_command(
-            "request",
-            (),
-            pasteable_option("--change", lifecycle.transaction_id),
-            *options,
-            f"--faculty {lifecycle.faculty_id}",
-            pasteable_option("--term", lifecycle.term),
-            *retry_options(command, sender),
-        )
-        return CorrectionDraft.of(history, command, retry_command)
+            "request", (), pasteable_option("--change", lifecycle.transaction_id), *values.retry_options(),
+            *limits.retry_options(), "" if reason is None else pasteable_option("--reason", reason),
+            f"--faculty {lifecycle.faculty_id}", pasteable_option("--term", base.term), *retry_options(base, sender),
+        )  # fmt: skip
+        current = current_booking(history, lifecycle.faculty_id, lifecycle.transaction_id)
+        assert current is not None, "the request is confirmed"
+        try:
+            return CorrectionDraft.of(history, _command(base, current[1], values, scope), retry_command)
+        except InvalidCorrection as error:
+            return CorrectionDraft.of(history, base, retry_command, error.text(ENGLISH))
 
-    submit(read_draft(sender.cluster, build, is_retry=False), sender)
+    submit(read_draft(cluster, build, is_retry=transaction_id is not None and not is_dry_run), sender)
 
 
-def _times(
-    history: RequestHistory, lifecycle: RequestLifecycle, when: str | None, weeks: Weeks
-) -> tuple[Hours | None, Weeks | None]:
-    """Return an amendment's hours and weeks. A date sets both, whereas weekly times keep the request's weeks."""
-    if when is not None and (times := date_times_typed(when, weeks, lambda: calendar_of(history, lifecycle.term, {}))):
-        return without_weeks(times), weeks_in(times)
-    return hours_typed(when, weeks or (lifecycle.fit or ANY).weeks) or None, weeks or None
+def _command(
+    base: CorrectPlacements, booking: Booking, values: _NewValues, scope: CorrectionScope
+) -> CorrectPlacements:
+    """Raise InvalidCorrection or click.UsageError."""
+    if not values.retry_options():
+        return series_bounds_command(base, booking, scope)
+    scope.check(base.term, booking.calendar)
+    when, weeks = values.when, weeks_typed(values.weeks)
+    amendment = Amendment(booking.faculty_id, booking.transaction_id, values.seats, details=values.details or None)
+    is_one_day = scope.first is not None and scope.first == scope.last
+    if when is not None and is_one_day and _TIMES_ONLY.fullmatch(when):
+        when = f"{scope.first} {when}"
+    if when is not None and (times := date_times_typed(when, weeks, lambda: booking.calendar)):
+        amendment = move_to_date(booking, amendment, without_weeks(times), weeks_in(times), scope)
+    else:
+        hours = hours_typed(when, weeks or booking.requirements.weeks, is_quiet=is_one_day)
+        amendment = amendment._replace(hours=hours or None, weeks=weeks or None)
+    return amendment_command(base, booking, amendment, scope)
 
 
 def _reject_other_options() -> None:

@@ -1,40 +1,52 @@
-"""Build a correction from the newest log on this machine, send it or dry-run it, and print the result."""
+"""Build a correction or a release from the newest log on this machine, send it or dry-run it, and print the result."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+import json
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Final, NamedTuple, NoReturn
 
 import click
+import msgspec
 
 from es.replication.fold import Fold
 from nodes.rooms.catalog_file import rooms_of
-from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import Res, TermChangeReply
+from nodes.rooms.wire.schema import Receipt, Res
+from ops.log.committed_history import read_after
 from ops.log.most_recent_log import from_longest_log
 from ops.rooms.operator_requests import ReplyDetails, ReplyOptions, ask, check, keys_again
-from ops.rooms.services.correction_effects import AffectedSections, dry_run
+from ops.rooms.services.correction_effects import BookingCommand, DryRun, applied_effects, dry_run
 from ops.rooms.services.corrections import conflicts
+from ops.rooms.services.effect_records import effect_records
+from ops.rooms.services.server_requests import request_of
+from ops.rooms.services.term_dates import calendar_of
 from ops.terminal.exit_codes import OK, REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions, pasteable_option
 from ops.terminal.output import JSON, print_json, printable
+from ops.terminal.time_zone import today
 from ops.terminal.wrapping import echo
-from ops.text.corrections import closures_in_words, effects_in_words, needs_in_words, state_in_words
-from ops.text.dates import dates_in_words
+from ops.text.corrections import closures_in_words, state_in_words
+from ops.text.effects import effects_in_words
 from ops.text.translations import texts_of
 from projections.rooms.commands import (
     OVERTAKEN,
-    Change,
     CorrectPlacements,
     DetailedReason,
-    PlacementChange,
     ReasonCode,
+    Release,
     Result,
 )
+from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
 
 ENGLISH: Final = texts_of("en")
+
+dry_run_option = click.option(
+    "--dry-run", "is_dry_run", is_flag=True, help="Show the result without changing anything."
+)
 
 
 class SubmissionOptions(NamedTuple):
@@ -53,15 +65,15 @@ class CorrectionDraft(NamedTuple):
     look up its result by id.
     """
 
-    command: CorrectPlacements
+    command: CorrectPlacements | Release
     again: str
-    affected: AffectedSections | None
+    calendar: TermCalendar | None
     seq: int
     problem: str = ""
 
     @staticmethod
     def of(history: RequestHistory, command: CorrectPlacements, again: str, problem: str = "") -> CorrectionDraft:
-        return CorrectionDraft(command, again, AffectedSections.of(history, command), history.seq, problem)
+        return CorrectionDraft(command, again, calendar_of(history, command.term, {}), history.seq, problem)
 
 
 def read_draft(
@@ -81,59 +93,76 @@ def retry_options(command: CorrectPlacements, sender: SubmissionOptions) -> tupl
 
 
 def submit(draft: CorrectionDraft, sender: SubmissionOptions) -> None:
-    """Send a correction, print the reply and raise click's Exit with the status."""
-    request = correction_request(draft.command)
+    """Send a correction or a release, print the reply and raise click's Exit with the status."""
+    request = request_of(draft.command)
     check(request, sender.principal)
     if sender.is_dry_run:
         _preview(draft, sender)
 
-    def details(reply: TermChangeReply) -> ReplyDetails:
-        if draft.problem and reply.receipt is None:
+    def details(receipt: Receipt | None) -> ReplyDetails:
+        if draft.problem and receipt is None:
             raise CommandExit(printable(draft.problem), REFUSED)
-        return _details(draft, reply.changes)
+        return _details(draft, read_effects(sender.cluster, draft.command, receipt), sender.output)
 
     options = ReplyOptions(draft.again, sender.cluster.where, sender.output)
     config = sender.cluster.configuration()
     ask(config, request, sender.principal, options, details, lambda refusal: list(_explain(refusal, draft, sender)))
 
 
-def _preview(draft: CorrectionDraft, sender: SubmissionOptions) -> NoReturn:
-    state = Fold([rooms_of(sender.cluster.configuration())])
-    answer = from_longest_log(sender.cluster, state, lambda fold: dry_run(fold, draft.command).answer, quiet=True)
-    if isinstance(answer, Result):
-        lines = f"this would be refused ({answer.code}): {answer.reason}", *_explain(answer, draft, sender)
-        raise CommandExit("\n".join(map(printable, lines)), REFUSED)
-    details = _details(draft, answer.changes)
-    if sender.output == JSON:
-        print_json({"semester": draft.command.term, "dry_run": True, **details.fields})
+def try_command(cluster: ClusterOptions, command: BookingCommand) -> DryRun:
+    """Dry-run a command on the newest local log."""
+    state = Fold([rooms_of(cluster.configuration())])
+    return from_longest_log(cluster, state, partial(dry_run, command=command, today=today()), quiet=True)
+
+
+def read_effects(
+    cluster: ClusterOptions, command: BookingCommand, receipt: Receipt | None
+) -> Sequence[BookingEffect] | None:
+    """Return the effects of an applied command, or None if no log on this machine has its event."""
+    seq = 0 if receipt is None else receipt.seq
+    return read_after(cluster, seq, partial(applied_effects, command=command, seq=seq, today=today()))
+
+
+def print_dry_run(fields: Mapping[str, object], details: ReplyDetails, output: str) -> NoReturn:
+    if output == JSON:
+        print_json({**fields, "dry_run": True, **details.fields})
     else:
         echo("\n".join(("DRY RUN: nothing was changed", *details.lines)))
     raise click.exceptions.Exit(OK)
 
 
-def _details(draft: CorrectionDraft, changes: Sequence[Change | PlacementChange]) -> ReplyDetails:
-    command, affected = draft.command, draft.affected
-    if affected is None:
+def effect_details(effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
+    """Describe the effects of a change, which are None if they are unknown."""
+    if effects is None:
+        echo("note: this machine has no up-to-date log, so the affected meetings cannot be listed", err=True)
         return ReplyDetails({"sections": []}, ())
-    lines = [f"rooms        {text}" for text in closures_in_words(command, affected.calendar, ENGLISH)]
-    sections = []
-    for section in affected.after(command, changes):
-        if not (section.moves or command.amendments):
-            continue  # it moves only on a holiday
-        needs = f" ({needs_in_words(section.fit, affected.calendar, ENGLISH)})" if command.amendments else ""
-        lines += [f"section      {section.name}{needs}: {text}" for text in effects_in_words(section, ENGLISH)]
-        moves = [{"room": room, "to": to, "dates": dates_in_words(when, ENGLISH)} for room, to, when in section.moves]
-        sections.append({
-            "faculty_id": section.faculty_id, "transaction_id": section.transaction_id, "name": section.name,
-            "moves": moves, "unplaced": section.unplaced is not None, "over_capacity": list(section.over_capacity),
-        })  # fmt: skip
-    return ReplyDetails({"sections": sections}, [printable(line) for line in lines])
+    if output == JSON:
+        return ReplyDetails({"sections": json.loads(msgspec.json.encode(effect_records(effects)))}, ())
+    lines = (f"section      {effect.name}: {text}" for effect in effects for text in effects_in_words(effect, ENGLISH))
+    return ReplyDetails({}, list(map(printable, lines)))
+
+
+def _preview(draft: CorrectionDraft, sender: SubmissionOptions) -> NoReturn:
+    command, result = draft.command, try_command(sender.cluster, draft.command)
+    if (refusal := result.refusal) is not None:
+        lines = f"this would be refused ({refusal.code}): {refusal.reason}", *_explain(refusal, draft, sender)
+        raise CommandExit("\n".join(map(printable, lines)), REFUSED)
+    fields = {"faculty_id": command.faculty_id} if isinstance(command, Release) else {"semester": command.term}
+    print_dry_run(fields, _details(draft, result.effects, sender.output), sender.output)
+
+
+def _details(draft: CorrectionDraft, effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
+    details = effect_details(effects, output)
+    closures = () if isinstance(draft.command, Release) else closures_in_words(draft.command, draft.calendar, ENGLISH)
+    return details._replace(lines=[*(printable(f"rooms        {text}") for text in closures), *details.lines])
 
 
 def _explain(refusal: Res | Result, draft: CorrectionDraft, sender: SubmissionOptions) -> Iterator[str]:
     """Yield the lines that follow a refusal: all sections without a room, or both states of those that changed."""
     command, reason = draft.command, refusal.reason
-    if refusal.code == OVERTAKEN:
+    if isinstance(command, Release):
+        return
+    if refusal.code == OVERTAKEN and draft.seq:
         concurrent_changes = from_longest_log(
             sender.cluster, RequestHistory(), lambda history: conflicts(history, command, draft.seq), quiet=True
         )

@@ -23,6 +23,7 @@ from nodes.rooms.wire.schema import (
     InvalidMessage,
     OpenRequest,
     PlacementsRequest,
+    Receipt,
     RegistrarAnswer,
     ReleaseRequest,
     Res,
@@ -33,7 +34,7 @@ from nodes.rooms.wire.schema import (
 from nodes.transport.authorization import REQUESTS
 from nodes.transport.sockets import context
 from ops.cluster.keys import named_principal
-from ops.rooms.services.server_requests import ask_primary
+from ops.rooms.services.server_requests import ask_primary, ignored_day_note
 from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE
 from ops.terminal.options import commands_if_not_reached, require_name
 from ops.terminal.output import JSON, count, print_json, printable, receipt_line
@@ -83,10 +84,13 @@ def ask(
     request: RegistrarRequest,
     principal: Principal,
     options: ReplyOptions,
-    details_of: Callable[[TermChangeReply], ReplyDetails] | None = None,
+    details_of: Callable[[Receipt | None], ReplyDetails] | None = None,
     explain: Callable[[Res], Sequence[str]] | None = None,
 ) -> None:
-    """Send a request to the servers, print the reply and raise click's Exit with the status. May raise KeysError."""
+    """Send a request to the servers, print the reply and raise click's Exit with the status. May raise KeysError.
+
+    `details_of` is called with the receipt if the request succeeds, and `explain` with the reply if it does not.
+    """
     interrupt_on_signals()
     start_s = time.monotonic()
     try:
@@ -97,13 +101,17 @@ def ask(
         elapsed_us, exit_code = int((time.monotonic() - start_s) * 1_000_000), INTERRUPTED
     elapsed_ms = round(elapsed_us / 1_000, 1)
     with telling(f"{_outcome(answer)}; it is safe to retry: {options.again}"):
-        details = details_of(answer) if details_of and isinstance(answer, TermChangeReply) else ReplyDetails({}, ())
-        if explain and isinstance(answer, Res) and options.output != JSON:
+        details = ReplyDetails({}, ())
+        if exit_code == OK and details_of:
+            details = details_of(answer.receipt)
+        elif exit_code != OK and explain and isinstance(answer, Res) and options.output != JSON:
             details = ReplyDetails({}, explain(answer))
         if options.output == JSON:
             print_json({**_fields(request, answer, options.again), **details.fields, "elapsed_ms": elapsed_ms})
         else:
             echo("\n".join((*_lines(request, answer, options, elapsed_ms, bool(details.lines)), *details.lines)))
+    if warning := ignored_day_note(request, answer):
+        echo(f"warning: {warning}", err=True)
     if isinstance(answer, TermClosedReply) and answer.term == config.term:
         effect = "requests that name no term default to it and will now be refused"
         echo(f"note: {printable(answer.term)} is the configured term: {effect}", err=True)
@@ -166,10 +174,9 @@ def _lines(
     if isinstance(answer, TermChangeReply):
         outcome = "needed no change" if answer.receipt is None else "was updated"
         yield f"DONE in {elapsed_ms} ms: term {printable(answer.term)} {outcome}"
-        changes = () if isinstance(request, PlacementsRequest) else answer.changes  # those are listed with their dates
-        if has_details and terminal_width() is not None:
-            changes = ()  # the details list them by section; only a script needs the transaction ids as well
-        for _, transaction_id, room, to in (change[:4] for change in changes):
+        # The details list the changes by section, with their dates. Only a script needs the transaction ids as well.
+        is_listed = has_details and (terminal_width() is not None or _is_limited(request))
+        for _, transaction_id, room, to in () if is_listed else dict.fromkeys(change[:4] for change in answer.changes):
             effect = f"has {to} instead of {room}" if to else f"no longer has {room}"
             yield printable(f"transaction  {transaction_id} {effect}")
         if answer.receipt is not None:
@@ -191,3 +198,10 @@ def _lines(
     if answer.code == NOT_LET_IN:
         yield "Allow this public key on the servers' machines (aulario keys allow). To find the key file, run:"
         yield f"  aulario keys list {options.where}"
+
+
+def _is_limited(request: RegistrarRequest) -> bool:
+    """Return whether a correction does more than move sections for the rest of the term."""
+    if not isinstance(request, PlacementsRequest):
+        return False
+    return not request.since or bool(request.at or request.last or request.amendments or request.allow_unplaced)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
-from nodes.rooms.wire.schema import TermChangeReply
+from nodes.rooms.wire.schema import Receipt
 from ops.log.committed_history import read_after
 from ops.rooms.operator_requests import ReplyDetails
 from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option
@@ -19,12 +19,11 @@ from projections.rooms.queries.event_log import EventLogReader
 from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
 
 
-def released_samples(cluster: ClusterOptions, reply: TermChangeReply) -> ReplyDetails:
+def released_samples(cluster: ClusterOptions, term: str, receipt: Receipt | None) -> ReplyDetails:
     """Describe the allocations that a successful command released. In JSON, `released` is null if they are unknown."""
-    receipt = reply.receipt
     released = () if receipt is None else read_after(cluster, receipt.seq, partial(_released_by, receipt.seq))
     if released is None:
-        list_command = pasteable_command("allocations", (), pasteable_option("--term", reply.term), "--all")
+        list_command = pasteable_command("allocations", (), pasteable_option("--term", term), "--all")
         echo(
             "note: if the term had sample rooms, their allocations were released; this machine has no up-to-date log, "
             f"so list them on a server with `{list_command}`", err=True,

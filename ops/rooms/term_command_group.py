@@ -8,7 +8,7 @@ from ops.terminal.lazy_group import LazyGroup
 
 
 @click.group(cls=LazyGroup, lazy={
-    "close": "ops.rooms.release_and_close:close",
+    "close": "ops.rooms.term_close:close",
     "dates": "ops.rooms.term_dates:term_dates",
     "list": "ops.rooms.allocations:list_terms",
     "open": "ops.rooms.term_open:open_term",

@@ -3,20 +3,35 @@
 from __future__ import annotations
 
 import uuid
+from collections.abc import Sequence
 from datetime import date
 from functools import partial
+from typing import Final, NoReturn
 
 import click
 
+from nodes.rooms.catalog_file import configured_calendars
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import DatesRequest, TermChangeReply
+from nodes.rooms.wire.schema import DatesRequest, Receipt
 from ops.log.committed_history import read_after
+from ops.log.most_recent_log import from_longest_log
+from ops.rooms.correction_submission import dry_run_option, effect_details, print_dry_run, try_command
 from ops.rooms.operator_requests import ReplyDetails, ReplyOptions, as_option, ask, check, keys_again
 from ops.rooms.options.term_dates import break_typed, date_typed, read_calendar
+from ops.rooms.services.correction_effects import applied_effects
 from ops.rooms.services.term_dates import break_text, calendar_fields, calendar_of
+from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import NAME, ClusterOptions, cluster_options, pasteable_command, pasteable_option
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json, printable
+from ops.terminal.time_zone import today
+from ops.terminal.wrapping import terminal_width
+from projections.rooms.commands import SetTermDates
+from projections.rooms.decisions.term_dates import changed_calendar
+from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import Break, TermCalendar
+from projections.rooms.history.store import RequestHistory
+
+SHOWN_MAX: Final = 20
 
 
 @click.command("dates")
@@ -27,12 +42,13 @@ from projections.rooms.domain.term_calendar import Break, TermCalendar
               help="Add a break, such as a holiday or an exam week. May be repeated.")  # fmt: skip
 @click.option("--drop-pause", "drops", type=date_typed, multiple=True, metavar="DATE",
               help="Remove the break that begins on this day. May be repeated.")  # fmt: skip
+@dry_run_option
 @as_option
 @cluster_options
 @output_option(TABLE, JSON)
 def term_dates(
     name: str, first: date | None, last: date | None, breaks: tuple[Break, ...], drops: tuple[date, ...],
-    principal: Principal, cluster: ClusterOptions, output: str,
+    is_dry_run: bool, principal: Principal, cluster: ClusterOptions, output: str,
 ) -> None:  # fmt: skip
     """Show or set the first day, last day and breaks of TERM.
 
@@ -42,7 +58,7 @@ def term_dates(
 
     With only TERM, the dates are read from the log on this machine. Changing them requires an operator's key, and opens
     the term if necessary. A change is refused if a room would be booked twice or used while closed, or if it would
-    shift bookings or corrections to other dates.
+    shift or drop bookings for specific dates. The command lists the meetings that sections gain and lose.
 
     Exit status 0 if the term has these dates, 1 if the servers refuse, 3 if no primary was reached or the outcome is
     unknown, 130 after Ctrl-C. If the outcome is unknown, the command to retry is printed.
@@ -63,13 +79,16 @@ def term_dates(
     pauses = tuple((str(term_break.first), str(term_break.last), term_break.name) for term_break in breaks)
     request = DatesRequest(str(uuid.uuid4()), name, start, end, pauses, tuple(map(str, drops)))
     check(request, principal)
+    command = SetTermDates(request.transaction_id, name, str(principal), start, end, pauses, request.drops)
+    if is_dry_run:
+        _preview(command, cluster, output)
     retry_command = pasteable_command(
         "term dates", [name, *filter(None, (start, end))],
         *(pasteable_option("--pause", break_text(term_break)) for term_break in breaks),
         *(pasteable_option("--drop-pause", day) for day in drops), cluster.where, keys_again(principal),
     )  # fmt: skip
     options = ReplyOptions(retry_command, cluster.where, output)
-    ask(cluster.configuration(), request, principal, options, partial(_resulting_dates, cluster))
+    ask(cluster.configuration(), request, principal, options, partial(_result, command, cluster, output))
 
 
 def _show(name: str, calendar: TermCalendar | None, cluster: ClusterOptions, output: str) -> None:
@@ -82,11 +101,37 @@ def _show(name: str, calendar: TermCalendar | None, cluster: ClusterOptions, out
         click.echo("\n".join((f"term         {printable(name)}", *_lines(calendar))))
 
 
-def _resulting_dates(cluster: ClusterOptions, reply: TermChangeReply) -> ReplyDetails:
-    """Describe the term's dates after a change. The reply does not contain them, so this needs a local log."""
-    seq = 0 if reply.receipt is None else reply.receipt.seq
-    calendar = read_after(cluster, seq, partial(calendar_of, term=reply.term, configured={}))
-    return ReplyDetails({}, ()) if calendar is None else ReplyDetails(calendar_fields(calendar), _lines(calendar))
+def _preview(command: SetTermDates, cluster: ClusterOptions, output: str) -> NoReturn:
+    result = try_command(cluster, command)
+    if (refusal := result.refusal) is not None:
+        raise CommandExit(printable(f"this would be refused ({refusal.code}): {refusal.reason}"), REFUSED)
+
+    def read(history: RequestHistory) -> TermCalendar:
+        return changed_calendar(calendar_of(history, command.term, configured), command)
+
+    configured = configured_calendars(cluster.configuration())
+    calendar = from_longest_log(cluster, RequestHistory(), read, quiet=True)
+    print_dry_run({"semester": command.term}, _details(calendar, result.effects, output), output)
+
+
+def _result(command: SetTermDates, cluster: ClusterOptions, output: str, receipt: Receipt | None) -> ReplyDetails:
+    """Describe the term's dates after a change, and its effects. The reply has neither, so this needs a local log."""
+    seq, day = 0 if receipt is None else receipt.seq, today()
+
+    def read(history: RequestHistory) -> tuple[TermCalendar | None, Sequence[BookingEffect]]:
+        return calendar_of(history, command.term, {}), applied_effects(history, command, seq, day)
+
+    calendar, effects = read_after(cluster, seq, read) or (None, None)
+    return effect_details(None, output) if calendar is None else _details(calendar, effects, output)
+
+
+def _details(calendar: TermCalendar, effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
+    # A new holiday may affect every section of the term, which would push the result off the screen.
+    shown = effects[:SHOWN_MAX] if effects and output != JSON and terminal_width() is not None else effects
+    fields, lines = effect_details(shown, output)
+    if omitted := len(effects or ()) - len(shown or ()):
+        lines = [*lines, f"and {count(omitted, 'more section')}; -o json or a pipe lists them all"]
+    return ReplyDetails({**calendar_fields(calendar), **fields}, [*_lines(calendar), *lines])
 
 
 def _lines(calendar: TermCalendar) -> list[str]:

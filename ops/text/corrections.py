@@ -1,4 +1,4 @@
-"""Describe a correction's effect on rooms and sections in the user's language."""
+"""Describe the state of a section, and the closures of a correction, in the user's language."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from ops.text.placements import with_dates
 from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from projections.rooms.commands import CorrectPlacements
+from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.planning.correction_preview import PreviewedMove, PreviewedSection
 from projections.rooms.queries.placements import PlacedSection
 
 
@@ -40,27 +40,14 @@ def state_in_words(section: PlacedSection | None, say: Translations) -> str:
     return rooms_of_section(section, say) + (f" ({needs})" if needs else "")
 
 
-def move_in_words(move: PreviewedMove, say: Translations) -> str:
-    """Describe a move into a room: `PLB 102 instead of PLB 218, October 12 to 23`."""
-    return with_dates(say("effects.instead", to=move.to, room=move.room) if move.room else f"{move.to}", move.when, say)
-
-
-def effects_in_words(section: PreviewedSection, say: Translations) -> Iterator[str]:
-    """Yield a phrase for each new room of a section, for the times without a room, and for rooms that are too small."""
-    yield from (move_in_words(move, say) for move in section.moves if move.to)
-    if section.unplaced is not None:
-        yield with_dates(say("effects.no_room"), section.unplaced, say)
-    elif not section.moves:
-        yield say("effects.stays")
-    else:
-        yield from (say("effects.leaves", room=move.room) for move in section.moves if not move.to)
-    if section.over_capacity:
-        yield say("effects.too_small", rooms=shortened(section.over_capacity))
+def scope_of(command: CorrectPlacements, calendar: TermCalendar | None) -> Times:
+    """Return the times to which a correction applies, given that it was built for this calendar."""
+    return Times.during(command.at) & date_scope(calendar, command.since, command.first, command.last).times
 
 
 def closures_in_words(command: CorrectPlacements, calendar: TermCalendar | None, say: Translations) -> Iterator[str]:
     """Yield a phrase for each group of rooms that a correction closes or reopens at the same times."""
-    scope = Times.during(command.at)
+    scope = scope_of(command, calendar)
     times = {(room, True): scope for room in command.closes} | {(room, False): scope for room in command.reopens}
     for room, closes, *period in command.closures:
         times[room, closes] = times.get((room, closes), NEVER) | Times.during([period])

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
+from ops.text.amendments import changed_meetings_in_words, details_in_words, enrollment_in_words
 from ops.text.dates import dates_in_words, limits_in_words, meetings_in_words, requested_in_words
 from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
@@ -53,10 +54,14 @@ def move_in_words(move: DatedMove, say: Translations) -> str:
 def amendments_in_words(
     before: Requirements, after: Requirements, calendar: TermCalendar | None, say: Translations
 ) -> Iterator[str]:
-    """Yield a phrase for a changed enrollment, and one for changed meeting times."""
-    if before.seats != after.seats:
-        yield say("placements.enrollment", count=before.seats, seats=after.seats)
-    if before.times != after.times:
+    """Yield the phrases for a changed enrollment, changed details and changed meeting times."""
+    yield from enrollment_in_words(before, after, say)
+    yield from details_in_words(before, after, say)
+    if before.times == after.times:
+        return
+    if calendar is not None and before.hours and after.hours and (before.schedule or after.schedule):
+        yield from changed_meetings_in_words(before.times, after.times, calendar, say)
+    else:
         old, new = (
             requested_in_words(requirements.times, calendar, say) or say("reason.all_week")
             for requirements in (before, after)

@@ -2,73 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from datetime import date
-from typing import Final, NamedTuple, TypeAlias
+from typing import NamedTuple, TypeAlias
 
-from ops.text.translations import Translations
+from ops.rooms.services.correction_scope import WHOLE_TERM, CorrectionScope, InvalidCorrection
 from projections.rooms.commands import Change, CorrectPlacements, PlacementChange
-from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import spelling
-from projections.rooms.domain.periods import ALWAYS, Period, Times
-from projections.rooms.domain.placements import whole_meetings
-from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
+from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.placements import PlacedSection, PlacementQuery
+from projections.rooms.queries.placements import Occupant, PlacedSection, PlacementQuery, occupants_of
 
 SectionKey: TypeAlias = tuple[int, str]
 """A faculty id and a transaction id."""
-
-
-class InvalidCorrection(Exception):
-    """Raised for input that describes no correction. `code` is a key of the translations in `correction_errors`."""
-
-    def __init__(self, code: str, values: Mapping[str, object], suggestion: date | None = None) -> None:
-        super().__init__(code, values, suggestion)
-        self.code, self.values, self.suggestion = code, values, suggestion
-
-    def text(self, say: Translations) -> str:
-        problem = say(f"correction_errors.{self.code}", **self.values)
-        return say("correction_errors.meant", problem=problem, day=self.suggestion) if self.suggestion else problem
-
-
-class CorrectionScope(NamedTuple):
-    """The dates and weekly hours to which a user limits a correction."""
-
-    first: date | None = None
-    last: date | None = None
-    hours: Hours = ()
-
-    def periods(self, term: str, calendar: TermCalendar | None) -> tuple[Period, ...] | None:
-        """Return the correction's `at`, which is None for the whole term. Raises InvalidCorrection."""
-        first, last, hours = self
-        if first is None and last is None:
-            return (Period(hours),) if hours else None
-        if first is None or last is None:
-            raise InvalidCorrection("one_date", {})
-        if calendar is None:
-            raise InvalidCorrection("undated", {"term": term})
-        try:
-            return calendar.periods(first, last, hours)
-        except InvalidDates as error:
-            outside = [day for day in (first, last) if day not in calendar]
-            code = "reversed" if last < first else "outside" if outside else "other_weekday"
-            values = {"first": first, "last": last}
-            if code == "outside":
-                values = {"day": outside[0], "first": calendar.first, "last": calendar.last}
-            raise InvalidCorrection(code, values, error.suggestion) from None
-
-
-WHOLE_TERM: Final = CorrectionScope()
-
-
-class Occupant(NamedTuple):
-    """A section in a room, and the meetings there that a correction would move."""
-
-    section: PlacedSection
-    room: str
-    when: DatedTimes
 
 
 class CorrectionBuilder:
@@ -86,8 +33,8 @@ class CorrectionBuilder:
         is_open = term is not None and term.opened_seq <= self.seq
         self.query = PlacementQuery(history, base.term, self.seq) if is_open else None
         self.calendar = self.query.calendar if self.query else None
-        self.base = base._replace(at=scope.periods(base.term, self.calendar))
-        self._scope = scope
+        self.base = scope.limit(base, self.calendar)
+        self._scope, self.date_scope = scope, scope.resolve(self.calendar)
         offered = term.catalog_at(self.seq).offered if term and is_open else ()
         self._parts = {room.id: frozenset(room.parts or (room.id,)) for room in offered}
         self._ids = {spelling(room): room for room in self._parts}
@@ -107,17 +54,9 @@ class CorrectionBuilder:
     def occupants(self, rooms: Iterable[str], meeting_at: Hours = ()) -> list[Occupant]:
         """Return the sections that use any part of these rooms within the scope, and also at `meeting_at` if given."""
         parts = {part for room in rooms for part in self.parts_of(room)}
-        scope, occupants = Times.during(self.base.at), []
-        for section in self.sections:
-            for room, when in section.placements:
-                if parts.isdisjoint(self.parts_of(room)) or not when.stored.overlaps(Times.of(meeting_at)):
-                    continue
-                if scope == ALWAYS:
-                    occupants.append(Occupant(section, room, when))
-                elif when.times.overlaps(scope):
-                    moving_times = when.stored & whole_meetings(when.hours, scope)
-                    occupants.append(Occupant(section, room, when._replace(stored=moving_times)))
-        return occupants
+        overlapping_rooms = {room for room, room_parts in self._parts.items() if parts & room_parts}
+        occupants = occupants_of(self.sections, overlapping_rooms, self.date_scope)
+        return [occupant for occupant in occupants if occupant.when.stored.overlaps(Times.of(meeting_at))]
 
     def move(self, room: str, to: str | None, meeting_at: Hours = ()) -> CorrectPlacements:
         """Move the occupants of a room to `to` or, if that is None, to rooms that the servers choose."""
@@ -137,7 +76,9 @@ class CorrectionBuilder:
     def _departures(self, room: str, to: str | None, meeting_at: Hours = ()) -> tuple[Change, ...]:
         if occupants := self.occupants([room], meeting_at):
             return _changes(occupants, to)
-        if self.base.at is None:
+        if self.date_scope.is_default:
+            raise InvalidCorrection("unused_from_today", {"room": room})
+        if self.date_scope.times == ALWAYS:
             raise InvalidCorrection("unused_at_hours" if meeting_at else "unused", {"room": room})
         raise InvalidCorrection("unused_then", {"room": room}, self._nearest_meeting(room))
 
@@ -153,7 +94,12 @@ class CorrectionBuilder:
             if parts & self.parts_of(name)
             for occurrence in when._replace(stored=when.stored & hours).occurrences()
         )
-        return min(days, key=lambda day: (day < first, abs(day - first)), default=None)
+        return nearest_day(days, first)
+
+
+def nearest_day(days: Iterable[date], wanted: date) -> date | None:
+    """Return the first of `days` from `wanted` on or, if there is none, the last one before it."""
+    return min(days, key=lambda day: (day < wanted, abs(day - wanted)), default=None)
 
 
 def _changes(occupants: Iterable[Occupant], to: str | None) -> tuple[Change, ...]:

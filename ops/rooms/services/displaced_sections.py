@@ -7,15 +7,17 @@ from collections.abc import Iterator, Sequence
 from ops.rooms.services.corrections import CorrectionBuilder
 from projections.rooms.commands import Change, PlacementChange
 from projections.rooms.domain.periods import NEVER, Times, union
-from projections.rooms.domain.placements import Move, Placements, moved, whole_meetings
+from projections.rooms.domain.placements import Move, Placements, moved, unchanged_meetings, whole_meetings
+from projections.rooms.domain.requested_dates import whole_days
+from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import is_weekly, occupied
 
 
 def return_changes(corrections: CorrectionBuilder, rooms: Sequence[str]) -> tuple[Change | PlacementChange, ...]:
     """Return the changes that move displaced sections back into rooms that reopen within the corrections' scope.
 
-    A meeting stays where it is if its old room remains closed for part of it or has another occupant, or if the
-    section's meeting times have changed since.
+    A meeting stays where it is if its old room remains closed for part of it or has another occupant, if the
+    section has outgrown that room, or if the meeting's time has changed since.
     """
     if corrections.query is None:
         return ()
@@ -32,7 +34,8 @@ class _Reopening:
         self._corrections, self._history, self._seq = corrections, corrections.history, corrections.seq
         term = self._history.terms[corrections.base.term]
         self._ids = ids = term.catalog_at(self._seq).ids
-        parts, scope = set[str]().union(*map(corrections.parts_of, rooms)), Times.during(corrections.base.at)
+        self._rooms = term.catalog_at(self._seq).rooms
+        parts, scope = set[str]().union(*map(corrections.parts_of, rooms)), corrections.date_scope.times
         closed = {ids[room]: times for room, times in term.closures_at(self._seq).items()}
         self._unavailable = {room: times - scope if room in parts else times for room, times in closed.items()}
         for section in corrections.sections:
@@ -64,14 +67,12 @@ class _Reopening:
 
     def _moves(self, row: int, closing_seqs: Sequence[int]) -> Iterator[Move]:
         history = self._history
-        hours, remaining = history.hours(row), history.placements(row, self._seq)
+        remaining = history.placements(row, self._seq)
         for seq in closing_seqs:
-            requirements = history.wish_at(row, seq).fit
-            if (requirements.times if requirements else ()) != hours:
-                continue
             before, after = history.placements(row, seq - 1), history.placements(row, seq)
             for room, old_times, as_lab in before:
-                times = self._returning(row, seq, room, old_times - _times(after, room))
+                lost_times = self._still_suitable(row, seq, room, old_times - _times(after, room))
+                times = self._returning(row, seq, room, lost_times)
                 moves = []
                 for other in remaining:
                     if other.as_lab == as_lab and (common := (other.times - _times(before, other.room)) & times):
@@ -87,6 +88,22 @@ class _Reopening:
                 remaining = moved(remaining, [move._replace(to=None) for move in moves])
                 self._occupy(self._ids[room], union(move.times for move in moves))
                 yield from moves
+
+    def _still_suitable(self, row: int, seq: int, room: int, times: Times) -> Times:
+        """Return those meetings at `times` that have neither changed nor outgrown a room since event `seq`."""
+        then, now = (self._history.wish_at(row, moment).fit or ANY for moment in (seq, self._seq))
+        times &= unchanged_meetings(then.times, now.times)
+        seats, calendar = self._rooms[room].seats, self._corrections.calendar
+
+        def has_outgrown(old_enrollment: int, enrollment: int) -> bool:
+            return 0 < seats < enrollment and enrollment > old_enrollment
+
+        if calendar is None or not (then.earlier_seats or now.earlier_seats):
+            return NEVER if has_outgrown(then.seats, now.seats) else times
+        days = {occurrence.day for occurrence in calendar.occurrences(times)}
+        return times - whole_days(
+            (day for day in days if has_outgrown(then.seats_on(day), now.seats_on(day))), calendar
+        )
 
     def _returning(self, row: int, seq: int, room: int, lost_times: Times) -> Times:
         """Return those meetings that a section lost in a room at event `seq` for which the room becomes available."""

@@ -12,12 +12,14 @@ from nodes.rooms.clients.operator_client import (
     Request,
     ServerAnswer,
     ask_servers,
+    correction_request,
 )
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, Res
+from nodes.rooms.wire.older_releases import ignored_fields
+from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context
-from projections.rooms.commands import Answer, Proposal, Reserve
+from projections.rooms.commands import Answer, CorrectPlacements, Proposal, Release, Reserve
 from projections.rooms.domain.limits import HOLD_MS_MAX
 from projections.rooms.history.store import RequestHistory
 
@@ -80,4 +82,20 @@ def hold_request(config: ClusterConfig, faculty_id: int, program_id: int, reques
         request.fit,
         request.checks,
         HOLD_MS_MAX,
+    )
+
+
+def request_of(command: CorrectPlacements | Release) -> RegistrarRequest:
+    """Return the message for a correction or a release."""
+    if isinstance(command, Release):
+        return ReleaseRequest(command.transaction_id, command.faculty_id, command.reason, command.since, command.first)
+    return correction_request(command)
+
+
+def ignored_day_note(request: RegistrarRequest, answer: RegistrarAnswer) -> str | None:
+    """Return a warning if an older server applied a change to past meetings too."""
+    if "since" not in ignored_fields(request, answer):
+        return None
+    return (
+        "the server is too old to apply a change from today, so it applied to the whole term, including past meetings"
     )

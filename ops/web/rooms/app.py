@@ -74,7 +74,7 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
             *corrections.routes(follower, plans, acts, previews),
             *correction_preview.routes(follower, previews, acts),
             *request_actions.routes(follower, acts),
-            *term_dates.routes(plans, acts),
+            *term_dates.routes(follower, plans, acts),
             *terms.routes(follower, plans, acts, config.faculty_names, FileStore(directory)),
             *file_downloads.routes(config, follower, FileStore(directory)),
             *log.routes(follower, plans, proofs),

@@ -1,20 +1,88 @@
-"""Preview a correction by deciding it on a copy of the servers' state."""
+"""Preview a correction, a release or a change of a term's dates by deciding it without applying it."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from datetime import date
 from typing import NamedTuple
 
-from es.machine import Accepted
-from projections.rooms.commands import Correct, CorrectPlacements, Result, TermChangeResult
+from es.machine import Accepted, Event
+from projections.rooms.commands import Correct, CorrectPlacements, Release, Result, SetTermDates, TermChangeResult
 from projections.rooms.correction_results import allocations_after
-from projections.rooms.decisions.scratch_occupancy import section_name
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.placements import unplaced_times
+from projections.rooms.domain.effects import Booking, BookingEffect, effect_between, sort_effects
+from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.requirements import Requirements
-from projections.rooms.domain.transaction_ids import transaction_id_of
-from projections.rooms.events import Corrected
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
+from projections.rooms.events import Corrected, Released, TermDated
 from projections.rooms.machine import RoomsMachine
+from projections.rooms.state.term import TransactionKey
+from projections.rooms.state.write_model import WriteModel
+
+
+class ChangePreview(NamedTuple):
+    """The reply that a command would get, and its effect on each booking that it changes or names."""
+
+    answer: TermChangeResult | Result
+    effects: Sequence[BookingEffect] = ()
+
+
+def preview_change(
+    machine: RoomsMachine, command: Correct | CorrectPlacements | Release | SetTermDates, today: date | None = None
+) -> ChangePreview:
+    """Decide a command without changing `machine`."""
+    decision, state = machine.decide(command, now_us=0), machine.inventory
+    states = dict(_changed_bookings(state, decision.events[-1])) if isinstance(decision, Accepted) else {}
+    effects = {key: effect_between(before, after, today) for key, (before, after) in states.items()}
+    if isinstance(command, Correct | CorrectPlacements) and isinstance(decision.answer, TermChangeResult):
+        correction = CorrectPlacements(*command)
+        is_retry = state.act(command.actor, request_id_of(command.transaction_id)) is not None
+        for entry in () if is_retry else (*correction.changes, *correction.amendments):
+            if (key := (entry[0], request_id_of(entry[1]))) not in effects:
+                booking = _booking(state, key)
+                effects[key] = effect_between(booking, booking, today)
+    else:
+        effects = {key: effect for key, effect in effects.items() if not effect.is_empty}
+    return ChangePreview(decision.answer, sort_effects(list(effects.values())))
+
+
+def _changed_bookings(state: WriteModel, event: Event) -> Iterator[tuple[TransactionKey, tuple[Booking, Booking]]]:
+    """Yield the states before and after an event of each booking that it concerns."""
+    if event.type == Corrected.__name__:
+        for key, (requirements, placements, _) in allocations_after(Corrected(*event.body), state.placements).items():
+            booking = _booking(state, key)
+            yield key, (booking, booking._replace(requirements=requirements, placements=placements))
+    elif event.type == Released.__name__:
+        release = Released(*event.body)
+        booking = _booking(state, key := (release.faculty_id, event.request_id))
+        yield key, (booking, booking._replace(released=Times.during(release.at)))
+    elif event.type == TermDated.__name__:
+        number, *dates = event.body
+        calendar = TermCalendar.from_plain(*dates)
+        for term in (term for term in state.terms.values() if term.number == number):
+            for key in (*(key for key, _ in state.confirmed(term)), *term.past):
+                booking = _booking(state, key)
+                yield key, (booking, booking._replace(calendar=calendar))
+
+
+def _booking(state: WriteModel, key: TransactionKey) -> Booking:
+    outcome = state.finished(*key)
+    assert outcome is not None, "an allocation in an open term has no stored outcome"
+    term = state.term_numbered(outcome.term)
+    past = term.past.get(key)
+    booking = Booking(
+        faculty_id=key[0],
+        transaction_id=transaction_id_of(key[1]),
+        program=state.programs[key[0], outcome.program_id],
+        requirements=outcome.fit,
+        placements=state.placements(key)[1] if past is None else past.placements,
+        catalog=term.catalog,
+        calendar=term.calendar,
+    )
+    if past is None:
+        return booking
+    return booking._replace(released=ALWAYS - union(placement.times for placement in past.placements))
 
 
 class PreviewedMove(NamedTuple):
@@ -45,29 +113,18 @@ class CorrectionPreview(NamedTuple):
 
 
 def preview_correction(machine: RoomsMachine, command: Correct | CorrectPlacements) -> CorrectionPreview:
-    """Decide a correction without changing `machine`."""
-    decision, state = machine.decide(command, now_us=0), machine.inventory
-    if not isinstance(decision, Accepted):
-        return CorrectionPreview(decision.answer)
-    [event] = decision.events
-    term, sections = state.terms[command.term], []
-    names: dict[int | None, str] = dict(enumerate(term.catalog.ids))
-    for key, (requirements, placements, moves) in allocations_after(Corrected(*event.body), state.placements).items():
-        unplaced = DatedTimes(unplaced_times(placements, requirements.times), requirements.times, term.calendar)
-        previewed_moves = [
-            PreviewedMove(names.get(room), names.get(to), unplaced._replace(stored=times))
-            for room, to, times, _ in moves
-        ]
-        rooms = [term.catalog.rooms[placement.room] for placement in placements]
-        sections.append(
-            PreviewedSection(
-                faculty_id=key[0],
-                transaction_id=transaction_id_of(key[1]),
-                name=section_name(state, key),
-                fit=requirements,
-                moves=[move for move in previewed_moves if move.when.times],
-                unplaced=unplaced if unplaced.times else None,
-                over_capacity=[room.id for room in rooms if 0 < room.seats < requirements.seats],
-            )
+    """Like `preview_change`, but list only changes of room. Kept for backward compatibility."""
+    answer, effects = preview_change(machine, command)
+    sections = [
+        PreviewedSection(
+            *effect.key,
+            name=effect.names[0],
+            fit=effect.requirements,
+            moves=[PreviewedMove(*change) for change in effect.room_changes],
+            unplaced=effect.unplaced,
+            over_capacity=effect.over_capacity,
         )
-    return CorrectionPreview(decision.answer, sorted(sections, key=lambda section: section.unplaced is None))
+        for effect in effects
+        if not effect.is_empty
+    ]
+    return CorrectionPreview(answer, sections)

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from datetime import date, timedelta
 from functools import cached_property
 from typing import NamedTuple
 
 from projections.rooms.commands import PlacementChange
 from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.date_scope import DateScope
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, meetings
 from projections.rooms.domain.periods import ALWAYS, WHOLE_DAYS, Period, Times
-from projections.rooms.domain.placements import unplaced_times
+from projections.rooms.domain.placements import unplaced_times, whole_meetings
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
@@ -56,6 +57,14 @@ class DatedMeeting(NamedTuple):
     end: int
     room: str | None
     section: PlacedSection
+
+
+class Occupant(NamedTuple):
+    """A section in a room, and the meetings there that a correction would move."""
+
+    section: PlacedSection
+    room: str
+    when: DatedTimes
 
 
 class RoomClosure(NamedTuple):
@@ -174,14 +183,13 @@ class PlacementQuery:
 
         This includes joined rooms that contain them. Raises ValueError for an unknown room.
         """
-        catalog, scope = self._catalog, Times.during(at)
+        catalog = self._catalog
         mask = catalog.mask(map(catalog.ids.index, rooms))
         affected_rooms = {room for room, bits in zip(catalog.ids, catalog.bits, strict=True) if bits & mask}
+        occupants = occupants_of(self.sections, affected_rooms, DateScope(Times.during(at)))
         return [
-            PlacementChange(section.faculty_id, section.transaction_id, room, None)
-            for section in self.sections for room, dated_times in section.placements
-            if room in affected_rooms and (scope == ALWAYS or dated_times.times.overlaps(scope))
-        ]  # fmt: skip
+            PlacementChange(section.faculty_id, section.transaction_id, room, None) for section, room, _ in occupants
+        ]
 
     @cached_property
     def _by_request(self) -> dict[int, PlacedSection]:
@@ -227,6 +235,17 @@ class PlacementQuery:
             over_capacity=too_small,
             revisions=revisions,
         )
+
+
+def occupants_of(sections: Iterable[PlacedSection], rooms: Container[str], scope: DateScope) -> Iterator[Occupant]:
+    """Yield the sections that use one of these rooms within a correction's scope."""
+    for section in sections:
+        for room, when in section.placements:
+            if room in rooms and (scope.times == ALWAYS or when.times.overlaps(scope.times)):
+                section_times = scope.for_request(section.fit, when.calendar).times
+                yield Occupant(
+                    section, room, when._replace(stored=when.stored & whole_meetings(when.hours, section_times))
+                )
 
 
 def _by_time(meeting: DatedMeeting) -> tuple[date, int, int, int, str]:

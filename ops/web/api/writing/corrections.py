@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from datetime import date
 from functools import partial
+from itertools import starmap
 from typing import Annotated
+from uuid import uuid4
 
 import msgspec
 from msgspec import Meta
@@ -15,26 +17,44 @@ from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import correction_request, payload_of
 from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage, Res, TermChangeReply
-from ops.rooms.services.corrections import CorrectionBuilder, CorrectionScope, InvalidCorrection
-from ops.text.translations import texts_of
+from ops.rooms.services.amendments import mark_series
+from ops.rooms.services.correction_effects import applied_effects
+from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
+from ops.rooms.services.corrections import CorrectionBuilder
+from ops.rooms.services.effect_records import SectionEffect, effect_records
+from ops.rooms.services.server_requests import ignored_day_note
+from ops.terminal.time_zone import today
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, bad_field, forbidden
 from ops.web.api.writing.correction_id_reuse import is_same_correction
 from ops.web.api.writing.fields import (
+    DateList,
+    Details,
     FacultyId,
     HourList,
     Seats,
     WeekList,
+    parse_dates,
+    parse_details,
     parse_hours,
     parse_weeks,
     valid_name,
     valid_names,
 )
+from ops.web.api.writing.previews import preview
 from ops.web.api.writing.replies import Receipt, definite, reason_of, receipt_of, wait_until_readable
+from ops.web.api.writing.scope_fields import FirstDay, LastDay, OneDay, WholeTerm, parse_scope, scope_error
 from ops.web.rooms.actions.commands import operator_of
 from projections.rooms import commands
-from projections.rooms.commands import CONFLICT, NO_SUCH_ROOM, CorrectPlacements, PlacementChange
+from projections.rooms.commands import (
+    CONFLICT,
+    NO_SUCH_ROOM,
+    Change,
+    CorrectPlacements,
+    PlacementChange,
+    TermChangeResult,
+)
 from projections.rooms.decisions.requested_changes import PLACEMENT_CHANGES_MAX
 from projections.rooms.domain.limits import ROOMS_MAX
 from projections.rooms.domain.meeting_times import Hours, hour_texts, week_texts
@@ -61,6 +81,13 @@ class Amendment(Input):
     seats: Seats | None = None
     hours: HourList | None = None
     weeks: WeekList | None = None
+    first: Annotated[date | None, Meta(description="The series' new first day.")] = msgspec.field(
+        default=None, name="from"
+    )
+    until: Annotated[date | None, Meta(description="The series' new last day.")] = None
+    dates: Annotated[DateList | None, Meta(description="Replace the meetings on the correction's dates.")] = None
+    cancel: Annotated[bool, Meta(description="Cancel the meetings on the correction's dates.")] = False
+    details: Annotated[Details | None, Meta(description="The details to set; an empty text removes one.")] = None
 
 
 class Correction(Input):
@@ -70,13 +97,14 @@ class Correction(Input):
     closes: _Rooms = ()
     move: Annotated[bool, Meta(description="Find rooms for the sections in `closes` that have no change.")] = False
     reopens: _Rooms = ()
-    first: Annotated[date | None, Meta(description="The first date; needs `until`.")] = msgspec.field(
-        default=None, name="from"
-    )
-    until: Annotated[date | None, Meta(description="The last date.")] = None
+    first: FirstDay = msgspec.field(default=None, name="from")
+    until: LastDay = None
+    on: OneDay = None
+    whole_term: WholeTerm = False
     during: Annotated[Name | HourList | None, Meta(description="Only these weekly hours, such as `Mo 12-13`.")] = None
     allow_unplaced: Annotated[bool, Meta(description="Proceed even if some meetings find no other room.")] = False
     amendments: Annotated[tuple[Amendment, ...], Meta(max_length=PLACEMENT_CHANGES_MAX)] = ()
+    dry_run: Annotated[bool, Meta(description="Report the effects without changing anything.")] = False
 
 
 class AppliedChange(msgspec.Struct):
@@ -90,24 +118,34 @@ class AppliedChange(msgspec.Struct):
     weeks: list[str] | None
 
 
-class CorrectionResult(msgspec.Struct):
+class CorrectionResult(msgspec.Struct, omit_defaults=True):
     receipt: Annotated[Receipt | None, Meta(description="Null if nothing had to change.")]
     changes: list[AppliedChange]
+    sections: Annotated[list[SectionEffect], Meta(description="The meetings that were added, moved or removed.")]
+    warning: Annotated[str | None, Meta(description="What an older server ignored.")] = None
 
 
 async def correct_term(call: Call, parameters: CorrectionPath, body: Correction) -> CorrectionResult:
     """Move sections, close or reopen rooms, or amend requests: all of it or nothing.
 
-    Needs an operator.
+    Needs an operator. In a running term, the correction applies from today.
     """
     api, operator = call.api, operator_of(call.person)
     if operator is None:
         raise forbidden(f"the token {call.token.name} does not act for an operator")
     name = valid_name("id", parameters.id), api.term(body.term), str(operator), valid_name("reason", body.reason)
-    command = _command(api.history, CorrectPlacements(*name), body)
+    scope = parse_scope(body.first, body.until, body.on, body.whole_term)._replace(hours=_during(body.during))
+    try:
+        listed, command = _commands(api.history, CorrectPlacements(*name), body, scope)
+    except InvalidCorrection as error:
+        raise scope_error(error, scope, is_one_day=body.on is not None) from None
     request = correction_request(command)
     if isinstance(invalid := wire.decode_requests(payload_of(request)).messages[0], InvalidMessage | DroppedMessage):
         raise bad_field("body", f"the servers cannot accept this correction ({invalid.as_res().reason})")
+    if body.dry_run:
+        result = await preview(api, command._replace(transaction_id=str(uuid4())))
+        assert isinstance(result.answer, TermChangeResult), "a refusal is raised"
+        return CorrectionResult(None, _applied_changes(result.answer.changes), effect_records(result.effects))
     record = partial(call.record, "corrected a term", term=command.term, id=parameters.id, reason=command.reason)
     answer = await api.commands.settle(operator, request, record)
     if isinstance(answer, Res) and answer.code == NO_SUCH_ROOM:
@@ -117,45 +155,46 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
     seq = reply.receipt.seq if reply.receipt else 0
     await wait_until_readable(api, seq)
     # Even a new event may be that of a concurrent call with the same id.
-    if seq and not is_same_correction(api.history, seq, command, reply.changes, moves=body.move):
+    if seq and not is_same_correction(api.history, seq, listed, scope, reply.changes, moves=body.move):
         raise ApiError(409, f"this id was already used for another correction, event {seq}", code=CONFLICT)
-    changes = (PlacementChange(*change) for change in reply.changes)
-    return CorrectionResult(receipt_of(reply.receipt), [
+    sections = effect_records(applied_effects(api.history, command, seq, today()))
+    warning = ignored_day_note(request, reply)
+    return CorrectionResult(receipt_of(reply.receipt), _applied_changes(reply.changes), sections, warning)
+
+
+def _applied_changes(changes: Iterable[Change | PlacementChange]) -> list[AppliedChange]:
+    return [
         AppliedChange(*change[:3], change.to or "", hour_texts(change.hours) or None, week_texts(change.weeks) or None)
-        for change in changes
-    ])  # fmt: skip
+        for change in starmap(PlacementChange, changes)
+    ]
 
 
-def _command(history: RequestHistory, base: CorrectPlacements, body: Correction) -> CorrectPlacements:
+def _commands(
+    history: RequestHistory, base: CorrectPlacements, body: Correction, scope: CorrectionScope
+) -> tuple[CorrectPlacements, CorrectPlacements]:
+    """Return the correction as it was listed, and with the changes that `move` adds. Raises InvalidCorrection."""
     if body.move and not body.closes:
         raise bad_field("move", "move needs closes")
-    if body.amendments and (body.first or body.until or body.during):
-        raise bad_field("amendments", "amendments cannot be combined with from, until or during")
-    try:
-        builder = CorrectionBuilder(history, base, CorrectionScope(body.first, body.until, _during(body.during)))
-    except InvalidCorrection as error:
-        is_last = body.first is not None and (body.until is None or error.values.get("day") == body.until != body.first)
-        raise bad_field("until" if is_last else "from", error.text(texts_of("en"))) from None
-    changes = [
-        PlacementChange(
-            change.faculty_id,
-            composed(change.transaction_id),
-            builder.named(change.room),
-            change.to and builder.named(change.to),
-        ).simplified()
-        for change in body.changes
-    ]
-    closing, named_rooms = (
-        builder.close(valid_names("closes", body.closes), move=body.move),
-        {change[:3] for change in changes},
+    if body.during and not all(amendment.cancel or amendment.dates for amendment in body.amendments):
+        raise bad_field("amendments", "only amendments with cancel or dates can be combined with during")
+    builder = CorrectionBuilder(history, base, scope)
+    changes: list[Change | PlacementChange] = []
+    for change in body.changes:
+        room, to = builder.named(change.room), change.to and builder.named(change.to)
+        changes.append(PlacementChange(change.faculty_id, composed(change.transaction_id), room, to).simplified())
+    closing = builder.close(valid_names("closes", body.closes), move=body.move)
+    listed = scope.limit(base, builder.calendar, amends=bool(body.amendments))._replace(
+        closes=closing.closes,
+        reopens=builder.reopen(valid_names("reopens", body.reopens)).reopens,
+        changes=tuple(changes),
+        amendments=tuple(map(mark_series, _amendments(body))),
+        allow_unplaced=body.allow_unplaced,
     )
+    named_rooms = {change[:3] for change in changes}
     changes += [change for change in closing.changes if change[:3] not in named_rooms]
     if len(changes) > PLACEMENT_CHANGES_MAX:
         raise bad_field("closes", f"a correction may move at most {PLACEMENT_CHANGES_MAX} sections")
-    return closing._replace(
-        reopens=builder.reopen(valid_names("reopens", body.reopens)).reopens, changes=tuple(changes),
-        amendments=tuple(_amendments(body)), allow_unplaced=body.allow_unplaced,
-    )  # fmt: skip
+    return listed, listed._replace(changes=tuple(changes))
 
 
 def _during(during: str | list[str] | None) -> Hours:
@@ -170,7 +209,18 @@ def _during(during: str | list[str] | None) -> Hours:
 def _amendments(body: Correction) -> Iterator[commands.Amendment]:
     for index, amendment in enumerate(body.amendments):
         field = f"amendments[{index}]"
-        if amendment.seats is None and amendment.hours is None and amendment.weeks is None:
-            raise bad_field(field, "give seats, hours or weeks")
-        times = parse_hours(f"{field}.hours", amendment.hours), parse_weeks(f"{field}.weeks", amendment.weeks)
-        yield commands.Amendment(amendment.faculty_id, composed(amendment.transaction_id), amendment.seats, *times)
+        command = commands.Amendment(
+            faculty_id=amendment.faculty_id,
+            transaction_id=composed(amendment.transaction_id),
+            seats=amendment.seats,
+            hours=parse_hours(f"{field}.hours", amendment.hours),
+            weeks=parse_weeks(f"{field}.weeks", amendment.weeks),
+            first=str(amendment.first) if amendment.first else None,
+            last=str(amendment.until) if amendment.until else None,
+            dates=None if amendment.dates is None else parse_dates(f"{field}.dates", amendment.dates),
+            cancels=amendment.cancel,
+            details=None if amendment.details is None else parse_details(f"{field}.details", amendment.details),
+        )
+        if not (command.values or command.cancels):
+            raise bad_field(field, "give seats, hours, weeks, from, until, dates, cancel or details")
+        yield command

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Annotated
 
 from msgspec import Meta
 
 from es.name_validation import ID_MAX, composed, name_fault
+from ops.rooms.services.new_requests import valid_details
 from ops.web.api.problems import bad_field
 from projections.rooms.domain.catalog import SEATS_MAX
-from projections.rooms.domain.limits import MEETINGS_MAX, WEEKS_MAX
-from projections.rooms.domain.meeting_times import DAYS, Hours, Weeks, hours_of, weeks_of
+from projections.rooms.domain.limits import DATES_MAX, DETAILS_MAX, MEETINGS_MAX, WEEKS_MAX
+from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Hours, Weeks, hours_of, weeks_of
+from projections.rooms.domain.requirements import DatedSpan, NamedTexts
+from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 
 _TIME = "[0-2][0-9]:[0-5][05]"
 
@@ -25,6 +28,11 @@ WeekList = Annotated[
     list[Annotated[str, Meta(pattern="^[0-9]{1,2}(-[0-9]{1,2})?$")]],
     Meta(min_length=1, max_length=WEEKS_MAX, description="Weeks of the term, such as `1-7` or `9`."),
 ]
+DateList = Annotated[
+    list[Annotated[str, Meta(pattern=f"^[0-9]{{4}}-[0-9]{{2}}-[0-9]{{2}} {_TIME}-{_TIME}$")]],
+    Meta(min_length=1, max_length=DATES_MAX, description="Meetings by date, such as `2026-10-14 08:00-09:50`."),
+]
+Details = Annotated[dict[str, str], Meta(max_length=DETAILS_MAX, description="Texts by name, such as `title`.")]
 
 
 def valid_name(field: str, text: str) -> str:
@@ -49,5 +57,27 @@ def parse_hours(field: str, texts: Sequence[str] | None) -> Hours | None:
 def parse_weeks(field: str, texts: Sequence[str] | None) -> Weeks | None:
     try:
         return None if texts is None else weeks_of(texts)
+    except ValueError as error:
+        raise bad_field(field, str(error)) from None
+
+
+def parse_dates(field: str, texts: Sequence[str]) -> tuple[DatedSpan, ...]:
+    dates = []
+    for text in texts:
+        day, _, times = text.partition(" ")
+        try:
+            start, end = hours_of([f"{DAYS[0]} {times}"])
+        except ValueError:
+            raise bad_field(field, f"{text} must end after it starts, and by 24:00") from None
+        try:
+            dates.append((str(parse_date(day)), start * SLOT_MINUTES, end * SLOT_MINUTES))
+        except InvalidDates as error:
+            raise bad_field(field, str(error)) from None
+    return tuple(sorted(set(dates)))
+
+
+def parse_details(field: str, details: Mapping[str, str]) -> NamedTexts:
+    try:
+        return valid_details(details.items())
     except ValueError as error:
         raise bad_field(field, str(error)) from None

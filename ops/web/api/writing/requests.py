@@ -1,4 +1,4 @@
-"""Request rooms, answer a hold, and release rooms."""
+"""Request rooms, and answer a hold."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from msgspec import Meta
 
 from es.name_validation import composed
 from nodes.rooms import principals
-from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest, Res
+from nodes.rooms.wire.schema import ProgramRequest, Res
 from ops.rooms.services.bulk_submit import rooms_now
 from ops.rooms.services.server_requests import hold_request, known_program_id
 from ops.rooms.services.submit import ignored_note
@@ -30,7 +30,7 @@ from ops.web.api.writing.fields import (
     valid_names,
 )
 from ops.web.api.writing.replies import Receipt, definite, not_readable, reason_of, receipt_of, wait_until_readable
-from ops.web.rooms.actions.commands import operator_of, wait_for_number
+from ops.web.rooms.actions.commands import wait_for_number
 from projections.rooms.commands import ACCEPTED, CONFLICT, RELEASED, Answer, Proposal
 from projections.rooms.domain.limits import HOLD_MS_MAX, LABELS_ASKED_MAX, ROOMS_PER_REQUEST_MAX
 from projections.rooms.domain.requirements import ANY, Requirements
@@ -44,10 +44,6 @@ _Status = Literal["ACCEPTED", "DENIED", "CANCELED", "HELD"]
 class RequestPath(Input):
     f: Annotated[FacultyId, Meta(description="The faculty's number.")]
     id: Annotated[Name, Meta(description="The caller's id for the request. It is remembered until the term closes.")]
-
-
-class ReleaseParameters(RequestPath):
-    reason: Annotated[Name | None, Meta(description="Required unless the token acts for the faculty.")] = None
 
 
 class RoomRequest(Input):
@@ -84,7 +80,7 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
 
     Needs `program:F/*` or, with `hold`, `faculty:F`. A denial is a result, not an error.
     """
-    api, faculty_id = call.api, _faculty(call.api, parameters)
+    api, faculty_id = call.api, path_faculty(call.api, parameters)
     call.require(principals.faculty(faculty_id) if body.hold else principals.program(faculty_id))
     transaction_id = valid_name("id", parameters.id)
     if not body.classrooms and not body.labs:
@@ -109,7 +105,7 @@ async def answer_hold(call: Call, parameters: RequestPath, body: HoldAnswer) -> 
 
     Needs `faculty:F`. The first answer counts; later ones return its result.
     """
-    faculty_id, transaction_id = _faculty(call.api, parameters), composed(parameters.id)
+    faculty_id, transaction_id = path_faculty(call.api, parameters), composed(parameters.id)
     call.require(principals.faculty(faculty_id))
     record = partial(call.record, "answered a proposal", transaction=transaction_id, accept=body.accept)
     res = definite(await call.api.commands.decide(faculty_id, Answer(transaction_id, faculty_id, body.accept), record))
@@ -117,27 +113,7 @@ async def answer_hold(call: Call, parameters: RequestPath, body: HoldAnswer) -> 
     return await _result(call.api, faculty_id, res)
 
 
-async def release_rooms(call: Call, parameters: ReleaseParameters) -> RequestResult:
-    """Release the rooms of an accepted request.
-
-    Needs an operator or `faculty:F`.
-    """
-    faculty_id, transaction_id = _faculty(call.api, parameters), composed(parameters.id)
-    faculty = principals.faculty(faculty_id)
-    principal = faculty if call.person.may_be(faculty) else operator_of(call.person) or faculty
-    call.require(principal)
-    if parameters.reason is None and principal != faculty:
-        raise bad_field("reason", "an operator must give a reason")
-    reason = "" if parameters.reason is None else valid_name("reason", parameters.reason)
-    record = partial(call.record, "released rooms", transaction=transaction_id, reason=reason)
-    res = definite(
-        await call.api.commands.settle(principal, ReleaseRequest(transaction_id, faculty_id, reason), record)
-    )
-    assert isinstance(res, Res), "a release is answered with a result"
-    return await _result(call.api, faculty_id, res)
-
-
-def _faculty(api: ApiContext, parameters: RequestPath) -> int:
+def path_faculty(api: ApiContext, parameters: RequestPath) -> int:
     if parameters.f not in api.config.faculty_names():
         raise not_found("faculty", parameters.f)
     return parameters.f

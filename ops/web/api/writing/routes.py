@@ -6,7 +6,8 @@ from typing import Final
 
 from ops.web.api.endpoints import Endpoint
 from ops.web.api.writing.corrections import correct_term
-from ops.web.api.writing.requests import answer_hold, release_rooms, request_rooms
+from ops.web.api.writing.releases import release_rooms
+from ops.web.api.writing.requests import answer_hold, request_rooms
 from ops.web.api.writing.section_import_endpoint import import_sections
 
 _ERRORS: Final = (403, 404, 409)

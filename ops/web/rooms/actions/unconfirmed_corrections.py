@@ -13,17 +13,21 @@ from starlette.responses import RedirectResponse, Response
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import Res
-from ops.rooms.services.correction_effects import AffectedSections, as_previewed
-from ops.rooms.services.corrections import ConcurrentChange, SectionKey, conflicts
+from ops.rooms.services.correction_effects import as_previewed
+from ops.rooms.services.corrections import ConcurrentChange, SectionKey, conflicts, sections_in
+from ops.rooms.services.term_dates import calendar_of
+from ops.terminal.time_zone import today
 from ops.text.corrections import state_in_words
 from ops.web.rooms.actions.commands import CHANGED, too_large
 from ops.web.rooms.actions.dry_runs import dry_run_in_child
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.server import texts_in
-from projections.rooms.commands import UNAVAILABLE, CorrectPlacements, Result
+from projections.rooms.commands import UNAVAILABLE, CorrectPlacements
 from projections.rooms.domain.catalog import Room
-from projections.rooms.planning.correction_preview import PreviewedSection
+from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.queries.placements import PlacedSection
 
 PATH: Final = "/aulas/corregir"
 
@@ -50,16 +54,19 @@ class PendingCorrection:
     - `seq`: the event whose state the preview showed
     - `is_sent`: whether an attempt with an unknown outcome may have been applied
     - `result_seq`: None until the servers accept it; then its event, or 0 if nothing had to change
+    - `ignored_today`: whether an older server applied it to past meetings too
     """
 
     origin: CorrectionOrigin
     command: CorrectPlacements
     seq: int
-    affected: AffectedSections
-    sections: Sequence[PreviewedSection]
+    calendar: TermCalendar | None
+    before: Mapping[SectionKey, PlacedSection]
+    sections: Sequence[BookingEffect]
     alternatives: Mapping[SectionKey, Sequence[Room]]
     is_sent: bool = False
     result_seq: int | None = None
+    ignored_today: bool = False
 
 
 class CorrectionPreviews:
@@ -74,15 +81,24 @@ class CorrectionPreviews:
         """Dry-run a correction. Return the redirect to its preview, or the refusal that it would get."""
         if refusal := too_large(command):
             return refusal
-        seq, affected = self._history.seq, AffectedSections.of(self._history, command)
-        result = await run_in_threadpool(dry_run_in_child, self._config, command, seq)
-        if result is not None and isinstance(result.answer, Result):
-            return Res(command.transaction_id, result.answer.status, result.answer.code, result.answer.reason)
-        if result is None or affected is None or isinstance(result.answer, Result):
+        history = self._history
+        seq, calendar = history.seq, calendar_of(history, command.term, {})
+        before = sections_in(history, command) if command.term in history.terms else {}
+        result = await run_in_threadpool(dry_run_in_child, self._config, command, seq, today())
+        if result is None:
             return Res(command.transaction_id, UNAVAILABLE, NO_PREVIEW)
-        sections = affected.after(command, result.answer.changes)
-        exact_command = as_previewed(command, result.answer)
-        key = self.pending.keep(PendingCorrection(origin, exact_command, seq, affected, sections, result.alternatives))
+        if (answer := result.refusal) is not None:
+            return Res(command.transaction_id, answer.status, answer.code, answer.reason)
+        pending = PendingCorrection(
+            origin=origin,
+            command=as_previewed(command, result),
+            seq=seq,
+            calendar=calendar,
+            before=before,
+            sections=result.effects,
+            alternatives=result.alternatives,
+        )
+        key = self.pending.keep(pending)
         return RedirectResponse(f"{PATH}/{key}", 303)
 
     def overtaken(self, url: str, command: CorrectPlacements, seq: int) -> Response | None:

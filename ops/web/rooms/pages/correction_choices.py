@@ -6,13 +6,14 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from ops.rooms.services.corrections import CorrectionBuilder, Occupant
+from ops.rooms.services.corrections import CorrectionBuilder
 from ops.text.placements import with_dates
 from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import CLOSE, MOVE, REOPEN
 from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.periods import ALWAYS, Times, union
+from projections.rooms.domain.periods import ALWAYS, union
+from projections.rooms.queries.placements import Occupant
 from projections.rooms.queries.room_status import FREE, SHARED, TAKEN
 
 
@@ -47,7 +48,7 @@ def room_choices(
         if not closure.when.is_whole
     }
     if action == REOPEN:
-        scope = Times.during(builder.base.at)
+        scope = builder.date_scope.times
         return RoomChoices(
             {closure.room: "" for closure in closures if closure.when.times.overlaps(scope)}, dates, {}, {}
         )

@@ -21,10 +21,14 @@ from es.name_validation import composed, name_fault
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
-from ops.rooms.services.correction_effects import with_alternative
+from ops.rooms.services.correction_effects import applied_effects, with_alternative
+from ops.rooms.services.correction_scope import CorrectionScope
 from ops.rooms.services.corrections import room_search
-from ops.text.corrections import closures_in_words, needs_in_words, rooms_of_section, state_in_words
-from ops.text.dates import dates_in_words
+from ops.rooms.services.server_requests import ignored_day_note
+from ops.terminal.time_zone import today
+from ops.text.corrections import closures_in_words, needs_in_words, rooms_of_section, scope_of, state_in_words
+from ops.text.dates import date_in_words, dates_in_words
+from ops.text.effects import schedule_changes_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import with_dates
 from ops.text.room_ranges import shortened
@@ -48,9 +52,9 @@ from ops.web.sessions import person_of
 from projections.rooms.commands import OVERTAKEN, CorrectPlacements
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.periods import Times
+from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.events import Corrected
-from projections.rooms.planning.correction_preview import PreviewedSection
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.undo import UndoRefused, inverse_of
 
@@ -67,6 +71,7 @@ class AffectedSectionRow(NamedTuple):
     warning: str
     field: str
     alternatives: Sequence[Room]
+    changes: Sequence[str]
 
 
 def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandSender) -> Sequence[BaseRoute]:
@@ -82,11 +87,12 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
 
     async def show(request: Request) -> Response:
         pending, say = pending_of(request), texts_in(request)
-        command, calendar, rows = pending.command, pending.affected.calendar, list(_rows(pending, say))
+        command, calendar, rows = pending.command, pending.calendar, list(_rows(pending, say))
         title = say(f"preview.titles.{pending.origin.kind}", subject=pending.origin.subject)
         return page(
             request, "rooms/correction_preview.html", pending=pending, kind=pending.origin.kind,
-            title=with_dates(title, DatedTimes(Times.during(command.at), (), calendar), say),
+            title=with_dates(title, DatedTimes(scope_of(command._replace(since=""), calendar), (), calendar), say),
+            scope_note=_scope_note(command, say),
             closures=list(closures_in_words(command, calendar, say)), unplaced=[row for row in rows if row.lacks],
             placed=[row for row in rows if not row.lacks], moving=sum(bool(row.gets) for row in rows),
             summary=list(_summary(pending, rows, say)), has_effect=_has_effect(pending),
@@ -108,11 +114,13 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
         sessions: UserSessions = request.state.people
         action = f"corrected a term: {pending.origin.kind}"
         note = partial(sessions.note, person, action, term=command.term, subject=pending.origin.subject, reason=reason)
-        pending.is_sent = True
-        answer = await sender.settle(principal(command.actor), correction_request(command), note)
+        pending.is_sent, message = True, correction_request(command)
+        answer = await sender.settle(principal(command.actor), message, note)
         if isinstance(answer, TermChangeReply):
             pending.command, pending.result_seq = command, answer.receipt.seq if answer.receipt else 0
-            pending.sections = pending.affected.after(command, answer.changes)
+            pending.ignored_today = ignored_day_note(message, answer) is not None
+            if pending.result_seq <= follower.chronicle.seq:  # otherwise the preview stays, which was applied exactly
+                pending.sections = applied_effects(follower.chronicle, command, pending.result_seq, today())
             return RedirectResponse(url, 303)
         assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"
         pending.is_sent = answer is None
@@ -155,6 +163,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
         if section is None or section.unplaced is None:
             return _impossible(request, origin, say("preview.lacks_none", section=lifecycle.called))
         base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), say("preview.reasons.find_room"))
+        base = CorrectionScope(today=today()).limit(base, section.calendar)
         return await preview(request, origin, room_search(base, (lifecycle.faculty_id, lifecycle.transaction_id)))
 
     return [
@@ -170,6 +179,14 @@ def _impossible(request: Request, origin: CorrectionOrigin, problem: str, confli
     return page(request, "rooms/no_preview.html", 409, title=title, problem=problem, back=origin.url, conflict=conflict)
 
 
+def _scope_note(command: CorrectPlacements, say: Translations) -> str:
+    if command.at is not None or command.first or command.last:
+        return say("preview.limited")
+    if command.since:
+        return say("correct.from_today", day=date_in_words(parse_date(command.since), say))
+    return say("preview.whole_term")
+
+
 def _field(index: int) -> str:
     return f"aula-{index}"
 
@@ -181,7 +198,7 @@ def _chosen(pending: PendingCorrection, form: FormData) -> CorrectPlacements:
         return command._replace(changes=())
     for index, section in enumerate(pending.sections):
         if room := str(form.get(_field(index), "")):
-            offered = pending.alternatives.get((section.faculty_id, section.transaction_id), ())
+            offered = pending.alternatives.get(section.key, ())
             if section.unplaced is None or all(alternative.id != room for alternative in offered):
                 raise HTTPException(400)
             command = with_alternative(command, section, room)
@@ -189,10 +206,7 @@ def _chosen(pending: PendingCorrection, form: FormData) -> CorrectPlacements:
 
 
 def _has_effect(pending: PendingCorrection) -> bool:
-    command, before = pending.command, pending.affected.sections
-    is_amended = any(
-        section.fit != before[section.faculty_id, section.transaction_id].fit for section in pending.sections
-    )
+    command, is_amended = pending.command, any(not section.is_empty for section in pending.sections)
     has_rooms = command.changes or command.closes or command.reopens or command.closures
     return bool(has_rooms or is_amended or any(pending.alternatives.values()))
 
@@ -207,6 +221,8 @@ def _summary(pending: PendingCorrection, rows: Sequence[AffectedSectionRow], say
     moving = sum(bool(row.gets) and not row.lacks for row in rows)
     if is_done:
         yield say.html("preview.applied")
+    if pending.ignored_today:
+        yield say.html("preview.ignored_today")
     if kind == REOPEN and rows and not is_done:
         yield say.html("preview.may_return", count=len(rows))
     elif moving or not unplaced:
@@ -219,10 +235,10 @@ def _summary(pending: PendingCorrection, rows: Sequence[AffectedSectionRow], say
         yield say.html("preview.not_yet")
 
 
-def _new_rooms(section: PreviewedSection, say: Translations) -> list[str]:
+def _new_rooms(section: BookingEffect, say: Translations) -> list[str]:
     """Return each room that a section gets, with its dates."""
     rooms: dict[str, DatedTimes] = {}
-    for _, to, when in section.moves:
+    for _, to, when in section.room_changes:
         if to is not None:
             rooms[to] = when._replace(stored=when.stored | rooms.get(to, when).stored)
     return [with_dates(room, when, say) for room, when in rooms.items()]
@@ -231,20 +247,18 @@ def _new_rooms(section: PreviewedSection, say: Translations) -> list[str]:
 def _rows(pending: PendingCorrection, say: Translations) -> Iterator[AffectedSectionRow]:
     kind = pending.origin.kind
     for index, section in enumerate(pending.sections):
-        key = section.faculty_id, section.transaction_id
-        before = pending.affected.sections[key]
-        if not (section.moves or section.fit != before.fit or kind in (AMEND, FIND_ROOM)):
-            continue
-        old_rooms = dict.fromkeys(move.room or say("effects.no_room") for move in section.moves)
+        key, before = section.key, pending.before[section.key]
+        old_rooms = dict.fromkeys(move.room or say("effects.no_room") for move in section.room_changes)
         old_text = ", ".join(old_rooms) or rooms_of_section(before, say)
         lacks = "" if section.unplaced is None else dates_in_words(section.unplaced, say)
         if section.unplaced is not None and not lacks:
-            lacks = hours_in_words(section.fit.times, say) or say("reason.all_week")
+            lacks = hours_in_words(section.requirements.times, say) or say("reason.all_week")
         small_rooms = shortened(section.over_capacity)
         yield AffectedSectionRow(
-            before.request, section.name, needs_in_words(section.fit, pending.affected.calendar, say),
-            old_text if section.fit == before.fit else state_in_words(before, say),
+            before.request, section.name, needs_in_words(section.requirements, pending.calendar, say),
+            old_text if section.requirements == before.fit else state_in_words(before, say),
             _new_rooms(section, say), lacks,
             say("effects.too_small", rooms=small_rooms) if small_rooms else "", _field(index),
             () if kind in (REOPEN, UNDO) or pending.result_seq is not None else pending.alternatives.get(key, ()),
+            list(schedule_changes_in_words(section, say)),
         )  # fmt: skip

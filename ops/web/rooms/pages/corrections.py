@@ -19,7 +19,8 @@ from es.name_validation import composed, name_fault
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
-from ops.rooms.services.corrections import CorrectionBuilder, CorrectionScope, InvalidCorrection, Occupant
+from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
+from ops.rooms.services.corrections import CorrectionBuilder
 from ops.rooms.services.displaced_sections import return_changes
 from ops.text.corrections import needs_in_words
 from ops.text.dates import dates_in_words
@@ -31,6 +32,7 @@ from ops.web.rooms.actions.unconfirmed_corrections import PATH, CorrectionOrigin
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.correction_choices import room_choices
+from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD, form_scope, scope_context
 from ops.web.rooms.views.localization import refused_at
 from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder, asked_plan, drawn
 from ops.web.rooms.views.time_input import hours_typed
@@ -38,6 +40,7 @@ from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import OVERTAKEN, CorrectPlacements
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
+from projections.rooms.queries.placements import Occupant
 
 ACTS: Final = MOVE, SWAP, CLOSE, REOPEN
 
@@ -75,7 +78,7 @@ def routes(
         try:
             builder = CorrectionBuilder(history, base, _scope(fields, say))
         except InvalidCorrection as error:
-            builder, problem = CorrectionBuilder(history, base), error.text(say)
+            builder, problem = CorrectionBuilder(history, base, form_scope(fields)), error.text(say)
         leaving = builder.occupants(selected_rooms[:1], meeting_at) if action_name in (MOVE, SWAP) else []
         if not problem:
             try:
@@ -113,6 +116,7 @@ def routes(
             problem=problem,
             conflicts=previews.conflict_rows(request),
             limits={name: fields.get(name, "") for name in LIMITS},
+            **scope_context(fields, builder.calendar, say),
         )
 
     def form_url(room_map: RoomMap, form: FormData, rooms: Sequence[str], reason: str) -> str:
@@ -123,7 +127,7 @@ def routes(
             fields |= {"aula": rooms[0], "destino": str(form.get("elegida", ""))[:500]}
         else:
             fields |= {"elegidas": selections.keep(rooms)}
-        fields |= {name: str(form.get(name, "")).strip()[:500] for name in ("cuando", *LIMITS)}
+        fields |= {name: str(form.get(name, "")).strip()[:500] for name in ("cuando", WHOLE_TERM_FIELD, *LIMITS)}
         fields |= {"quedan": "1"} if action_name == CLOSE and not form.get("mudar") else {}
         return f"{PATH}?{urlencode({name: value for name, value in fields.items() if value})}"
 
@@ -158,7 +162,7 @@ def routes(
             command = _command(builder, form, rooms, say)
         except InvalidCorrection as error:
             # The form finds the problem again and names it, unless the room has got an occupant since.
-            is_stale = error.code == "unused" and seq < history.seq
+            is_stale = error.code in ("unused", "unused_from_today") and seq < history.seq
             return RedirectResponse(f"{url}&rechazo={CHANGED}" if is_stale else url, 303)
         if action_name == CLOSE and not form.get("mudar") and (occupants := builder.occupants(rooms)):
             refusal = {
@@ -207,7 +211,9 @@ def _scope(fields: Mapping[str, object], say: Translations) -> CorrectionScope:
     hours = hours_typed(during, say)
     if hours.problem:
         raise InvalidCorrection("hours", {"problem": hours.problem.removesuffix(".")})
-    return CorrectionScope(_date(first), _date(last), hours.hours)
+    if first and fields.get(WHOLE_TERM_FIELD):
+        raise InvalidCorrection("whole_with_first", {})
+    return form_scope(fields)._replace(first=_date(first), last=_date(last), hours=hours.hours)
 
 
 def _date(text: str) -> date | None:

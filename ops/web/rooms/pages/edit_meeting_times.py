@@ -11,6 +11,7 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.rooms.wire.schema import Res
+from ops.rooms.services.amendments import amendment_command, move_to_date
 from ops.rooms.services.term_dates import calendar_of
 from ops.text.dates import requested_in_words
 from ops.text.meeting_times import hours_in_words
@@ -20,6 +21,7 @@ from ops.web.rooms.actions.commands import speaker_for
 from ops.web.rooms.actions.unconfirmed_corrections import AMEND, CorrectionOrigin, CorrectionPreviews
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.requests import PATH
+from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD, form_scope, scope_context
 from ops.web.rooms.views.localization import refused_at
 from ops.web.rooms.views.time_input import times_typed
 from ops.web.server import page, texts_in
@@ -30,10 +32,13 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.queries.effects import current_booking
 from projections.rooms.queries.requests import RequestLifecycle
 
 ENROLLMENT, TIMES = "inscritos", "cuando"
 """The form's fields. One that is missing or empty keeps its value."""
+
+FIELDS = ENROLLMENT, TIMES, WHOLE_TERM_FIELD
 
 
 def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRoute]:
@@ -59,27 +64,33 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
         return page(
             request, "rooms/hours.html", 400 if errors else 200, story=lifecycle, typed=current | dict(typed),
             errors=errors, has_dates=calendar is not None,
+            **scope_context(typed, calendar, texts_in(request), requirements),
         )  # fmt: skip
 
     async def preview(request: Request, lifecycle: RequestLifecycle, fields: Mapping[str, object]) -> Response:
         """Redirect to the preview, or show the form again if a value is invalid or no room is free at the new times."""
         requirements, say = lifecycle.fit or ANY, texts_in(request)
-        typed = {name: text for name in (ENROLLMENT, TIMES) if (text := str(fields.get(name, "")).strip()[:500])}
+        typed = {name: text for name in FIELDS if (text := str(fields.get(name, "")).strip()[:500])}
         enrollment, times = typed.get(ENROLLMENT, ""), times_typed(typed.get(TIMES, ""), calendar_for(lifecycle), say)
         if enrollment and not (enrollment.isdecimal() and 1 <= int(enrollment) <= SEATS_MAX):
             return render_form(request, lifecycle, typed, inscritos=say("amend.bad_enrollment", most=SEATS_MAX))
         if times.problem:
             return render_form(request, lifecycle, typed, cuando=times.problem)
-        seats = int(enrollment) if enrollment else None
-        hours = times.hours if times.hours not in ((), requirements.hours) else None
-        weeks = times.weeks if times.weeks not in (0, requirements.weeks) else None
-        if seats is None and hours is None and weeks is None:
+        current = current_booking(follower.chronicle, lifecycle.faculty_id, lifecycle.transaction_id)
+        is_rescheduled = times.text not in ("", _editable_times(requirements, calendar_for(lifecycle), say)) and (
+            times.hours != requirements.hours or times.weeks not in (0, requirements.weeks)
+        )
+        if current is None or not (enrollment or is_rescheduled):
             return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
-        reason = say("preview.reasons.times" if hours or weeks else "preview.reasons.enrollment")
-        command = CorrectPlacements(
-            str(uuid4()), lifecycle.term, str(speaker_for(person_of(request), lifecycle)), reason,
-            amendments=(Amendment(lifecycle.faculty_id, lifecycle.transaction_id, seats, hours, weeks),),
-        )  # fmt: skip
+        booking, scope = current[1], form_scope(typed)
+        amendment = Amendment(lifecycle.faculty_id, lifecycle.transaction_id, int(enrollment) if enrollment else None)
+        if is_rescheduled and times.weeks:
+            amendment = move_to_date(booking, amendment, times.hours, times.weeks, scope)
+        elif is_rescheduled:
+            amendment = amendment._replace(hours=times.hours)
+        reason = say("preview.reasons.times" if is_rescheduled else "preview.reasons.enrollment")
+        base = CorrectPlacements(str(uuid4()), lifecycle.term, str(speaker_for(person_of(request), lifecycle)), reason)
+        command = amendment_command(base, booking, amendment, scope)
         url = f"{PATH}/{lifecycle.number}/cambiar"
         result = await previews.preview(CorrectionOrigin(AMEND, lifecycle.called, url), command)
         if isinstance(result, Res) and result.code == NOT_FREE:
@@ -102,12 +113,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
 
 def _editable_times(requirements: Requirements, calendar: TermCalendar | None, say: Translations) -> str:
     """Format a request's times so that the form can parse them: as a date if it meets once, otherwise as weekly."""
-    is_once = (
-        calendar is not None
-        and len(DatedTimes(Times.of(requirements.times), requirements.times, calendar).occurrences()) == 1
-    )
-    return (
-        requested_in_words(requirements.times, calendar, say)
-        if is_once and requirements.weeks
-        else hours_in_words(requirements.hours, say)
-    )
+    occurrences = DatedTimes(Times.of(requirements.times), requirements.times, calendar).occurrences()
+    if len(occurrences) == 1 and requirements.weeks:
+        return requested_in_words(requirements.times, calendar, say)
+    return hours_in_words(requirements.hours, say)

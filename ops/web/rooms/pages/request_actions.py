@@ -14,20 +14,27 @@ from starlette.routing import BaseRoute, Route
 
 from es.name_validation import composed, name_fault
 from nodes.rooms import principals
-from nodes.rooms.clients.operator_client import RegistrarRequest, correction_request
-from nodes.rooms.wire.schema import ReleaseRequest, Res, TermChangeReply
-from ops.text.meeting_times import hours_in_words
+from nodes.rooms.wire.schema import Res, TermChangeReply
+from ops.rooms.services.amendments import release_command
+from ops.rooms.services.correction_scope import CorrectionScope
+from ops.rooms.services.server_requests import request_of
+from ops.text.dates import requested_in_words
+from ops.text.effects import schedule_changes_in_words
+from ops.text.translations import Translations
 from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CommandSender, speaker_for
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.requests import PATH
+from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD, form_scope, scope_context
 from ops.web.rooms.views.localization import refused_at
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
-from projections.rooms.commands import RELEASED, Answer, Change, CorrectPlacements
+from projections.rooms.commands import RELEASED, Answer, CorrectPlacements
+from projections.rooms.domain.effects import Booking, effect_between
 from projections.rooms.history.store import CONFIRMED
+from projections.rooms.queries.effects import current_booking
 from projections.rooms.queries.requests import RequestLifecycle
 
 
@@ -42,6 +49,11 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
             raise HTTPException(404, texts_in(request)("request.none_such", number=number))
         return lifecycle
 
+    def booking_of(lifecycle: RequestLifecycle) -> Booking:
+        current = current_booking(follower.chronicle, lifecycle.faculty_id, lifecycle.transaction_id)
+        assert current is not None, "the request is confirmed"
+        return current[1]
+
     async def form(request: Request) -> Response:
         lifecycle, fields = requested_lifecycle(request), request.query_params
         if lifecycle.result != CONFIRMED:
@@ -51,6 +63,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
             if "elegidas" in fields
             else fields.getlist("aula") or lifecycle.rooms
         )
+        booking, say = booking_of(lifecycle), texts_in(request)
         return page(
             request,
             "rooms/release.html",
@@ -59,13 +72,15 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
             id=fields.get("id") or str(uuid4()),
             wrong=fields.get("mal"),
             typed=fields.get("motivo", ""),
-            when=hours_in_words(lifecycle.hours, texts_in(request)),
+            when=requested_in_words(booking.requirements.times, booking.calendar, say),
+            effects=_removed_meetings(booking, form_scope(fields), say),
+            **scope_context(fields, booking.calendar, say, booking.requirements),
         )
 
     async def release(request: Request) -> Response:
+        form = await form_of(request)
         lifecycle, person = requested_lifecycle(request), person_of(request)
         principal = speaker_for(person, lifecycle)
-        form = await form_of(request)
         reason, selected_rooms = (
             composed(str(form.get("motivo", "")).strip()),
             {str(room) for room in form.getlist("aula")},
@@ -73,6 +88,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
         if principal is None or person is None:
             raise HTTPException(403)
         fields = {"motivo": reason[:500]} | ({"elegidas": selections.keep(selected_rooms)} if selected_rooms else {})
+        fields |= {WHOLE_TERM_FIELD: "1"} if form.get(WHOLE_TERM_FIELD) else {}
         url = f"{request.url.path}?{urlencode(fields)}"
         if name_fault(reason):
             return RedirectResponse(f"{url}&mal=motivo", 303)
@@ -80,18 +96,13 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
             return RedirectResponse(f"{url}&mal=aula", 303)
         sessions: UserSessions = request.state.people
         note = partial(sessions.note, person, "released rooms", transaction=lifecycle.transaction_id, reason=reason)
-        command: RegistrarRequest = ReleaseRequest(lifecycle.transaction_id, lifecycle.faculty_id, reason)
-        retry_url = url
-        if selected_rooms and selected_rooms != set(
-            lifecycle.rooms
-        ):  # the servers refuse a room that the request has left since
-            releases = tuple(
-                Change(lifecycle.faculty_id, lifecycle.transaction_id, room, "") for room in sorted(selected_rooms)
-            )
-            base = CorrectPlacements(str(form.get("id", "")) or str(uuid4()), lifecycle.term, str(principal), reason)
-            command = correction_request(base._replace(changes=releases))
-            retry_url = f"{url}&id={quote(command.transaction_id)}"
-        answer = await sender.settle(principal, command, note)
+        # The servers refuse a room that the request has left since.
+        rooms = sorted(selected_rooms) if selected_rooms != set(lifecycle.rooms) else []
+        base = CorrectPlacements(str(form.get("id", "")) or str(uuid4()), lifecycle.term, str(principal), reason)
+        key = lifecycle.faculty_id, lifecycle.transaction_id
+        command = release_command(base, key, booking_of(lifecycle), form_scope(form), rooms)
+        retry_url = f"{url}&id={quote(base.transaction_id)}" if rooms else url
+        answer = await sender.settle(principal, request_of(command), note)
         if isinstance(answer, TermChangeReply) or (isinstance(answer, Res) and answer.code == RELEASED):
             return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
         assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"
@@ -120,3 +131,10 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
         Route(path, release, methods=["POST"]),
         Route(PATH + "/{number:int}/respuesta", answer, methods=["POST"]),
     ]
+
+
+def _removed_meetings(booking: Booking, scope: CorrectionScope, say: Translations) -> list[str]:
+    """Describe the meetings that releasing all of a booking's rooms would remove, if it has meeting times."""
+    times = scope.resolve(booking.calendar).for_request(booking.requirements, booking.calendar).times
+    effect = effect_between(booking, booking._replace(released=times))
+    return list(schedule_changes_in_words(effect, say)) if booking.requirements.hours and booking.calendar else []

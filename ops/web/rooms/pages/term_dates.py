@@ -17,22 +17,28 @@ from starlette.routing import BaseRoute, Route
 from es.name_validation import composed
 from nodes.rooms.wire.schema import DatesRequest, Res
 from ops.text.dates import range_in_words
+from ops.text.effects import schedule_changes_in_words
 from ops.text.translations import Translations
 from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CommandSender, operator_of
+from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.localization import in_words
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import SetTermDates
 from projections.rooms.decisions.term_dates import changed_calendar
+from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import InvalidCalendar, InvalidDates
+from projections.rooms.events import TermDated
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.effects import effects_of_event
 
 PATH: Final = "/periodos/fechas"
 
 
-def routes(map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[BaseRoute]:
     """Return the routes of the page that edits a term's dates."""
 
     def term_in(request: Request) -> str:
@@ -50,9 +56,14 @@ def routes(map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[BaseR
             (term_break, range_in_words(term_break.first, term_break.last, say))
             for term_break in (calendar.breaks if calendar else ())
         ]
+        effects = [
+            (effect.name, list(schedule_changes_in_words(effect, say)))
+            for effect in _saved_effects(follower.chronicle, request.query_params.get("evento", ""))
+        ]
         return page(
             request, "rooms/term_dates.html", 200 if error is None else 400, term=term, calendar=calendar,
             breaks=breaks, error=error, typed=typed or {}, is_saved="hecho" in request.query_params and not error,
+            effects=effects,
         )  # fmt: skip
 
     async def save(request: Request) -> Response:
@@ -71,9 +82,17 @@ def routes(map_builder: RoomMapBuilder, sender: CommandSender) -> Sequence[BaseR
         if isinstance(answer, Res):
             refusal = in_words(answer.reason, say) or say.table("refused").get(answer.code or "")
             return await show(request, refusal or say("refused.other", code=answer.code or answer.status), form)
-        return RedirectResponse(f"{PATH}?{urlencode({'periodo': term, 'hecho': 1})}", 303)
+        event = {"evento": answer.receipt.seq} if answer.receipt else {}
+        return RedirectResponse(f"{PATH}?{urlencode({'periodo': term, **event, 'hecho': 1})}", 303)
 
     return [Route(PATH, show), Route(PATH, save, methods=["POST"])]
+
+
+def _saved_effects(history: RequestHistory, seq_text: str) -> list[BookingEffect]:
+    """Return the effects of the event that the URL names, if it changed a term's dates."""
+    seq = int(seq_text) if seq_text.isdecimal() and len(seq_text) <= len(str(history.seq)) else 0
+    note = history.note(seq) if 0 < seq <= history.seq else None
+    return effects_of_event(history, seq) if note is not None and note.type == TermDated.__name__ else []
 
 
 def _requested_change(term: str, form: FormData) -> DatesRequest:

@@ -97,6 +97,14 @@ def _translate(code: str, values: ReasonValues, say: Translations) -> str:
                 return say("details.no_other_then", program=program, room=room, when=when)
         case ReasonCode.ROOM_TAKEN, {"room": room, "program": program}:
             return say("details.not_free", room=room, program=program)
+        case ReasonCode.ROOM_IN_OTHER_TERM, {"room": room, "program": program, "term": term, "date": day}:
+            key = "details.other_term" if program else "details.other_term_closed"
+            return say(key, room=room, program=program, term=term, date=day)
+        case ReasonCode.DATES_DROPPED, {"sections": [_, *_] as names, "dates": [*days]}:
+            bookings = [f"{name} ({day})" for name, day in zip(names, days, strict=False)]
+            return say(
+                "details.dates_dropped", bookings=", ".join([*bookings, "…"] if values.get("more") else bookings)
+            )
         case ReasonCode.ROOM_MUST_STAY, {"room": room, "program": program}:
             return say("details.must_stay", room=room, program=program)
         case ReasonCode.UNKNOWN_LABEL, {"label": label, "labels": [*labels]}:

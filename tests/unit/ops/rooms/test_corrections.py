@@ -8,10 +8,12 @@ from datetime import date, timedelta
 import pytest
 
 from es.replication.fold import Fold
-from ops.rooms.services.correction_effects import AffectedSections, as_previewed, dry_run, with_alternative
-from ops.rooms.services.corrections import CorrectionBuilder, CorrectionScope, InvalidCorrection, conflicts, room_search
+from ops.rooms.services.correction_effects import applied_effects, as_previewed, dry_run, with_alternative
+from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
+from ops.rooms.services.corrections import CorrectionBuilder, conflicts, room_search
 from ops.rooms.services.displaced_sections import return_changes
-from ops.text.corrections import effects_in_words, state_in_words
+from ops.text.corrections import state_in_words
+from ops.text.effects import effects_in_words
 from ops.text.translations import texts_of
 from projections.rooms.commands import NOT_FREE, Amendment, TermChangeResult
 from projections.rooms.domain.meeting_times import hours_of
@@ -25,20 +27,19 @@ def term(campus, scope=CorrectionScope()):  # noqa: B008
     return CorrectionBuilder(campus.history, campus.command(), scope)
 
 
-def tried(campus, command):
+def tried(campus, command, today=None):
     state = Fold([campus.machine])
     for batch in campus.batches:
         state.apply(batch)
-    return dry_run(state, command)
+    return dry_run(state, command, today)
 
 
 def done(campus, command):
     """Apply a correction, and return the lines that describe it."""
-    affected = AffectedSections.of(campus.history, command)
     answer = campus.do(command)
     assert isinstance(answer, TermChangeResult), answer
-    sections = affected.after(command, answer.changes)
-    return [f"{one.name}: {text}" for one in sections for text in effects_in_words(one, EN)]
+    effects = applied_effects(campus.history, command, campus.batches[-1].last_seq)
+    return [f"{effect.name}: {text}" for effect in effects for text in effects_in_words(effect, EN)]
 
 
 def meetings(campus):
@@ -82,7 +83,8 @@ def test_when_selects_by_the_meetings_in_that_room_and_moves_them_all():
 
 
 @pytest.mark.parametrize(("scope", "message"), [
-    (CorrectionScope(october(12)), "enter both the first and the last date, or neither"),
+    (CorrectionScope(None, october(12), today=october(13)), "the end date, 2026-10-12, is over"),
+    (CorrectionScope(date(2027, 10, 12)), "2027-10-12 is not within the term, 2026-08-31 to 2026-12-18"),
     (CorrectionScope(october(23), october(12)), "the end date, 2026-10-12, is before the start date, 2026-10-23"),
     (CorrectionScope(october(12), date(2027, 1, 5)),
      "2027-01-05 is not within the term, 2026-08-31 to 2026-12-18; did you mean"),
@@ -133,12 +135,11 @@ def test_previews_are_applied_exactly_and_reopening_restores_every_meeting(seed)
     by_hour = CorrectionScope(hours=hours_of(["MO 08:30-09:30"]))
     scope = chance.choice((CorrectionScope(), by_date, by_hour))
     close = term(campus, scope).close(rooms, move=True)._replace(allow_unplaced=True)
-    answer, affected = tried(campus, close).answer, AffectedSections.of(campus.history, close)
-    done(campus, as_previewed(close, answer))
+    preview = tried(campus, close)
+    done(campus, as_previewed(close, preview))
     shown = {
-        (one.day, one.start, section.name, move.to or "")
-        for section in affected.after(close, answer.changes)
-        for move in section.moves for one in move.when.occurrences()
+        (occurrence.day, occurrence.start, effect.name, move.to or "")
+        for effect in preview.effects for move in effect.moved for occurrence in move.when.occurrences()
     }  # fmt: skip
     assert shown == set(meetings(campus)) - set(original)
     reopened(campus, rooms)
@@ -151,10 +152,10 @@ def test_a_smaller_room_can_be_chosen_in_the_preview_or_later():
     before = meetings(campus)
     close = term(campus, TWO_WEEKS).close(["A-1"], move=True)._replace(allow_unplaced=True)
     for command in (close, room_search(campus.command(), (1, "Algebra"))):
-        answer, alternatives = tried(campus, command)
-        [section] = AffectedSections.of(campus.history, command).after(command, answer.changes)
+        preview = tried(campus, command)
+        [section], alternatives = preview.effects, preview.alternatives
         assert [room.id for room in alternatives[1, "Algebra"]] == ["A-2"]
-        assert done(campus, with_alternative(as_previewed(command, answer), section, "A-2"))[1:] == [
+        assert done(campus, with_alternative(as_previewed(command, preview), section, "A-2"))[1:] == [
             "Algebra: over capacity in A-2"
         ]
         assert campus.days_in("Algebra", "A-2") == [october(12), october(14), october(19), october(21)]
@@ -168,10 +169,14 @@ def test_a_previewed_amendment_gets_the_room_shown_or_changes_nothing():
     campus = Campus(30, 70, 80)
     campus.book("Algebra", *MO_WE)
     command = campus.command(amendments=(Amendment(1, "Algebra", 62, hours_of(["TU 08:00-10:00"])),))
-    exact = as_previewed(command, tried(campus, command).answer)
+    exact = as_previewed(command, tried(campus, command))
     assert campus.book("Biology", "TU 08:00-10:00", seats=65) == ("A-2",)
     assert campus.do(exact).code == NOT_FREE
-    assert done(campus, as_previewed(command, tried(campus, command).answer)) == ["Algebra: A-3 instead of A-1"]
+    assert done(campus, as_previewed(command, tried(campus, command))) == [
+        "Algebra: enrollment changed from 30 to 62",
+        "Algebra: no longer meets Mon Wed 8:00–10:00, August 31 to December 16 (31 meetings), in A-1",
+        "Algebra: now meets Tue 8:00–10:00, September 1 to December 15 (16 meetings), in A-3",
+    ]
 
 
 def test_a_conflict_has_both_states():

@@ -30,7 +30,8 @@ from nodes.transport.encoding import Encoding
 from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import free_base_port
 from ops.rooms import operator_requests as asking
-from ops.rooms import release_and_close as registrar
+from ops.rooms import release as release_module
+from ops.rooms import term_close
 from ops.rooms.services import server_requests
 from ops.text.room_ranges import shortened
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
@@ -174,9 +175,9 @@ def test_what_stands_is_found_however_its_name_is_typed(tmp_path: Path) -> None:
 
 def test_what_is_typed_decomposed_is_asked_for_composed() -> None:
     typed = ["matri\u0301cula", "--faculty", "1", "--reason", "gotera en Biologi\u0301a"]
-    given = registrar.release.make_context("release", typed).params
+    given = release_module.release.make_context("release", typed).params
     assert (given["transaction"], given["reason"]) == ("matr\u00edcula", "gotera en Biolog\u00eda")
-    assert registrar.close.make_context("close", ["Oton\u0303o"]).params["name"] == "Oto\u00f1o"
+    assert term_close.close.make_context("close", ["Oton\u0303o"]).params["name"] == "Oto\u00f1o"
 
 
 def test_where_there_is_no_log_that_is_said(own: Path) -> None:
@@ -269,7 +270,7 @@ def test_a_key_that_is_not_let_in_says_where_to_look() -> None:
 
 def test_without_an_answer_the_command_to_repeat_is_printed() -> None:
     request = ReleaseRequest("t3", 1, "it's over")
-    again = registrar._retry_command(request, "--dir d", asking.OPERATOR)
+    again = release_module._retry_command(request, "--dir d", asking.OPERATOR)
     assert again == """aulario release t3 --faculty 1 --reason 'it'"'"'s over' --dir d"""
     unknown = Res("t3", "UNKNOWN", None, "no server that leads answered operator:local")
     told = TOLD._replace(again=again)

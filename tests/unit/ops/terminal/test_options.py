@@ -10,8 +10,8 @@ import pytest
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import CloseRequest, ProgramRequest, ReleaseRequest
 from ops.rooms import operator_requests as asking
-from ops.rooms import release_and_close as registrar
-from ops.rooms import request
+from ops.rooms import release as release_module
+from ops.rooms import request, term_close
 from ops.terminal.options import where_of
 
 TEXTS = ["plain", "two words", "it's", "--help", "-x", "-", "--", "--x=y"]
@@ -39,19 +39,19 @@ def test_a_request_asks_again_for_the_same(text: str) -> None:
 
 @pytest.mark.parametrize("text", TEXTS)
 def test_a_release_asks_again_for_the_same(text: str) -> None:
-    again = registrar._retry_command(ReleaseRequest(text, 7, text), where_of(Path("d"), Path(text)), OPERATOR)
-    params = registrar.release.make_context("release", words(again, "release")).params
+    again = release_module._retry_command(ReleaseRequest(text, 7, text), where_of(Path("d"), Path(text)), OPERATOR)
+    params = release_module.release.make_context("release", words(again, "release")).params
     assert {
-        "transaction": text, "faculty_id": 7, "reason": text, "config_file": Path(text), "speaker": OPERATOR,
+        "transaction": text, "faculty_id": 7, "reason": text, "config_file": Path(text), "principal": OPERATOR,
     }.items() <= params.items()  # fmt: skip
 
 
 @pytest.mark.parametrize("text", TEXTS)
 def test_a_closing_asks_again_for_the_same(text: str) -> None:
-    again = registrar._retry_command(CloseRequest("t1", text), "--dir d", asking.OPERATOR)
-    assert registrar.close.make_context("close", words(again, "term close")).params["name"] == text
+    again = term_close._retry_command(CloseRequest("t1", text), "--dir d", asking.OPERATOR)
+    assert term_close.close.make_context("close", words(again, "term close")).params["name"] == text
 
 
 def test_what_looks_like_no_option_is_written_as_people_do() -> None:
-    again = registrar._retry_command(ReleaseRequest("t1", 7, "it leaks"), "--dir d", OPERATOR)
+    again = release_module._retry_command(ReleaseRequest("t1", 7, "it leaks"), "--dir d", OPERATOR)
     assert again == "aulario release t1 --faculty 7 --reason 'it leaks' --dir d --as operator:ana"

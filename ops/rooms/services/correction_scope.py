@@ -1,0 +1,86 @@
+"""The dates and hours to which a user limits a change, and the errors in them."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import date
+from typing import Final, NamedTuple
+
+from ops.text.translations import Translations
+from projections.rooms.commands import CorrectPlacements
+from projections.rooms.domain.date_scope import DateScope, date_scope
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.periods import Period, Times
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
+
+
+class InvalidCorrection(Exception):
+    """Raised for input that describes no correction. `code` is a key of the translations in `correction_errors`."""
+
+    def __init__(self, code: str, values: Mapping[str, object], suggestion: date | None = None) -> None:
+        super().__init__(code, values, suggestion)
+        self.code, self.values, self.suggestion = code, values, suggestion
+
+    def text(self, say: Translations) -> str:
+        problem = say(f"correction_errors.{self.code}", **self.values)
+        return say("correction_errors.meant", problem=problem, day=self.suggestion) if self.suggestion else problem
+
+
+class CorrectionScope(NamedTuple):
+    """The dates and weekly hours to which a user limits a change.
+
+    While the term is running, `today` is the default for `first`. It is None if the user chose the whole term.
+    """
+
+    first: date | None = None
+    last: date | None = None
+    hours: Hours = ()
+    today: date | None = None
+
+    def limit(
+        self, command: CorrectPlacements, calendar: TermCalendar | None, *, amends: bool = False
+    ) -> CorrectPlacements:
+        """Return the command limited to this scope. Raises InvalidCorrection."""
+        self.check(command.term, calendar)
+        first, last, hours, _ = self
+        if first and last and calendar and not amends:  # the form that older servers understand too
+            return command._replace(at=calendar.periods(first, last, hours))
+        since, first_text, last_text = self._texts(calendar)
+        return command._replace(at=(Period(hours),) if hours else None, since=since, first=first_text, last=last_text)
+
+    def resolve(self, calendar: TermCalendar | None) -> DateScope:
+        """Return the times to which the servers apply a valid scope."""
+        scope = date_scope(calendar, *self._texts(calendar))
+        return scope._replace(times=scope.times & Times.of(self.hours), is_default=False) if self.hours else scope
+
+    def check(self, term: str, calendar: TermCalendar | None) -> None:
+        """Raise InvalidCorrection unless the dates select some time of the term."""
+        if self.first is None and self.last is None:
+            return
+        if calendar is None:
+            raise InvalidCorrection("undated", {"term": term})
+        default_first = self._default_day(calendar) or calendar.first
+        first, last = self.first or default_first, self.last or calendar.last
+        if self.first is None and calendar.first <= last < first:
+            raise InvalidCorrection("over", {"last": last})
+        try:
+            calendar.times(first, last, self.hours)
+        except InvalidDates as error:
+            outside = [day for day in (first, last) if day not in calendar]
+            if last < first and self.first and self.last:
+                raise InvalidCorrection("reversed", {"first": first, "last": last}, error.suggestion) from None
+            if not outside:
+                raise InvalidCorrection("other_weekday", {}, error.suggestion) from None
+            values = {"day": outside[0], "first": calendar.first, "last": calendar.last}
+            raise InvalidCorrection("outside", values, error.suggestion if first <= last else None) from None
+
+    def _default_day(self, calendar: TermCalendar | None) -> date | None:
+        is_running = self.today is not None and calendar is not None and calendar.has_past(self.today)
+        return self.today if is_running and self.first is None else None
+
+    def _texts(self, calendar: TermCalendar | None) -> tuple[str, str, str]:
+        """Return `since`, `first` and `last` of a command. A default without an effect is left out."""
+        return str(self._default_day(calendar) or ""), str(self.first or ""), str(self.last or "")
+
+
+WHOLE_TERM: Final = CorrectionScope()

@@ -1,0 +1,78 @@
+"""The effects of a change as JSON, in the same form for commands and the HTTP API."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Annotated
+
+import msgspec
+from msgspec import Meta
+
+from ops.text.dates import dates_in_words
+from ops.text.effects import summary_of
+from ops.text.translations import texts_of
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.effects import BookingEffect, Meetings
+from projections.rooms.domain.requirements import dated_span_text
+
+_MeetingList = Annotated[
+    tuple[str, ...], Meta(description="Each meeting, such as `2026-10-14 08:00-10:00`, if the term has dates.")
+]
+
+
+class MovedMeetings(msgspec.Struct, omit_defaults=True):
+    """Meetings that leave `room` and get `to`. Either is null if a room is only gained or only lost."""
+
+    room: str | None
+    to: str | None
+    dates: Annotated[str, Meta(description="The dates in words; empty for all of the section's meetings.")]
+    meetings: _MeetingList = ()
+
+
+class ChangedMeetings(msgspec.Struct, omit_defaults=True):
+    """Meetings that are added or removed. `room` is null if they have none."""
+
+    room: str | None
+    dates: Annotated[str, Meta(description="The dates and times in words.")]
+    meetings: _MeetingList = ()
+
+
+class SectionEffect(msgspec.Struct, omit_defaults=True):
+    """What a change does to one section. A meeting that gets another time is both removed and added."""
+
+    faculty_id: int
+    transaction_id: str
+    name: str
+    moves: list[MovedMeetings]
+    unplaced: Annotated[bool, Meta(description="Whether some meetings lack a room afterwards.")]
+    over_capacity: Annotated[list[str], Meta(description="The rooms that are too small afterwards.")]
+    added: tuple[ChangedMeetings, ...] = ()
+    removed: tuple[ChangedMeetings, ...] = ()
+
+
+def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
+    say = texts_of("en")
+
+    def changed(groups: Iterable[Meetings]) -> tuple[ChangedMeetings, ...]:
+        return tuple(ChangedMeetings(room, summary_of(when, say), _meeting_texts(when)) for room, when in groups)
+
+    return [
+        SectionEffect(
+            faculty_id=effect.faculty_id,
+            transaction_id=effect.transaction_id,
+            name=effect.name,
+            moves=[
+                MovedMeetings(room, to, dates_in_words(when, say), _meeting_texts(when))
+                for room, to, when in effect.room_changes
+            ],
+            unplaced=effect.unplaced is not None,
+            over_capacity=list(effect.over_capacity),
+            added=changed(effect.added),
+            removed=changed(effect.removed),
+        )
+        for effect in effects
+    ]
+
+
+def _meeting_texts(when: DatedTimes) -> tuple[str, ...]:
+    return tuple(dated_span_text((str(day), start, end)) for day, start, end in when.occurrences())

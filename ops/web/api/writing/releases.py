@@ -1,0 +1,85 @@
+"""Release a request's rooms, end its series, or cancel some of its meetings."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Annotated
+from uuid import uuid4
+
+import msgspec
+from msgspec import Meta
+
+from es.name_validation import composed
+from nodes.rooms import principals
+from nodes.rooms.wire.schema import Res, TermChangeReply
+from ops.rooms.services.amendments import needs_calendar, release_command
+from ops.rooms.services.correction_effects import applied_effects
+from ops.rooms.services.correction_scope import InvalidCorrection
+from ops.rooms.services.effect_records import SectionEffect, effect_records
+from ops.rooms.services.server_requests import ignored_day_note, request_of
+from ops.terminal.time_zone import today
+from ops.web.api.endpoints import Name
+from ops.web.api.handler_context import Call
+from ops.web.api.problems import ApiError, bad_field
+from ops.web.api.writing.fields import valid_name
+from ops.web.api.writing.previews import preview
+from ops.web.api.writing.replies import definite, reason_of, receipt_of, wait_until_readable
+from ops.web.api.writing.requests import RequestPath, RequestResult, path_faculty
+from ops.web.api.writing.scope_fields import FirstDay, LastDay, OneDay, WholeTerm, parse_scope, scope_error
+from ops.web.rooms.actions.commands import operator_of
+from projections.rooms.commands import RELEASED, UNKNOWN_TRANSACTION, CorrectPlacements, Release
+from projections.rooms.queries.effects import current_booking
+
+
+class ReleaseParameters(RequestPath):
+    reason: Annotated[Name | None, Meta(description="Required unless the token acts for the faculty.")] = None
+    first: FirstDay = msgspec.field(default=None, name="from")
+    until: LastDay = None
+    on: OneDay = None
+    whole_term: WholeTerm = False
+    dry_run: Annotated[bool, Meta(description="Report the effects without changing anything.")] = False
+
+
+class ReleaseResult(RequestResult, kw_only=True):
+    """`status` remains ACCEPTED if only some meetings were cancelled."""
+
+    sections: Annotated[list[SectionEffect], Meta(description="The meetings that were removed.")]
+
+
+async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseResult:
+    """Release the rooms of an accepted request, or cancel its meetings on some dates.
+
+    Needs an operator or `faculty:F`. In a running term, meetings before today keep their rooms.
+    """
+    api, faculty_id, transaction_id = call.api, path_faculty(call.api, parameters), composed(parameters.id)
+    faculty = principals.faculty(faculty_id)
+    principal = faculty if call.person.may_be(faculty) else operator_of(call.person) or faculty
+    call.require(principal)
+    if parameters.reason is None and principal != faculty:
+        raise bad_field("reason", "an operator must give a reason")
+    reason = "" if parameters.reason is None else valid_name("reason", parameters.reason)
+    scope = parse_scope(parameters.first, parameters.until, parameters.on, parameters.whole_term)
+    term, booking = current_booking(api.history, faculty_id, transaction_id) or ("", None)
+    if booking is None and needs_calendar(scope):
+        raise ApiError(404, "no confirmed allocation with this id is known", code=UNKNOWN_TRANSACTION)
+    base = CorrectPlacements(str(uuid4()), term, str(principal), reason)
+    try:
+        command = release_command(base, (faculty_id, transaction_id), booking, scope)
+    except InvalidCorrection as error:
+        raise scope_error(error, scope, is_one_day=parameters.on is not None) from None
+    if parameters.dry_run:
+        effects, receipt, note = (await preview(api, command)).effects, None, None
+    else:
+        record = partial(call.record, "released rooms", transaction=transaction_id, reason=reason)
+        reply = definite(await api.commands.settle(principal, request := request_of(command), record))
+        assert isinstance(reply, Res | TermChangeReply), "only a CIE is answered with CER"
+        receipt, note = receipt_of(reply.receipt), ignored_day_note(request, reply)
+        await wait_until_readable(api, receipt.seq if receipt else 0)
+        effects = applied_effects(api.history, command, receipt.seq if receipt else 0, today())
+        note = note or (reason_of(reply) if isinstance(reply, Res) else None)
+    sections = effect_records(effects)
+    if isinstance(command, Release):
+        return ReleaseResult(transaction_id, "CANCELED", RELEASED, note, [], receipt, None, sections=sections)
+    assert booking is not None, "meetings are cancelled only in a known booking"
+    rooms = [room.id for room in booking.rooms_during(booking.meetings)]
+    return ReleaseResult(transaction_id, "ACCEPTED", None, note, rooms, receipt, None, sections=sections)

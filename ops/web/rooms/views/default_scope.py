@@ -1,0 +1,32 @@
+"""The default of the forms that change bookings: in a running term, they apply from today."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from ops.rooms.services.correction_scope import CorrectionScope
+from ops.terminal.time_zone import today
+from ops.text.dates import date_in_words
+from ops.text.translations import Translations
+from projections.rooms.domain.requested_dates import has_met
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import TermCalendar
+
+WHOLE_TERM_FIELD: Final = "entero"
+
+
+def form_scope(fields: Mapping[str, object]) -> CorrectionScope:
+    return CorrectionScope(today=None if fields.get(WHOLE_TERM_FIELD) else today())
+
+
+def scope_context(
+    fields: Mapping[str, object], calendar: TermCalendar | None, say: Translations,
+    requirements: Requirements | None = None,
+) -> dict[str, Any]:  # fmt: skip
+    """Return the values of `whole_term.html`, which is empty if the term, or the one booking, has no past."""
+    day = today()
+    has_past = calendar is not None and calendar.has_past(day)
+    if calendar is not None and requirements is not None:
+        has_past = bool(requirements.hours) and has_met(requirements.times, calendar, day)
+    return {"since": date_in_words(day, say) if has_past else "", "is_whole_term": bool(fields.get(WHOLE_TERM_FIELD))}

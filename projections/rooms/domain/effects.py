@@ -1,0 +1,192 @@
+"""The effect of an operation on a booking: the difference between its meetings before and after.
+
+Previews and answers both come from `effect_between`, so they name the same meetings whatever the operation was.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import date
+from typing import NamedTuple
+
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.meeting_times import weeks_in
+from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
+from projections.rooms.domain.placements import Placements, unchanged_meetings, unplaced_times
+from projections.rooms.domain.requested_dates import seats_during
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import TermCalendar
+
+
+class Booking(NamedTuple):
+    """A confirmed request at one point of the log. It no longer meets at the times in `released`."""
+
+    faculty_id: int
+    transaction_id: str
+    program: str
+    requirements: Requirements
+    placements: Placements
+    catalog: Catalog
+    calendar: TermCalendar | None
+    released: Times = NEVER
+
+    def dated(self, times: Times) -> DatedTimes:
+        return DatedTimes(times, self.requirements.times, self.calendar)
+
+    @property
+    def meetings(self) -> Times:
+        """The meetings that take place, with or without a room."""
+        return self.dated(Times.of(self.requirements.times) - self.released).times
+
+    def rooms_during(self, times: Times) -> dict[Room, Times]:
+        """Return the part of `times` at which the booking has each of its rooms."""
+        return {
+            self.catalog.rooms[placement.room]: common_times
+            for placement in self.placements
+            if (common_times := placement.times & times)
+        }
+
+
+class Meetings(NamedTuple):
+    """Some meetings of a booking in one room. `room` is None if they have no room at all."""
+
+    room: str | None
+    when: DatedTimes
+
+
+class RoomChange(NamedTuple):
+    """Meetings that leave `room` and get `to`. Either is None if a room is only gained or only lost."""
+
+    room: str | None
+    to: str | None
+    when: DatedTimes
+
+
+class BookingEffect(NamedTuple):
+    """What an operation does to one booking. A meeting that gets another time is both removed and added.
+
+    `unplaced` and `over_capacity` describe the booking afterwards, without the past meetings that stay as they were.
+    """
+
+    faculty_id: int
+    transaction_id: str
+    names: tuple[str, ...]
+    old_requirements: Requirements
+    requirements: Requirements
+    calendar: TermCalendar | None
+    removed: Sequence[Meetings]
+    added: Sequence[Meetings]
+    moved: Sequence[RoomChange]
+    unplaced: DatedTimes | None
+    over_capacity: Sequence[str]
+
+    @property
+    def key(self) -> tuple[int, str]:
+        return self.faculty_id, self.transaction_id
+
+    @property
+    def name(self) -> str:
+        return " / ".join(self.names)
+
+    @property
+    def is_empty(self) -> bool:
+        return not (self.removed or self.added or self.moved) and self.requirements == self.old_requirements
+
+    @property
+    def room_changes(self) -> list[RoomChange]:
+        """`moved`, and the added meetings that replace removed ones in another room."""
+        old_rooms, new_rooms = ([room for room, _ in meetings if room] for meetings in (self.removed, self.added))
+        vacated_rooms = (room for room in old_rooms if room not in new_rooms)
+        replacements = [
+            RoomChange(next(vacated_rooms, None), room, when)
+            for room, when in self.added
+            if room and old_rooms and room not in old_rooms
+        ]
+        return [*self.moved, *replacements]
+
+
+def effect_between(before: Booking, after: Booking, today: date | None = None) -> BookingEffect:
+    """Compare two states of a booking. `today` decides which of its remaining problems are over."""
+    old_common, common = _common_meetings(before, after)
+    moved = [] if before.calendar != after.calendar else list(_room_changes(before, after, common))
+    added_times = after.meetings - common
+    relevant_times = after.meetings
+    if today is not None and after.calendar is not None and after.calendar.has_past(today):
+        changed_times = union(change.when.stored for change in moved) | added_times
+        relevant_times &= after.calendar.days(today) | changed_times
+    requirements = after.requirements
+    unplaced = unplaced_times(after.placements, requirements.times) & relevant_times
+    return BookingEffect(
+        faculty_id=after.faculty_id,
+        transaction_id=after.transaction_id,
+        names=(f"{after.program} {requirements.group}".rstrip(), *requirements.also),
+        old_requirements=before.requirements,
+        requirements=requirements,
+        calendar=after.calendar,
+        removed=_by_room(before, before.meetings - old_common),
+        added=_by_room(after, added_times),
+        moved=moved,
+        unplaced=after.dated(unplaced) if unplaced else None,
+        over_capacity=[
+            room.id
+            for room, times in after.rooms_during(relevant_times).items()
+            if 0 < room.seats < seats_during(requirements, times, after.calendar)
+        ],
+    )
+
+
+def sort_effects(effects: Sequence[BookingEffect]) -> list[BookingEffect]:
+    """Sort by name, with the bookings that lack a room first."""
+    return sorted(effects, key=lambda effect: (effect.unplaced is None, effect.name, effect.key))
+
+
+def _common_meetings(before: Booking, after: Booking) -> tuple[Times, Times]:
+    """Return the meetings that both states have at the same date and time, in the weeks of each state's calendar."""
+    old_calendar, calendar = before.calendar, after.calendar
+    if old_calendar is None and calendar is not None:
+        # The term gets its first dates. Week numbers become dates, which the operator needs to check.
+        is_tied_to_weeks = bool(weeks_in(after.requirements.times))
+        return before.meetings, NEVER if is_tied_to_weeks else ALWAYS
+    if old_calendar is not None and calendar is not None and old_calendar.week_one != calendar.week_one:
+        common = old_calendar.convert(before.meetings, calendar) & after.meetings
+        return calendar.convert(common, old_calendar), common
+    common = unchanged_meetings(before.requirements.times, after.requirements.times) & before.meetings & after.meetings
+    return common, common
+
+
+def _by_room(booking: Booking, times: Times) -> list[Meetings]:
+    rooms = booking.rooms_during(times)
+    meetings = [Meetings(room.id, booking.dated(room_times)) for room, room_times in rooms.items()]
+    if roomless_times := times - union(rooms.values()):
+        meetings.append(Meetings(None, booking.dated(roomless_times)))
+    return meetings
+
+
+def _room_changes(before: Booking, after: Booking, times: Times) -> Iterator[RoomChange]:
+    """Pair the rooms that meetings leave with those that they get, classrooms with classrooms and labs with labs."""
+    for as_lab in (False, True):
+        old_rooms, new_rooms = (_rooms_for(booking, times, as_lab) for booking in (before, after))
+        arrivals = _subtract(new_rooms, _rooms_for(before, times))
+        for room, departure in _subtract(old_rooms, _rooms_for(after, times)).items():
+            remaining_times = departure
+            for to in list(arrivals):
+                if remaining_times and (paired_times := remaining_times & arrivals[to]):
+                    yield RoomChange(room, to, after.dated(paired_times))
+                    remaining_times -= paired_times
+                    arrivals[to] -= paired_times
+            if remaining_times:
+                yield RoomChange(room, None, after.dated(remaining_times))
+        yield from (RoomChange(None, to, after.dated(arrival)) for to, arrival in arrivals.items() if arrival)
+
+
+def _rooms_for(booking: Booking, times: Times, as_lab: bool | None = None) -> dict[str, Times]:
+    return {
+        booking.catalog.ids[placement.room]: placement.times & times
+        for placement in booking.placements
+        if as_lab in (None, placement.as_lab)
+    }
+
+
+def _subtract(rooms: Mapping[str, Times], excluded: Mapping[str, Times]) -> dict[str, Times]:
+    return {room: rest for room, times in rooms.items() if (rest := times - excluded.get(room, NEVER))}

@@ -1,0 +1,192 @@
+"""Changes in a running term, from what the user asks for to the meetings that the preview and the answer name."""
+
+from __future__ import annotations
+
+from datetime import date
+
+import pytest
+
+from ops.rooms.services.amendments import amendment_command, move_to_date, release_command, series_bounds_command
+from ops.rooms.services.correction_effects import applied_effects, as_previewed
+from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
+from ops.rooms.services.corrections import CorrectionBuilder
+from ops.rooms.services.displaced_sections import return_changes
+from ops.rooms.services.effect_records import effect_records
+from ops.text.effects import effects_in_words
+from ops.text.placements import amendments_in_words
+from ops.web.api.writing.correction_id_reuse import is_same_correction
+from projections.rooms.commands import Amendment, Change, CorrectPlacements, Release, SetTermDates
+from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.queries.effects import current_booking
+from tests.unit.ops.rooms.test_corrections import EN, ES, tried
+from tests.unit.rooms.decisions.test_dates import ANA, FALL, MO_WE, TERM, Campus, october
+
+TODAY = october(13)
+FROM_TODAY = CorrectionScope(today=TODAY)
+ALGEBRA = 1, "Algebra"
+REST_OF_TERM = "Mon Wed 8:00–10:00, October 14 to December 16 (19 meetings), in A-1"
+
+
+@pytest.fixture
+def campus():
+    campus = Campus(40, 70, 80)
+    campus.book("Algebra", *MO_WE)
+    return campus
+
+
+def on(day):
+    return CorrectionScope(day, day, today=TODAY)
+
+
+def booking(campus, name="Algebra"):
+    return current_booking(campus.history, 1, name)[1]
+
+
+def amend(campus, scope=FROM_TODAY, **values):
+    return amendment_command(campus.command(), booking(campus), Amendment(*ALGEBRA, **values), scope)
+
+
+def release(campus, scope, name="Algebra"):
+    return release_command(campus.command(), (1, name), booking(campus, name), scope)
+
+
+def apply(campus, command):
+    """Apply a command, check that its answer equals its preview, and return the phrases that describe it."""
+    preview = tried(campus, command, TODAY)
+    assert preview.refusal is None
+    campus.do(as_previewed(command, preview) if isinstance(command, CorrectPlacements) else command)
+    effects = applied_effects(campus.history, command, campus.batches[-1].last_seq, TODAY)
+    assert effects == preview.effects
+    english, spanish = ([text for effect in effects for text in effects_in_words(effect, say)] for say in (EN, ES))
+    assert len(english) == len(spanish) and not set(english) & set(spanish)
+    return english
+
+
+def test_larger_enrollment_moves_only_meetings_from_today(campus):
+    assert apply(campus, amend(campus, seats=62)) == [
+        "enrollment changed from 30 to 62 from October 13", "A-2 instead of A-1, October 14 to December 16",
+    ]  # fmt: skip
+    assert campus.days_in("Algebra", "A-1")[-1] == october(12)
+
+
+def test_whole_term_moves_past_meetings_too(campus):
+    command = CorrectionBuilder(campus.history, campus.command(), CorrectionScope()).move("A-1", "A-2")
+    assert apply(campus, command) == ["A-2 instead of A-1"]
+
+
+def test_room_used_only_in_the_past_has_nothing_to_move(campus):
+    apply(campus, CorrectionBuilder(campus.history, campus.command(), FROM_TODAY).move("A-1", "A-2"))
+    builder = CorrectionBuilder(campus.history, campus.command(), FROM_TODAY)
+    with pytest.raises(InvalidCorrection, match="unused_from_today"):
+        builder.move("A-1", "A-3")
+    assert apply(campus, builder.close(["A-1"], move=True)) == []
+
+
+def test_release_keeps_past_meetings(campus):
+    command = release(campus, FROM_TODAY)
+    assert isinstance(command, Release)
+    assert apply(campus, command) == [f"no longer meets {REST_OF_TERM}"]
+
+
+def test_release_on_a_date_cancels_one_meeting(campus):
+    before = booking(campus).requirements
+    assert apply(campus, release(campus, on(october(14)))) == ["no longer meets October 14, 8:00–10:00, in A-1"]
+    history_text = list(amendments_in_words(before, booking(campus).requirements, FALL, EN))
+    assert history_text == ["no longer meets October 14, 8:00–10:00"]
+    with pytest.raises(InvalidCorrection) as raised:
+        release(campus, on(october(14)))
+    assert raised.value.text(EN) == "Algebra has no meeting at these times; did you mean 2026-10-19?"
+
+
+def test_release_from_a_later_date_ends_the_series(campus):
+    apply(campus, release(campus, CorrectionScope(october(20), today=TODAY)))
+    assert campus.days_in("Algebra", "A-1")[-1] == october(19)
+    assert apply(campus, SetTermDates("longer", TERM, ANA, last="2026-12-23")) == []
+
+
+def test_cancelling_the_only_meeting_releases_the_booking(campus):
+    campus.book("Exam", "FR 08:00-10:00", weeks=["7"])
+    assert apply(campus, release(campus, on(october(16)), "Exam")) == ["no longer meets October 16, 8:00–10:00, in A-1"]
+    assert current_booking(campus.history, 1, "Exam") is None
+
+
+def test_moved_meeting_is_listed_as_removed_and_added(campus):
+    scope, hours = on(october(14)), hours_of(["FR 10:00-12:00"])
+    amendment = move_to_date(booking(campus), Amendment(*ALGEBRA), hours, weeks_of(["7"]), scope)
+    command = amendment_command(campus.command(), booking(campus), amendment, scope)
+    [record] = effect_records(tried(campus, command).effects)
+    assert [(group.room, group.meetings) for group in (*record.removed, *record.added)] == [
+        ("A-1", ("2026-10-14 08:00-10:00",)), ("A-1", ("2026-10-16 10:00-12:00",)),
+    ]  # fmt: skip
+    assert apply(campus, command)[1] == "now meets October 16, 10:00–12:00, in A-1"
+
+
+def test_new_hours_keep_the_room_of_a_moved_meeting(campus):
+    apply(campus, CorrectionBuilder(campus.history, campus.command(), on(october(19))).move("A-1", "A-3"))
+    phrases = apply(campus, amend(campus, hours=hours_of(["MO 08:00-09:30", "WE 08:00-10:00"])))
+    assert "now meets October 19, 8:00–9:30, in A-3" in phrases
+    assert "now meets Mon 8:00–9:30, October 26 to December 14 (8 meetings), in A-1" in phrases
+
+
+def test_last_day_alone_shortens_and_extends_the_series(campus):
+    def end_on(day):
+        return series_bounds_command(campus.command(), booking(campus), CorrectionScope(last=day, today=TODAY))
+
+    assert apply(campus, end_on(october(13))) == [f"no longer meets {REST_OF_TERM}"]
+    assert apply(campus, end_on(october(14))) == ["now meets October 14, 8:00–10:00, in A-1"]
+
+
+def test_details_are_set_and_removed_without_dates(campus):
+    assert apply(campus, amend(campus, details=(("title", "Rings"),)))[0] == "title is now “Rings”"
+    assert apply(campus, amend(campus, details=(("title", ""),)))[0] == "title was removed"
+    with pytest.raises(InvalidCorrection, match="dated_details"):
+        amend(campus, on(october(14)), details=(("title", "Quiz"),))
+
+
+def test_term_dates_name_the_meetings_that_a_series_gains_and_loses(campus):
+    command = SetTermDates("dates", TERM, ANA, last="2026-12-21", pauses=(("2026-11-23", "2026-11-27", "Recess"),))
+    assert apply(campus, command) == [
+        "no longer meets Mon Wed 8:00–10:00, November 23 to 25 (2 meetings), in A-1",
+        "now meets December 21, 8:00–10:00, in A-1",
+    ]
+
+
+def test_earlier_first_week_adds_only_its_own_meetings(campus):
+    assert apply(campus, SetTermDates("earlier", TERM, ANA, first="2026-08-26")) == [
+        "now meets August 26, 8:00–10:00, in A-1"
+    ]
+
+
+def test_first_dates_name_the_bookings_tied_to_week_numbers(campus):
+    for name, weeks in (("Course", 0), ("Exam", weeks_of(["2"]))):
+        requirements = booking(campus).requirements._replace(hours=hours_of(["TH 09:00-11:00"]), weeks=weeks)
+        campus.reserve(name, 1, 0, fit=requirements, term="spring")
+        campus.accept(name)
+    assert apply(campus, SetTermDates("first", "spring", ANA, "2027-02-15", "2027-04-16")) == [
+        "now meets February 25, 9:00–11:00, in A-2"
+    ]
+
+
+@pytest.mark.parametrize(("seats", "last_day_away"), [(40, october(12)), (62, date(2026, 12, 16))])
+def test_displaced_section_returns_from_today_unless_it_has_outgrown_the_room(campus, seats, last_day_away):
+    apply(campus, CorrectionBuilder(campus.history, campus.command(), CorrectionScope()).close(["A-1"], move=True))
+    apply(campus, amend(campus, seats=seats))
+    apply(campus, release(campus, on(october(21))))
+    builder = CorrectionBuilder(campus.history, campus.command(), FROM_TODAY)
+    apply(campus, builder.reopen(["A-1"])._replace(changes=return_changes(builder, ["A-1"])))
+    assert campus.days_in("Algebra", "A-2")[-1] == last_day_away
+
+
+def test_reused_correction_id_is_recognized_on_a_later_day_but_not_with_another_change(campus):
+    campus.book("Biology", *MO_WE)
+    changes = Change(*ALGEBRA, "A-1", None), Change(1, "Biology", "A-2", None)
+    command = FROM_TODAY.limit(campus.command(changes=changes[:1]), FALL)
+    applied, history = campus.do(command).changes, campus.history
+
+    def is_same(scope, changes):
+        return is_same_correction(history, history.seq, command._replace(changes=changes), scope, applied, moves=False)
+
+    assert is_same(CorrectionScope(today=october(20)), changes[:1])
+    assert not is_same(FROM_TODAY, changes)
+    assert not is_same(CorrectionScope(), changes[:1])
+    assert not is_same(CorrectionScope(october(20), today=TODAY), changes[:1])
