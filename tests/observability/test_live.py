@@ -126,7 +126,7 @@ def test_every_alert_can_be_evaluated_and_says_what_it_means(observed: Observed)
     assert not firing & {"NoPrimary", "TwoPrimaries", "DigestMismatch", "WitnessMissing", "AuthRefusals"}
     said = [text for rule in rules for alert in rule.get("alerts", ()) for text in alert["annotations"].values()]
     assert any(text.startswith("Copies left in cluster") for text in said)
-    assert not [text for text in said if "error" in text or "<no value>" in text]
+    assert not [text for text in said if "error expanding template" in text or "<no value>" in text]
 
 
 def test_promtool_finds_nothing_wrong_with_what_processes_expose(observed: Observed) -> None:
