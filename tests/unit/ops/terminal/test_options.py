@@ -42,7 +42,7 @@ def test_a_release_asks_again_for_the_same(text: str) -> None:
     again = registrar._retry_command(ReleaseRequest(text, 7, text), where_of(Path("d"), Path(text)), OPERATOR)
     params = registrar.release.make_context("release", words(again, "release")).params
     assert {
-        "transaction": text, "faculty_id": 7, "reason": text, "config_file": Path(text), "speaker": OPERATOR,
+        "transaction": text, "faculty_id": 7, "reason": text, "config_file": Path(text), "principal": OPERATOR,
     }.items() <= params.items()  # fmt: skip
 
 
