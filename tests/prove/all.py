@@ -48,6 +48,7 @@ PROOFS: Final = {
     "three_servers": Proof("python -m tests.simulation.three_servers --count", 10_000),
     "installations": Proof("python -m tests.prove.installations --count", 1),
     "acceptance": Proof("python -m tests.prove.acceptance --count", 10),
+    "single_writes": Proof("python -m tests.prove.single_writes --count", 2_000),
 }
 
 
