@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -94,8 +95,8 @@ def check(
         servers = list(_servers_of(data_dirs))
     else:
         directory = (directory or Path("cluster")).absolute()
-        which = f"of {config_file}" if config_file is not None else f"in {directory}"
-        servers, not_here = _servers_here(configuration(directory, config_file), which)
+        cluster_text = f"of {config_file}" if config_file is not None else f"in {directory}"
+        servers, not_here = _servers_here(configuration(directory, config_file), cluster_text)
         data_dirs = tuple(server.data for server in servers)
 
     from_child(place_of(data_dirs), partial(_verify, data_dirs))
@@ -103,9 +104,9 @@ def check(
 
     def checked() -> tuple[dict[str, Any], dict[str, str]]:
         logs, copies = _without_copies(data_dirs, servers)
-        elsewhere = not_here | copies
-        held = held_by_all(logs) if is_cluster and not elsewhere else 0
-        return check_logs(logs, results, tuple(elsewhere), held), elsewhere
+        remote_servers = not_here | copies
+        common_seq = held_by_all(logs) if is_cluster and not remote_servers else 0
+        return check_logs(logs, results, tuple(remote_servers), common_seq), remote_servers
 
     findings, not_here = from_child(place_of(data_dirs), checked)
     outcome, exit_code = ("no rule is broken", OK) if findings["ok"] else ("the logs break the rules", INTEGRITY)
@@ -124,24 +125,32 @@ def _verify(data_dirs: Sequence[Path]) -> None:
     Raise LogDamaged if any is damaged; the message also lists the intact logs, from which the others can be rebuilt.
     Raise PermissionError if none is damaged but one is unreadable.
     """
-    damaged: list[LogDamaged] = []
-    forbidden: list[PermissionError] = []
-    sound: list[str] = []
+    damage_errors: list[LogDamaged] = []
+    permission_errors: list[PermissionError] = []
+    intact_dirs: list[str] = []
     with ThreadPoolExecutor() as pool:  # each thread waits for one verifier process
         checks = {data_dir: pool.submit(verify_in_child, data_dir) for data_dir in data_dirs}
     for data_dir, check in checks.items():
         try:
             check.result()
-            sound.append(str(data_dir))
+            intact_dirs.append(str(data_dir))
         except LogDamaged as error:
-            damaged.append(error)
+            damage_errors.append(error)
         except PermissionError as error:
-            forbidden.append(error)
-    if damaged:
-        unread = [f"{error.filename}: {error.strerror}" for error in forbidden]
-        raise LogDamaged("; ".join([*map(str, damaged), *unread, *([f"intact: {', '.join(sound)}"] if sound else [])]))
-    if forbidden:
-        raise forbidden[0]
+            permission_errors.append(error)
+    if damage_errors:
+        unreadable_messages = [f"{error.filename}: {error.strerror}" for error in permission_errors]
+        raise LogDamaged(
+            "; ".join(
+                [
+                    *map(str, damage_errors),
+                    *unreadable_messages,
+                    *([f"intact: {', '.join(intact_dirs)}"] if intact_dirs else []),
+                ]
+            )
+        )
+    if permission_errors:
+        raise permission_errors[0]
 
 
 def _check_data_dirs(data_dirs: Sequence[Path]) -> None:
@@ -150,21 +159,21 @@ def _check_data_dirs(data_dirs: Sequence[Path]) -> None:
     for parameter, option in (("directory", "--dir"), ("config_file", "--config")):
         if source_of(parameter) is ParameterSource.COMMANDLINE:
             raise click.UsageError(f"give either DATA_DIRS or {option}")
-    seen: dict[Path, Path] = {}
+    first_by_path: dict[Path, Path] = {}
     for data_dir in data_dirs:
-        twin = seen.setdefault(data_dir.resolve(), data_dir)
-        if twin is not data_dir:
-            raise click.UsageError(f"{twin} and {data_dir} are the same directory: name each log only once")
+        first_dir = first_by_path.setdefault(data_dir.resolve(), data_dir)
+        if first_dir is not data_dir:
+            raise click.UsageError(f"{first_dir} and {data_dir} are the same directory: name each log only once")
 
 
-def _servers_here(config: ClusterConfig, which: str) -> tuple[list[ServerConfig], dict[str, str]]:
+def _servers_here(config: ClusterConfig, cluster_text: str) -> tuple[list[ServerConfig], dict[str, str]]:
     """Return the local servers, and a message for each remote server by name. Raise CommandExit if none is local."""
-    here = [server for server in config.servers if is_here(server)]
-    not_here = [f"server-{server.name}" for server in config.servers if server not in here]
-    if not here:
-        where = f"no server of the cluster {which} is on this machine"
-        raise CommandExit(f"{where}: {', '.join(not_here)}", UNREACHABLE)
-    return here, {name: f"{name}: not on this machine" for name in not_here}
+    local_servers = [server for server in config.servers if is_here(server)]
+    remote_names = [f"server-{server.name}" for server in config.servers if server not in local_servers]
+    if not local_servers:
+        message = f"no server of the cluster {cluster_text} is on this machine"
+        raise CommandExit(f"{message}: {', '.join(remote_names)}", UNREACHABLE)
+    return local_servers, {name: f"{name}: not on this machine" for name in remote_names}
 
 
 def _servers_of(data_dirs: Iterable[Path]) -> Iterator[ServerConfig]:
@@ -188,11 +197,11 @@ def _without_copies(
         f"server-{server.name}": f"server {server.name} never ran here: its log is on {host}"
         for server, host in hosts.items()
     }
-    places = {server.data.resolve() for server in hosts}
-    left = tuple(data_dir for data_dir in data_dirs if data_dir.resolve() not in places)
-    if not left:
+    copied_dirs = {server.data.resolve() for server in hosts}
+    remaining_dirs = tuple(data_dir for data_dir in data_dirs if data_dir.resolve() not in copied_dirs)
+    if not remaining_dirs:
         raise CommandExit("; ".join(copies.values()), UNREACHABLE)
-    return left, copies
+    return remaining_dirs, copies
 
 
 def broken_rules(log: LmdbLog, observed: Iterable[Seen] = (), commit_seq: int | None = None) -> list[BrokenRule]:
@@ -200,20 +209,20 @@ def broken_rules(log: LmdbLog, observed: Iterable[Seen] = (), commit_seq: int | 
 
     Events are checked up to `commit_seq`, by default the log's own commit point.
     """
-    others = LogInvariantChecker(), MembershipChecker()
-    broken: list[BrokenRule] = []
+    checkers = LogInvariantChecker(), MembershipChecker()
+    violations: list[BrokenRule] = []
 
     def batches() -> Iterator[Batch]:
         for batch in committed(log, commit_seq=commit_seq):
-            for other in others:
-                broken.extend(other.broken_by(batch))
+            for checker in checkers:
+                violations.extend(checker.broken_by(batch))
             yield batch
 
-    return [*check_rooms(batches(), observed), *broken]
+    return [*check_rooms(batches(), observed), *violations]
 
 
 def check_logs(
-    data_dirs: tuple[Path, ...], results: SavedResults | None = None, not_here: Sequence[str] = (), held: int = 0
+    data_dirs: tuple[Path, ...], results: SavedResults | None = None, not_here: Sequence[str] = (), common_seq: int = 0
 ) -> dict[str, Any]:
     """Check the logs for rule violations, and compare them with each other and with clients' `results`. Return a dict:
 
@@ -224,59 +233,71 @@ def check_logs(
     not_here          the servers with logs on other machines
     receipts          counts and violations of `results`; absent without them
 
-    A receipt beyond the end of every log is a violation, unless a log is on another machine. Events up to `held` count
-    as committed even beyond a log's own commit point (see `held_by_all`). Raise LogError or PermissionError.
+    A receipt beyond the end of every log is a violation, unless a log is on another machine. Events up to `common_seq`
+    count as committed even beyond a log's own commit point (see `held_by_all`). Raise LogError or PermissionError.
     """
     saved = results or SavedResults()
     outcomes = LoggedOutcomes()
-    commit_seqs: dict[Path, int] = {}
-    for path in data_dirs:
-        with opened(path) as log:
-            check_marker(path, log)
-            commit_seqs[path] = max(log.commit_seq(), held)
+    commit_seqs = {path: _end_of(path, common_seq) for path in data_dirs}
     longest = max(data_dirs, key=commit_seqs.__getitem__)
     differ_at = first_difference(data_dirs)
-    broken: dict[Path, list[BrokenRule]] = {}
+    violations: dict[Path, list[BrokenRule]] = {}
     for path in (longest,) if differ_at is None else data_dirs:  # equal logs break the same rules
         with opened(path) as log:
             end = commit_seqs[path]
-            broken[path] = broken_rules(log, [seen for seen in saved.seen if seen.seq <= end], end)
+            violations[path] = broken_rules(log, [result for result in saved.seen if result.seq <= end], end)
             if saved.refusals:
                 outcomes.take(committed(log, commit_seq=end))
-    against_clients = dict.fromkeys(rule for found in broken.values() for rule in found if rule.rule == RECEIPT)
-    logs = [
-        {"data": str(path), "events": end, "violations": _messages(
-            rule for rule in broken.get(path, broken[longest]) if rule.rule != RECEIPT and rule.seq <= end
-        )}
-        for path, end in commit_seqs.items()
-    ]  # fmt: skip
-    later = receipts_beyond(commit_seqs[longest], saved.seen)
-    refusals = outcomes.contradicting(saved.refusals, are_all=not not_here)
-    unmatched = _messages([*saved.broken, *against_clients, *([] if not_here else later), *refusals])
+    logs = [_log_findings(path, end, violations.get(path, violations[longest])) for path, end in commit_seqs.items()]
+    receipts = _receipt_findings(
+        saved, chain(*violations.values()), outcomes, commit_seqs[longest], has_all_logs=not not_here
+    )
     return {
-        "ok": differ_at is None and not unmatched and not any(log["violations"] for log in logs),
+        "ok": differ_at is None and not any(findings["violations"] for findings in (*logs, receipts)),
         "logs_equal": None if len(data_dirs) == 1 else differ_at is None,
         "compared_to_seq": min(commit_seqs.values()),
         "logs": logs,
         "not_here": list(not_here),
         **({} if differ_at is None else {"differ_at_seq": differ_at}),
-        **({} if results is None else {"receipts": results.counts() | {"beyond": len(later), "violations": unmatched}}),
+        **({} if results is None else {"receipts": receipts}),
     }
 
 
-def _messages(broken: Iterable[BrokenRule]) -> list[str]:
-    return [f"seq {seq}: {rule}: {sentence}" for seq, rule, sentence in broken]
+def _end_of(path: Path, common_seq: int) -> int:
+    with opened(path) as log:
+        check_marker(path, log)
+        return max(log.commit_seq(), common_seq)
+
+
+def _log_findings(path: Path, end: int, violations: Iterable[BrokenRule]) -> dict[str, Any]:
+    messages = _messages(violation for violation in violations if violation.rule != RECEIPT and violation.seq <= end)
+    return {"data": str(path), "events": end, "violations": messages}
+
+
+def _receipt_findings(
+    saved: SavedResults, violations: Iterable[BrokenRule], outcomes: LoggedOutcomes, end: int, *, has_all_logs: bool
+) -> dict[str, Any]:
+    """Return the counts of saved results, and the ones that the logs contradict. `end` is the longest log's end."""
+    contradictions = dict.fromkeys(violation for violation in violations if violation.rule == RECEIPT)
+    beyond_end = receipts_beyond(end, saved.seen)
+    refusals = outcomes.contradicting(saved.refusals, are_all=has_all_logs)
+    messages = _messages([*saved.broken, *contradictions, *(beyond_end if has_all_logs else []), *refusals])
+    return saved.counts() | {"beyond": len(beyond_end), "violations": messages}
+
+
+def _messages(violations: Iterable[BrokenRule]) -> list[str]:
+    return [f"seq {seq}: {rule}: {message}" for seq, rule, message in violations]
 
 
 def first_difference(data_dirs: Sequence[Path]) -> int | None:
     """Return the sequence number of the first event, committed in all logs, at which they differ, or None."""
-    differences = [_first_difference(data_dirs[0], other) for other in data_dirs[1:]]
+    differences = [_first_difference(data_dirs[0], other_dir) for other_dir in data_dirs[1:]]
     return min((seq for seq in differences if seq is not None), default=None)
 
 
-def _first_difference(path: Path, other: Path) -> int | None:
+def _first_difference(path: Path, other_path: Path) -> int | None:
     """Find the first differing event by bisection. Hashes are chained, so all hashes after it differ too."""
-    with opened(path) as log, opened(other) as other_log:
+    with opened(path) as log, opened(other_path) as other_log:
 
         def do_differ(seq: int) -> bool:
             return log.stamp_at(seq) != other_log.stamp_at(seq)
@@ -290,8 +311,8 @@ def _first_difference(path: Path, other: Path) -> int | None:
 def _print_findings(findings: dict[str, Any], not_here: Mapping[str, str]) -> None:
     for log in findings["logs"]:
         _print_violations(f"{log['data']}: {count(log['events'], 'event')}", log["violations"])
-    for sentence in not_here.values():
-        click.echo(sentence)
+    for message in not_here.values():
+        click.echo(message)
     if len(findings["logs"]) > 1:
         click.echo(_comparison(findings))
     elif findings["not_here"]:
@@ -306,15 +327,15 @@ def _print_findings(findings: dict[str, Any], not_here: Mapping[str, str]) -> No
 def _receipts_summary(receipts: dict[str, Any]) -> str:
     """Return the summary line with the numbers of results checked and skipped."""
     kinds = {kind: receipts.get(kind, 0) for kind in ("accepted", "refused", "released", "closed", "settled")}
-    shown = ", ".join(f"{number} {kind}" for kind, number in kinds.items() if number)
-    checked = f"{count(sum(kinds.values()), 'receipt')}{f' ({shown})' if shown else ''}"
+    breakdown = ", ".join(f"{number} {kind}" for kind, number in kinds.items() if number)
+    summary = f"{count(sum(kinds.values()), 'receipt')}{f' ({breakdown})' if breakdown else ''}"
     if receipts["without_receipt"]:
-        checked += f" and {count(receipts['without_receipt'], 'refusal')} without one"
-    return f"{checked} checked, {count(receipts['passed_over'], 'other result')} skipped"
+        summary += f" and {count(receipts['without_receipt'], 'refusal')} without one"
+    return f"{summary} checked, {count(receipts['passed_over'], 'other result')} skipped"
 
 
-def _print_violations(about: str, violations: list[str]) -> None:
-    click.echo(f"{about}, {count(len(violations), 'violation') if violations else 'no violations'}")
+def _print_violations(heading: str, violations: list[str]) -> None:
+    click.echo(f"{heading}, {count(len(violations), 'violation') if violations else 'no violations'}")
     for violation in violations[:VIOLATIONS_SHOWN_MAX]:
         click.echo(f"  {violation}")
 

@@ -60,20 +60,26 @@ class CheckpointEvidence:
 
     def genuine(self) -> Mapping[SignedCheckpoint, Sequence[str]]:
         """Return the checkpoints signed by known keys, with their locations, in sequence order."""
-        in_order = sorted(self.held.items(), key=lambda item: item[0].checkpoint.seq)
-        return {signed: where for signed, where in in_order if self.is_genuine(signed)}
+        sorted_items = sorted(self.held.items(), key=lambda item: item[0].checkpoint.seq)
+        return {signed: location for signed, location in sorted_items if self.is_genuine(signed)}
 
     def with_unknown_key(self) -> Mapping[SignedCheckpoint, Sequence[str]]:
         """Return the checkpoints not signed by a known key, with their locations. Forged ones are excluded."""
-        forged = {one.signed for saved in self.against.values() for one in filter(is_forged, saved)}
-        return {one: where for one, where in self.held.items() if one not in forged and not self.is_genuine(one)}
+        forged = {
+            saved_checkpoint.signed for saved in self.against.values() for saved_checkpoint in filter(is_forged, saved)
+        }
+        return {
+            signed: location
+            for signed, location in self.held.items()
+            if signed not in forged and not self.is_genuine(signed)
+        }
 
-    def add(self, signed: Iterable[SignedCheckpoint], where: str) -> None:
-        """Record signed checkpoints, and the location `where` in which they were found."""
-        for one in signed:
-            places = self.held.setdefault(one, [])
-            if where not in places:
-                places.append(where)
+    def add(self, signed: Iterable[SignedCheckpoint], location: str) -> None:
+        """Record signed checkpoints, and the location `location` in which they were found."""
+        for checkpoint in signed:
+            locations = self.held.setdefault(checkpoint, [])
+            if location not in locations:
+                locations.append(location)
 
 
 def evidence(
@@ -85,66 +91,70 @@ def evidence(
     checkpoints stored on its peers. Signatures are checked against `keys` and the allow-list. Raise CommandExit if a
     file in `against` contains no checkpoints.
     """
-    found = CheckpointEvidence()
-    _add_keys(found, data, config, keys)
-    _add_history(found, data)
-    _add_heads(found, data, BESIDE)
-    if config is not None and (own := server_of(data, config)) is not None:
-        others = {f"server {server.name}": server.data for server in config.servers if server != own}
+    collected = CheckpointEvidence()
+    _add_keys(collected, data, config, keys)
+    _add_history(collected, data)
+    _add_heads(collected, data, BESIDE)
+    if config is not None and (own_server := server_of(data, config)) is not None:
+        peer_directories = {f"server {server.name}": server.data for server in config.servers if server != own_server}
         if config.engine is None:
-            others["the witness"] = config.witness.data
-        for name, directory in others.items():
+            peer_directories["the witness"] = config.witness.data
+        for name, directory in peer_directories.items():
             if directory.is_dir():
-                _add_heads(found, directory, f"kept by {name}")
+                _add_heads(collected, directory, f"kept by {name}")
             else:
-                found.notes.append(f"the checkpoints kept by {name} are not on this host")
+                collected.notes.append(f"the checkpoints kept by {name} are not on this host")
     for path in against:
-        found.against[path] = read_saved(path)
-        found.add([saved.signed for saved in found.against[path]], str(path))
-    return found
+        collected.against[path] = read_saved(path)
+        collected.add([saved.signed for saved in collected.against[path]], str(path))
+    return collected
 
 
-def _add_keys(found: CheckpointEvidence, data: Path, config: ClusterConfig | None, keys: Sequence[PublicKeys]) -> None:
+def _add_keys(
+    collected: CheckpointEvidence, data: Path, config: ClusterConfig | None, keys: Sequence[PublicKeys]
+) -> None:
     """Add the public keys for verifying checkpoints. Allow-list problems become notes if the cluster uses keys."""
-    allowed: tuple[PublicKeys, ...] = ()
+    allowed_keys: tuple[PublicKeys, ...] = ()
     if (backup := backup_containing(data)) is not None:
         if not keys:
-            allowed = tuple(map(load_public, sorted(allowed_directory(backup / SIGNERS).glob("*.toml"))))
-        if allowed:
-            found.notes.append("the servers' public keys were taken from the backup itself; --key uses your own copies")
+            allowed_keys = tuple(map(load_public, sorted(allowed_directory(backup / SIGNERS).glob("*.toml"))))
+        if allowed_keys:
+            collected.notes.append(
+                "the servers' public keys were taken from the backup itself; --key uses your own copies"
+            )
     elif config is not None:
         allow_list = AllowList(config.keys)
-        allowed = allow_list.all()
-        found.notes.extend(allow_list.problems if config.security == CURVE else ())
-    for public in (*keys, *allowed):
-        if public.signing is not None:
-            found.keys.setdefault(public.principal.name, []).append(public.signing)
+        allowed_keys = allow_list.all()
+        collected.notes.extend(allow_list.problems if config.security == CURVE else ())
+    for public_keys in (*keys, *allowed_keys):
+        if public_keys.signing is not None:
+            collected.keys.setdefault(public_keys.principal.name, []).append(public_keys.signing)
 
 
-def _add_history(found: CheckpointEvidence, data: Path) -> None:
+def _add_history(collected: CheckpointEvidence, data: Path) -> None:
     """Add the log's own checkpoint file.
 
     An incomplete last record does not count as damage: it may be torn by a power failure, or still being written.
     """
     path = history_path(data)
     try:
-        records = found.history = read(path, HISTORY_BYTES_MAX)
+        records = collected.history = read(path, HISTORY_BYTES_MAX)
     except OSError as error:
-        found.is_history_read = False
-        found.damaged.append(_unreadable(path, error))
+        collected.is_history_read = False
+        collected.damaged.append(_unreadable(path, error))
         return
     if records is None:
         return
-    found.add(records.signed, BESIDE)
+    collected.add(records.signed, BESIDE)
     if records.torn is None:
         return
     if path.stat().st_size - records.torn < RECORD_BYTES_MAX:
-        found.notes.append(f"{path} is torn at byte {records.torn}")
+        collected.notes.append(f"{path} is torn at byte {records.torn}")
     else:
-        found.damaged.append(_no_checkpoints(path, records.torn))
+        collected.damaged.append(_no_checkpoints(path, records.torn))
 
 
-def _add_heads(found: CheckpointEvidence, directory: Path, where: str) -> None:
+def _add_heads(collected: CheckpointEvidence, directory: Path, location: str) -> None:
     """Add each server's newest checkpoints stored in `directory`.
 
     These files are replaced atomically, so an empty one counts as damaged.
@@ -154,19 +164,19 @@ def _add_heads(found: CheckpointEvidence, directory: Path, where: str) -> None:
     except FileNotFoundError:
         return
     except OSError as error:
-        found.damaged.append(_unreadable(directory / HEADS_DIRECTORY, error))
+        collected.damaged.append(_unreadable(directory / HEADS_DIRECTORY, error))
         return
     for path in paths[:NODES_MAX]:
         try:
             records = read(path, HEADS_BYTES_MAX)
         except OSError as error:
-            found.damaged.append(_unreadable(path, error))
+            collected.damaged.append(_unreadable(path, error))
             continue
         if records is None:
             continue
-        found.add(records.signed, where)
+        collected.add(records.signed, location)
         if records.torn is not None or not records.signed:
-            found.damaged.append(_no_checkpoints(path, records.torn))
+            collected.damaged.append(_no_checkpoints(path, records.torn))
 
 
 def _no_checkpoints(path: Path, torn: int | None) -> str:

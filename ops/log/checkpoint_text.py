@@ -51,20 +51,20 @@ def read_saved(path: Path) -> list[SavedCheckpoint]:
         raise CommandExit(f"{path}: {error.strerror}", USAGE) from None
     except UnicodeDecodeError as error:
         raise CommandExit(f"{path}: line {line_of(error)}: not UTF-8", USAGE) from None
-    found = [_parsed(path, number, line) for number, line in enumerate(lines, start=1) if line.strip()]
-    if not found:
+    checkpoints = [_parsed(path, number, line) for number, line in enumerate(lines, start=1) if line.strip()]
+    if not checkpoints:
         raise CommandExit(f"{path} holds no checkpoint", USAGE)
-    return found
+    return checkpoints
 
 
 def _parsed(path: Path, number: int, line: str) -> SavedCheckpoint:
     try:
-        plain = json.loads(line)
-        *fields, signature = (plain[name] for name in _FIELDS)
-        made = Checkpoint(*fields)
-        made = made._replace(hash=bytes.fromhex(made.hash))  # type: ignore[arg-type]
-        signed = decode(encode(SignedCheckpoint(made, bytes.fromhex(signature))))
-        key = plain.get("key")
+        json_object = json.loads(line)
+        *fields, signature = (json_object[name] for name in _FIELDS)
+        checkpoint = Checkpoint(*fields)
+        checkpoint = checkpoint._replace(hash=bytes.fromhex(checkpoint.hash))  # type: ignore[arg-type]
+        signed = decode(encode(SignedCheckpoint(checkpoint, bytes.fromhex(signature))))
+        key = json_object.get("key")
         return SavedCheckpoint(signed, None if key is None else bytes.fromhex(key))
     except (ValueError, TypeError, KeyError, AttributeError, OverflowError, RecursionError, RemoteProtocolError):
         raise CommandExit(f"{path}: line {number}: not a checkpoint from `aulario log checkpoint`", USAGE) from None

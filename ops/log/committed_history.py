@@ -29,9 +29,9 @@ def read_after(cluster: ClusterOptions, seq: int, read: Callable[[RequestHistory
     deadline_s = time.monotonic() + LOG_WAIT_S
     while True:
         try:
-            found = from_longest_log(cluster, RequestHistory(), if_complete, quiet=True)
+            result = from_longest_log(cluster, RequestHistory(), if_complete, quiet=True)
         except (CommandExit, LogError, OSError):
             return None
-        if found is not None or time.monotonic() >= deadline_s:
-            return found[0] if found else None
+        if result is not None or time.monotonic() >= deadline_s:
+            return result[0] if result else None
         time.sleep(POLL_S)

@@ -22,20 +22,20 @@ class LogTailer:
     """Read the committed batches of a growing log, each once and in order.
 
     Reading starts after the batch that ends at `after`. If the log is replaced, reading continues in the new log after
-    the last batch yielded, whose hash proves that both logs share a history. `tell` is called with a message when the
+    the last batch yielded, whose hash proves that both logs share a history. `notify` is called with a message when the
     log disappears or is replaced.
     """
 
     def __init__(
         self,
         data_dir: Path,
-        tell: Callable[[str], None],
+        notify: Callable[[str], None],
         clock: Callable[[], float] = time.monotonic,
         after: LogHead = EMPTY,
     ) -> None:
         """Open the log; `clock` returns seconds. Raise LogError or PermissionError."""
         self._data_dir = data_dir
-        self._notify = tell
+        self._notify = notify
         self._clock = clock
         self._head = after
         self._gone_since_s: float | None = None
@@ -109,15 +109,16 @@ class LogTailer:
             self._on_missing()
             return
         self._log, self._file, self._read = log, file, None
-        found, followed = log.identity, self._identity
-        if (found.cluster_id, found.node) != (followed.cluster_id, followed.node):
+        new_identity, old_identity = log.identity, self._identity
+        if (new_identity.cluster_id, new_identity.node) != (old_identity.cluster_id, old_identity.node):
             raise WrongCluster(
-                f"the log in {self._data_dir} was replaced by that of server {found.node!r} of cluster "
-                f"{found.cluster_id!r}; expected server {followed.node!r} of cluster {followed.cluster_id!r}"
+                f"the log in {self._data_dir} was replaced by that of server {new_identity.node!r} "
+                f"of cluster {new_identity.cluster_id!r}; "
+                f"expected server {old_identity.node!r} of cluster {old_identity.cluster_id!r}"
             )
         commit_seq, seq = log.commit_seq(), self._head.seq
-        behind = f" once it has caught up (now at seq {commit_seq})" if commit_seq < seq else ""
-        self._notify(f"the log in {self._data_dir} was replaced: continuing in the new one after seq {seq}{behind}")
+        lag_note = f" once it has caught up (now at seq {commit_seq})" if commit_seq < seq else ""
+        self._notify(f"the log in {self._data_dir} was replaced: continuing in the new one after seq {seq}{lag_note}")
 
 
 def _file_in(data_dir: Path) -> tuple[tuple[int, int] | None, int]:

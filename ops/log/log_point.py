@@ -88,22 +88,22 @@ class _LogPointType(click.types.StringParamType):
         text = value.strip()
         if re.fullmatch(r"[0-9]{1,20}", text):
             return SequencePoint(int(text))
-        typed = _TIME.fullmatch(text)
-        if typed is None or (typed["offset"] and typed["zone"]):
+        match = _TIME.fullmatch(text)
+        if match is None or (match["offset"] and match["zone"]):
             self.fail(f"{_EXPECTED}, not {value!r}", param, ctx)
-        clock = f"{typed['minutes'] or '00:00':0>5}{typed['seconds'] or ''}{(typed['offset'] or '').upper()}"
+        clock = f"{match['minutes'] or '00:00':0>5}{match['seconds'] or ''}{(match['offset'] or '').upper()}"
         try:
-            time = datetime.fromisoformat(f"{typed['date']}T{clock}")
-            if typed["zone"]:
-                time = time.replace(tzinfo=ZoneInfo(typed["zone"]))
+            time = datetime.fromisoformat(f"{match['date']}T{clock}")
+            if match["zone"]:
+                time = time.replace(tzinfo=ZoneInfo(match["zone"]))
         except ZoneInfoNotFoundError:
-            self.fail(f"unknown time zone {typed['zone']!r}", param, ctx)
+            self.fail(f"unknown time zone {match['zone']!r}", param, ctx)
         except ValueError as error:
             self.fail(f"{value!r} is not a valid time: {error}", param, ctx)
         if not 1970 <= time.year < 9999:
             self.fail(f"the year {time.year} is out of range", param, ctx)
         units = {"fraction": _MICROSECOND, "seconds": timedelta(seconds=1), "minutes": timedelta(minutes=1)}
-        return TimePoint(time, next((length for part, length in units.items() if typed[part]), _DAY))
+        return TimePoint(time, next((length for unit, length in units.items() if match[unit]), _DAY))
 
 
 LOG_POINT: Final = _LogPointType()

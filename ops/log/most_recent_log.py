@@ -51,11 +51,11 @@ class LogSource(NamedTuple):
     def describe(self, seq: int, ts_us: int | None) -> str:
         """Return the line that tells users which log was read, and up to which event."""
         position = "before its first event" if ts_us is None else f"up to {position_text(seq, ts_us)}"
-        place = self.data_dir
+        path = self.data_dir
         if terminal_width(err=True) is not None:
             with suppress(ValueError, OSError):  # the log is outside the working directory
-                place = place.relative_to(Path.cwd())
-        return f"from the log in {place}, {position}{'; ' if self.note else ''}{self.note}"
+                path = path.relative_to(Path.cwd())
+        return f"from the log in {path}, {position}{'; ' if self.note else ''}{self.note}"
 
 
 def position_text(seq: int, ts_us: int) -> str:
@@ -107,21 +107,27 @@ def longest_log(cluster: ClusterOptions) -> Iterator[LogSource]:
         yield LogSource(cluster.data_dir, "a server's log on another machine may go further")
         return
     config = cluster.configuration()
-    here = logs_here(config)
+    local_logs = logs_here(config)
 
     def choose() -> LogSource:
-        ran = logs_that_ran(config, here)
-        if away := ", ".join(server.name for server in config.servers if server.data not in ran):
-            return LogSource(furthest(ran), f"the log of server {away}, which is not here, may go further")
-        return LogSource(furthest(ran), held=held_by_all(ran))
+        used_logs = logs_that_ran(config, local_logs)
+        if remote_servers := ", ".join(server.name for server in config.servers if server.data not in used_logs):
+            return LogSource(
+                furthest(used_logs), f"the log of server {remote_servers}, which is not here, may go further"
+            )
+        return LogSource(furthest(used_logs), held=held_by_all(used_logs))
 
     try:
-        yield from_child(place_of(here), choose)
+        yield from_child(place_of(local_logs), choose)
     except (LogError, PermissionError) as error:
-        others = f": to read another server's log, name its directory ({', '.join(map(str, here))})" if here[1:] else ""
+        hint = (
+            f": to read another server's log, name its directory ({', '.join(map(str, local_logs))})"
+            if local_logs[1:]
+            else ""
+        )
         if isinstance(error, PermissionError):
-            raise PermissionError(error.errno, f"{error.strerror}{others}", error.filename) from None
-        raise type(error)(f"{error}{others}") from None
+            raise PermissionError(error.errno, f"{error.strerror}{hint}", error.filename) from None
+        raise type(error)(f"{error}{hint}") from None
 
 
 def from_longest_log(
@@ -143,8 +149,8 @@ def from_longest_log(
         result = read(projection)
         if not quiet:
             with opened(source.data_dir) as log:
-                last = log.batch_at(projection.seq)
-            echo(source.describe(projection.seq, None if last is None else last.ts_us), err=True)
+                last_batch = log.batch_at(projection.seq)
+            echo(source.describe(projection.seq, None if last_batch is None else last_batch.ts_us), err=True)
         return result
 
     with longest_log(cluster) as source:

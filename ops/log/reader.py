@@ -55,7 +55,7 @@ class LogDirectory(click.Path):
             self.fail(f"there is no log in {path}{f'; name one of its data directories: {servers}' if servers else ''}",
                       param, ctx)  # fmt: skip
         with suppress(ConfigError):  # a log can be read without a configuration
-            show_times_in(beside.time_zone if (beside := config_beside(path)) else None)
+            show_times_in(config.time_zone if (config := config_beside(path)) else None)
         return path
 
 
@@ -77,9 +77,9 @@ def is_standalone_log(directory: Path) -> bool:
 
 def standalone_log(directory: Path, config_file: Path | None) -> Path | None:
     """Return the log's directory if `--dir` or `--config` names a backup or a data directory, otherwise None."""
-    named = directory if config_file is None else config_file.parent
-    is_log = is_standalone_log(named) if config_file is None else is_backup(named)
-    return LOG_DIRECTORY.convert(named, None, None) if is_log else None
+    path = directory if config_file is None else config_file.parent
+    is_log = is_standalone_log(path) if config_file is None else is_backup(path)
+    return LOG_DIRECTORY.convert(path, None, None) if is_log else None
 
 
 def config_beside(data_dir: Path) -> ClusterConfig | None:
@@ -162,12 +162,14 @@ def logs_here(config: ClusterConfig) -> list[Path]:
     return _require_logs([server.data for server in config.servers if (server.data / DATA_FILE).exists()])
 
 
-def logs_that_ran(config: ClusterConfig, here: Sequence[Path]) -> list[Path]:
-    """Return the logs in `here`, except copies made before their server first ran on another machine.
+def logs_that_ran(config: ClusterConfig, local_logs: Sequence[Path]) -> list[Path]:
+    """Return the logs in `local_logs`, except copies made before their server first ran on another machine.
 
     Raise LogError, PermissionError, or CommandExit if none remains.
     """
-    return _require_logs([one.data for one in config.servers if one.data in here and log_elsewhere(one) is None])
+    return _require_logs(
+        [server.data for server in config.servers if server.data in local_logs and log_elsewhere(server) is None]
+    )
 
 
 def _require_logs(logs: list[Path]) -> list[Path]:
@@ -199,9 +201,9 @@ def held_by_all(data_dirs: Sequence[Path]) -> int:
     """
     with ExitStack() as stack:
         logs = [stack.enter_context(opened(path)) for path in data_dirs]
-        held = min(log.commit_seq() for log in logs)
-        for batches in zip(*(log.batches(held + 1) for log in logs), strict=False):
+        common_seq = min(log.commit_seq() for log in logs)
+        for batches in zip(*(log.batches(common_seq + 1) for log in logs), strict=False):
             if len({batch.data for batch in batches}) > 1:
                 break
-            held = batches[0].last_seq
-        return held
+            common_seq = batches[0].last_seq
+        return common_seq

@@ -86,7 +86,7 @@ class SavedResults(NamedTuple):
 
 def read_results(path: Path) -> SavedResults:
     """Read a file of results. Raise click.UsageError with the line number if a line is not a result."""
-    seen: list[Seen] = []
+    observations: list[Seen] = []
     refusals: list[SavedRefusal] = []
     broken: list[BrokenRule] = []
     passed_over = 0
@@ -108,15 +108,15 @@ def read_results(path: Path) -> SavedResults:
                 refusals.append(answer)
                 continue
         except _MissingFacultyId:
-            what = "this result lacks faculty_id: add the id of the faculty that returned it to the line"
-            raise click.UsageError(f"{path}, line {number}: {what}") from None
+            problem = "this result lacks faculty_id: add the id of the faculty that returned it to the line"
+            raise click.UsageError(f"{path}, line {number}: {problem}") from None
         except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
-            what = "not a result of aulario request, release or term close -o json"
-            raise click.UsageError(f"{path}, line {number}: {what}") from None
-        seen.append(answer)
+            problem = "not a result of aulario request, release or term close -o json"
+            raise click.UsageError(f"{path}, line {number}: {problem}") from None
+        observations.append(answer)
         if any(fields.get(count, length) != length for count, length in _lengths(fields).items()):
             broken.append(BrokenRule(answer.seq, RECEIPT, f"{sentence_of(answer)} with wrong room counts"))
-    return SavedResults(seen, refusals, passed_over, broken)
+    return SavedResults(observations, refusals, passed_over, broken)
 
 
 def _without_repetition(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
@@ -129,10 +129,12 @@ def _without_repetition(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
 
 def _answer(fields: Mapping[str, Any]) -> Seen | SavedRefusal:
     """Parse the result on one line. Raise ValueError or KeyError if it is not a result."""
-    known = {name: fields[name] for name in fields if name in _KNOWN}
-    match registrar_answer({"tipo": "RES"} | known | _lengths(fields)):  # wrong counts are reported later
+    known_fields = {name: fields[name] for name in fields if name in _KNOWN}
+    match registrar_answer({"tipo": "RES"} | known_fields | _lengths(fields)):  # wrong counts are reported later
         case TermClosedReply(_, term, classrooms, labs, holds, receipt):
-            return ObservedTermClose(term, receipt.seq, receipt.hash, classrooms, labs, holds, receipt.epoch)
+            return ObservedTermClose(
+                term, receipt.seq, receipt.hash, classrooms=classrooms, labs=labs, holds=holds, epoch=receipt.epoch
+            )
         case TermChangeReply(_, term, Receipt() as receipt, changes):
             return ObservedTermChange(term, receipt.seq, receipt.hash, changes, receipt.epoch)
         case Res() if "faculty_id" not in fields:
@@ -155,13 +157,20 @@ def _result(faculty_id: int, res: Res) -> Seen | SavedRefusal:
     epoch, seq, digest, _ = res.receipt
     if (res.status, res.code) == (ACCEPTED, None):
         return ObservedAllocation(
-            res.transaction_id, faculty_id, seq, digest, res.classrooms, res.labs, res.mobile, epoch
+            res.transaction_id,
+            faculty_id,
+            seq,
+            digest,
+            classrooms=res.classrooms,
+            labs=res.labs,
+            mobile=res.mobile,
+            epoch=epoch,
         )
-    return ObservedResult(res.transaction_id, faculty_id, seq, digest, res.status, res.code, epoch)
+    return ObservedResult(res.transaction_id, faculty_id, seq, digest, status=res.status, code=res.code, epoch=epoch)
 
 
-def _kind(seen: Seen) -> str:
-    match seen:
+def _kind(observation: Seen) -> str:
+    match observation:
         case ObservedTermClose():
             return "closed"
         case ObservedTermChange():
@@ -169,7 +178,7 @@ def _kind(seen: Seen) -> str:
         case ObservedAllocation():
             return "accepted"
         case ObservedResult():
-            return "released" if seen.code == RELEASED else "refused"
+            return "released" if observation.code == RELEASED else "refused"
 
 
 class LoggedOutcomes:
@@ -195,22 +204,25 @@ class LoggedOutcomes:
         A refusal missing from the logs is contradicted if its transaction was confirmed, or if these are all of the
         cluster's logs (`are_all`). An id can be reused after its term closes, so it may be both confirmed and refused.
         """
-        broken = []
+        violations = []
         for (faculty_id, transaction_id), status, event_type in refusals:
-            found = self._events.get((faculty_id, transaction_id), {})
+            outcome_seqs = self._events.get((faculty_id, transaction_id), {})
             claim = f"a client saw transaction {transaction_id} of faculty {faculty_id} {status}"
-            if event_type in found:
+            if event_type in outcome_seqs:
                 continue
-            if _CONFIRMED in found:
-                broken.append(BrokenRule(found[_CONFIRMED], RECEIPT, f"{claim}; it is confirmed"))
+            if _CONFIRMED in outcome_seqs:
+                violations.append(BrokenRule(outcome_seqs[_CONFIRMED], RECEIPT, f"{claim}; it is confirmed"))
             elif are_all:
-                broken.append(BrokenRule(self._last_seq, RECEIPT, f"{claim}; no log records that up to this event"))
-        return broken
+                violations.append(BrokenRule(self._last_seq, RECEIPT, f"{claim}; no log records that up to this event"))
+        return violations
 
 
-def receipts_beyond(commit_seq: int, seen_all: Iterable[Seen]) -> list[BrokenRule]:
+def receipts_beyond(commit_seq: int, observations: Iterable[Seen]) -> list[BrokenRule]:
     """Return a violation for each receipt after `commit_seq`, the commit point of the longest log."""
     return [
-        BrokenRule(seen.seq, RECEIPT, f"{sentence_of(seen)} there; no log is committed beyond seq {commit_seq}")
-        for seen in seen_all if seen.seq > commit_seq
-    ]  # fmt: skip
+        BrokenRule(
+            observation.seq, RECEIPT, f"{sentence_of(observation)} there; no log is committed beyond seq {commit_seq}"
+        )
+        for observation in observations
+        if observation.seq > commit_seq
+    ]

@@ -23,8 +23,8 @@ from nodes.process.parent_death import die_with_parent
 from nodes.rooms.clients.interrupts import only_while_waiting
 from ops.terminal.exit_codes import INTERRUPTED
 
-DEADLY_DAMAGE: Final = (signal.SIGBUS, signal.SIGABRT, signal.SIGSEGV)
-TOLD_TO_END: Final = (signal.SIGINT, signal.SIGTERM)
+CORRUPTION_SIGNALS: Final = (signal.SIGBUS, signal.SIGABRT, signal.SIGSEGV)
+TERMINATION_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM)
 
 _ITEM, _ERROR, _END = range(3)
 _Item = TypeVar("_Item")
@@ -53,25 +53,25 @@ class SubprocessIterator(Generic[_Item]):
     def __init__(self, path: Path, read: Callable[[], Iterator[_Item]], *, afresh: bool = False) -> None:
         context = get_context("spawn") if afresh else get_context("fork")
         self._path = path
-        self._pipe, give = context.Pipe(duplex=False)
-        self._process = context.Process(target=_send, args=(give, os.getpid(), read), daemon=True)
+        self._pipe, sender = context.Pipe(duplex=False)
+        self._process = context.Process(target=_send, args=(sender, os.getpid(), read), daemon=True)
         with only_while_waiting():  # defer interrupts: a child interrupted during startup prints a traceback
             self._process.start()
-            give.close()
+            sender.close()
 
     def __iter__(self) -> Iterator[_Item]:
         return self
 
     def __next__(self) -> _Item:
         try:
-            kind, what = self._pipe.recv()
+            kind, payload = self._pipe.recv()
         except EOFError:
             raise self._exit_error() from None
         if kind == _ERROR:
-            raise what
+            raise payload
         if kind == _END:
             raise StopIteration
-        return what  # type: ignore[no-any-return]
+        return payload  # type: ignore[no-any-return]
 
     def close(self) -> None:
         """Kill the child. Safe to call from any thread."""
@@ -81,10 +81,12 @@ class SubprocessIterator(Generic[_Item]):
     def _exit_error(self) -> LogDamaged | SubprocessKilled:
         self._process.join()
         code = self._process.exitcode or 0
-        if -code in DEADLY_DAMAGE:
-            died = f"the process that read it died of {signal.Signals(-code).name}"
-            return LogDamaged(f"{_name_of(self._path)} is damaged: {died}")
-        return SubprocessKilled(self._path, INTERRUPTED if -code in TOLD_TO_END else code if code >= 0 else 128 - code)
+        if -code in CORRUPTION_SIGNALS:
+            cause = f"the process that read it died of {signal.Signals(-code).name}"
+            return LogDamaged(f"{_name_of(self._path)} is damaged: {cause}")
+        return SubprocessKilled(
+            self._path, INTERRUPTED if -code in TERMINATION_SIGNALS else code if code >= 0 else 128 - code
+        )
 
 
 def all_from_child(path: Path, read: Callable[[], Iterator[_Item]]) -> Iterator[_Item]:
@@ -94,24 +96,24 @@ def all_from_child(path: Path, read: Callable[[], Iterator[_Item]]) -> Iterator[
     click's Exit if the child is terminated externally.
     """
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # ignoring SIGCHLD would discard the child's exit status
-    for number in TOLD_TO_END:
+    for number in TERMINATION_SIGNALS:
         signal.signal(number, signal.default_int_handler)
     child = SubprocessIterator(path, read)
     try:
         yield from child
-    except SubprocessKilled as ended:
-        raise click.exceptions.Exit(ended.exit_code) from None
+    except SubprocessKilled as error:
+        raise click.exceptions.Exit(error.exit_code) from None
     finally:
         child.close()
 
 
 def from_child(path: Path, read: Callable[[], _Result]) -> _Result:
     """Call `read()` in a child process and return its result. Errors are handled as in `all_from_child`."""
-    [found] = all_from_child(path, lambda: iter((read(),)))
-    return found
+    [result] = all_from_child(path, lambda: iter((read(),)))
+    return result
 
 
-def _send(found: Connection[Any, Any], parent: int, read: Callable[[], Iterator[Any]]) -> None:
+def _send(pipe: Connection[Any, Any], parent: int, read: Callable[[], Iterator[Any]]) -> None:
     """Run `read` in the child and send its items to the parent. Ctrl-C is left to the parent."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
@@ -120,13 +122,13 @@ def _send(found: Connection[Any, Any], parent: int, read: Callable[[], Iterator[
     die_with_parent(parent)
     try:
         for item in read():
-            found.send((_ITEM, item))
-        found.send((_END, None))
+            pipe.send((_ITEM, item))
+        pipe.send((_END, None))
     except BrokenPipeError:
         pass  # the parent has stopped reading
     except Exception as error:  # noqa: BLE001 - the parent raises it
         error.add_note("".join(format_exception(error)))
-        found.send((_ERROR, error))
+        pipe.send((_ERROR, error))
 
 
 def _name_of(path: Path) -> str:

@@ -37,7 +37,7 @@ def news_of(data_dir: Path, after: LogHead = EMPTY) -> Iterator[LogUpdate]:
     Errors of `LogTailer` propagate.
     """
     notices: list[str] = []
-    troubles = 0
+    notices_sent = 0
     due_s = time.monotonic()
     with closing(LogTailer(data_dir, notices.append, after=after)) as log:
         while True:
@@ -49,7 +49,7 @@ def news_of(data_dir: Path, after: LogHead = EMPTY) -> Iterator[LogUpdate]:
                 if len(chunk) == PORTION_BATCHES:
                     yield LogUpdate(tuple(chunk), log.commit_seq(), is_all=False)
                     chunk.clear()
-            if time.monotonic() >= due_s or len(notices) != troubles:
-                troubles, due_s = len(notices), time.monotonic() + SILENT_S
+            if time.monotonic() >= due_s or len(notices) != notices_sent:
+                notices_sent, due_s = len(notices), time.monotonic() + SILENT_S
                 yield LogUpdate(tuple(chunk), log.commit_seq(), is_all=True, trouble=notices[-1] if notices else None)
             time.sleep(POLL_S)

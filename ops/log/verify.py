@@ -25,7 +25,7 @@ from ops.log.reader import opened, server_of
 from ops.terminal.output import count
 
 _ONLY_CHAINED = "no signed checkpoint covers this log: only its hash chain was checked, which anyone can recompute"
-Held = Mapping[SignedCheckpoint, Sequence[str]]
+CheckpointLocations = Mapping[SignedCheckpoint, Sequence[str]]
 
 
 @dataclass(slots=True, frozen=True)
@@ -59,40 +59,40 @@ class VerificationResult:
     places: tuple[str, ...]
 
 
-def verified(data: Path, config: ClusterConfig | None, found: CheckpointEvidence) -> VerificationResult:
-    """Verify the log in `data` against the checkpoints in `found` (see `ops.log.checkpoint_evidence`).
+def verified(data: Path, config: ClusterConfig | None, evidence: CheckpointEvidence) -> VerificationResult:
+    """Verify the log in `data` against the checkpoints in `evidence` (see `ops.log.checkpoint_evidence`).
 
     Raise LogDamaged if the hash chain is broken; the message says how far the log is intact.
     """
     report = verify_in_child(data)
-    genuine = found.genuine()
+    genuine = evidence.genuine()
     with opened(data) as log:
         check_marker(data, log)
-        missing, emptied = _history(log, found, genuine)
-        agreed = tuple(_agreeing(log, genuine))
-        own, node, findings = server_of(data, config), log.identity.node, list[str]()
-        if own is not None and own.name != node:
-            findings.append(f"this is the directory of server {own.name}, but the log is of server {node}")
-        findings += [*missing, *_contradictions(log, genuine, agreed)]
-        altered = _altered(log, genuine, agreed)
-        wrong_snapshots = () if own is None or config is None else tuple(_wrong_snapshots(log, data, config))
-        forged = tuple(_forged(found))
-        unproven = [*_foreign_config(log.identity, config), *_unproven(log, found, genuine)]
-        if not findings and (report.events or found.held):
-            unproven += _not_covered(found, genuine, agreed, config)
+        missing_history, empty_history = _history(log, evidence, genuine)
+        matching_seqs = tuple(_matching_seqs(log, genuine))
+        own_server, node, findings = server_of(data, config), log.identity.node, list[str]()
+        if own_server is not None and own_server.name != node:
+            findings.append(f"this is the directory of server {own_server.name}, but the log is of server {node}")
+        findings += [*missing_history, *_contradictions(log, genuine, matching_seqs)]
+        altered = _altered(log, genuine, matching_seqs)
+        wrong_snapshots = () if own_server is None or config is None else tuple(_wrong_snapshots(log, data, config))
+        forged = tuple(_forged(evidence))
+        unproven = [*_foreign_config(log.identity, config), *_unproven(log, evidence, genuine)]
+        if not findings and (report.events or evidence.held):
+            unproven += _not_covered(evidence, genuine, matching_seqs, config)
     return VerificationResult(
-        report,
-        tuple(findings),
-        wrong_snapshots,
-        (*found.damaged, *emptied),
-        tuple(_notes(found, agreed, config)),
-        forged,
-        tuple(unproven),
-        altered,
-        max(agreed, default=0),
-        len(genuine),
-        tuple(sorted({one.checkpoint.node for one in genuine})),
-        tuple(dict.fromkeys(place for places in genuine.values() for place in places)),
+        report=report,
+        findings=tuple(findings),
+        snapshots=wrong_snapshots,
+        damaged=(*evidence.damaged, *empty_history),
+        notes=tuple(_notes(evidence, matching_seqs, config)),
+        forged=forged,
+        unproven=tuple(unproven),
+        altered=altered,
+        signed_seq=max(matching_seqs, default=0),
+        held=len(genuine),
+        by=tuple(sorted({signed.checkpoint.node for signed in genuine})),
+        places=tuple(dict.fromkeys(location for locations in genuine.values() for location in locations)),
     )
 
 
@@ -116,9 +116,9 @@ def _foreign_config(identity: NodeIdentity, config: ClusterConfig | None) -> Ite
         )
 
 
-def _forged(found: CheckpointEvidence) -> Iterator[str]:
+def _forged(evidence: CheckpointEvidence) -> Iterator[str]:
     """Yield a message for each saved checkpoint whose signature does not match the key saved with it."""
-    for path, saved in found.against.items():
+    for path, saved in evidence.against.items():
         for item in filter(is_forged, saved):
             yield (
                 f"the checkpoint at seq {item.signed.checkpoint.seq} in {path} is forged: its signature does not "
@@ -126,81 +126,91 @@ def _forged(found: CheckpointEvidence) -> Iterator[str]:
             )
 
 
-def _unproven(log: EventLog, found: CheckpointEvidence, genuine: Held) -> Iterator[str]:
+def _unproven(log: EventLog, evidence: CheckpointEvidence, genuine: CheckpointLocations) -> Iterator[str]:
     """Yield a message for each checkpoint file supplied by the user that proves nothing about this log.
 
     The reason given is that of the file's newest checkpoint that is not forged.
     """
-    own, head_seq = log.identity, log.head().seq
-    for path, all_saved in found.against.items():
+    identity, head_seq = log.identity, log.head().seq
+    for path, all_saved in evidence.against.items():
         saved = [item for item in all_saved if not is_forged(item)]
         if not saved:
             continue
         newest = max((item.signed for item in saved), key=lambda item: (item in genuine, item.checkpoint.seq))
         checkpoint = newest.checkpoint
-        if newest not in genuine and checkpoint.cluster_id != own.cluster_id:
-            why = f"it is for cluster {checkpoint.cluster_id!r}, but the log is from {own.cluster_id!r}"
+        if newest not in genuine and checkpoint.cluster_id != identity.cluster_id:
+            reason = f"it is for cluster {checkpoint.cluster_id!r}, but the log is from {identity.cluster_id!r}"
         elif newest not in genuine:
-            why = (
+            reason = (
                 f"it is not signed with a known key of server {checkpoint.node}; if the key was rotated, pass the "
                 "old one with --key"
             )
         elif all(item.signed.checkpoint.seq > head_seq for item in saved if item.signed in genuine):
-            why = f"it is for seq {checkpoint.seq}, but the log ends at seq {head_seq}"
+            reason = f"it is for seq {checkpoint.seq}, but the log ends at seq {head_seq}"
         else:
             continue
-        yield f"{path} proves nothing about the log: {why}"
+        yield f"{path} proves nothing about the log: {reason}"
 
 
-def _history(log: EventLog, found: CheckpointEvidence, genuine: Held) -> tuple[list[str], list[str]]:
+def _history(log: EventLog, evidence: CheckpointEvidence, genuine: CheckpointLocations) -> tuple[list[str], list[str]]:
     """Check for a lost checkpoint file: the server has no checkpoints, but other nodes still store some it signed.
 
     Return two lists of messages: signs of tampering, and damage. A missing file suggests tampering, because the file is
     created once and never removed. An empty file is only damage, because a power failure can lose unflushed data.
     """
-    own = (log.identity.node, log.identity.incarnation)
-    kept = [one for one in genuine if (one.checkpoint.node, one.checkpoint.incarnation) == own]
-    if not kept or not found.is_history_read or (found.history is not None and found.history.signed):
+    incarnation = (log.identity.node, log.identity.incarnation)
+    own_checkpoints = [
+        signed for signed in genuine if (signed.checkpoint.node, signed.checkpoint.incarnation) == incarnation
+    ]
+    if (
+        not own_checkpoints
+        or not evidence.is_history_read
+        or (evidence.history is not None and evidence.history.signed)
+    ):
         return [], []
-    signed = f"though it had signed up to seq {kept[-1].checkpoint.seq} ({_places(genuine, kept[-1])})"
-    if found.history is None:
-        return [f"the server's own checkpoints are missing, {signed}"], []
-    return [], [f"the server's own checkpoint file is empty, {signed}"]
+    signed_text = (
+        f"though it had signed up to seq {own_checkpoints[-1].checkpoint.seq} ({_places(genuine, own_checkpoints[-1])})"
+    )
+    if evidence.history is None:
+        return [f"the server's own checkpoints are missing, {signed_text}"], []
+    return [], [f"the server's own checkpoint file is empty, {signed_text}"]
 
 
-def _contradictions(log: EventLog, genuine: Held, agreed: Sequence[int]) -> Iterator[str]:
+def _contradictions(log: EventLog, genuine: CheckpointLocations, matching_seqs: Sequence[int]) -> Iterator[str]:
     """Yield messages for the first checkpoint that the log contradicts and for the one furthest beyond its end.
 
-    `agreed` holds the sequence numbers of the checkpoints that match the log.
+    `matching_seqs` holds the sequence numbers of the checkpoints that match the log.
     """
-    own, head_seq = log.identity, log.head().seq
-    differs, beyond = "", ""
+    identity, head_seq = log.identity, log.head().seq
+    mismatch_message, truncation_message = "", ""
     for signed in genuine:
-        what = _missing(log, signed.checkpoint) or contradiction(log, signed.checkpoint)
-        if what is None:
+        problem = _missing(log, signed.checkpoint) or contradiction(log, signed.checkpoint)
+        if problem is None:
             continue
-        message = f"{what} ({_places(genuine, signed)})"
+        message = f"{problem} ({_places(genuine, signed)})"
         if signed.checkpoint.seq > head_seq:
-            beyond = message
-        elif signed.checkpoint.cluster_id != own.cluster_id:
-            differs = differs or message
+            truncation_message = message
+        elif signed.checkpoint.cluster_id != identity.cluster_id:
+            mismatch_message = mismatch_message or message
         else:
-            differs = differs or f"{message}; {_describe_divergence(agreed, signed.checkpoint.seq)}"
-    yield from filter(None, (differs, beyond))
+            mismatch_message = (
+                mismatch_message or f"{message}; {_describe_divergence(matching_seqs, signed.checkpoint.seq)}"
+            )
+    yield from filter(None, (mismatch_message, truncation_message))
 
 
-def _altered(log: EventLog, genuine: Held, agreed: Sequence[int]) -> tuple[int, int] | None:
+def _altered(log: EventLog, genuine: CheckpointLocations, matching_seqs: Sequence[int]) -> tuple[int, int] | None:
     """Return the range of events in which the log first differs from its checkpoints, or None."""
-    sound_seq, head_seq = max(agreed, default=0), log.head().seq
+    intact_seq, head_seq = max(matching_seqs, default=0), log.head().seq
     for signed in genuine:
-        if sound_seq < signed.checkpoint.seq <= head_seq and contradiction(log, signed.checkpoint) is not None:
-            return sound_seq + 1, signed.checkpoint.seq
+        if intact_seq < signed.checkpoint.seq <= head_seq and contradiction(log, signed.checkpoint) is not None:
+            return intact_seq + 1, signed.checkpoint.seq
     return None
 
 
-def _describe_divergence(agreed: Sequence[int], seq: int) -> str:
+def _describe_divergence(matching_seqs: Sequence[int], seq: int) -> str:
     """Describe where the log diverges from the checkpoint at `seq`. A matching checkpoint covers all earlier events."""
-    agreed_seq = max(agreed, default=0)
+    agreed_seq = max(matching_seqs, default=0)
     if agreed_seq >= seq:
         return (
             f"up to seq {agreed_seq} the log is what was signed, so two histories were signed that differ at "
@@ -211,18 +221,18 @@ def _describe_divergence(agreed: Sequence[int], seq: int) -> str:
 
 def _missing(log: EventLog, checkpoint: Checkpoint) -> str | None:
     """Return a message if the log lacks an event that the server signed before its data directory was recreated."""
-    own, head_seq = log.identity, log.head().seq
-    if (checkpoint.cluster_id, checkpoint.node) != (own.cluster_id, own.node) or checkpoint.seq <= head_seq:
+    identity, head_seq = log.identity, log.head().seq
+    if (checkpoint.cluster_id, checkpoint.node) != (identity.cluster_id, identity.node) or checkpoint.seq <= head_seq:
         return None
-    if checkpoint.incarnation == own.incarnation:
+    if checkpoint.incarnation == identity.incarnation:
         return None
     return (
-        f"the log ends at seq {head_seq}, but server {own.node} had signed seq {checkpoint.seq} in another data "
+        f"the log ends at seq {head_seq}, but server {identity.node} had signed seq {checkpoint.seq} in another data "
         "directory: this one was recreated and has not caught up, or was truncated"
     )
 
 
-def _agreeing(log: EventLog, genuine: Held) -> Iterator[int]:
+def _matching_seqs(log: EventLog, genuine: CheckpointLocations) -> Iterator[int]:
     head_seq = log.head().seq
     for signed in genuine:
         if signed.checkpoint.seq <= head_seq and contradiction(log, signed.checkpoint) is None:
@@ -230,46 +240,53 @@ def _agreeing(log: EventLog, genuine: Held) -> Iterator[int]:
 
 
 def _not_covered(
-    found: CheckpointEvidence, genuine: Held, agreed: Sequence[int], config: ClusterConfig | None
+    evidence: CheckpointEvidence,
+    genuine: CheckpointLocations,
+    matching_seqs: Sequence[int],
+    config: ClusterConfig | None,
 ) -> Iterator[str]:
     """Yield a message if the log has no signatures, or if its newest checkpoints are signed with an unknown key.
 
     The second case matters because an attacker who alters the log can also remove a public key. Saved files that prove
     nothing are reported by `_unproven`.
     """
-    useless = {str(path) for path, saved in found.against.items() if all(one.signed not in genuine for one in saved)}
-    later = {
-        one: where
-        for one, where in found.with_unknown_key().items()
-        if one.checkpoint.seq > max(agreed, default=0) and not useless.issuperset(where)
+    unproven_files = {
+        str(path) for path, saved in evidence.against.items() if all(item.signed not in genuine for item in saved)
     }
-    if later:
-        newest = max(later, key=lambda one: one.checkpoint.seq)
+    uncovered = {
+        signed: locations
+        for signed, locations in evidence.with_unknown_key().items()
+        if signed.checkpoint.seq > max(matching_seqs, default=0) and not unproven_files.issuperset(locations)
+    }
+    if uncovered:
+        newest = max(uncovered, key=lambda signed: signed.checkpoint.seq)
         yield (
-            f"{_with_unknown_key(len(later), 'checkpoint')}, the newest at seq {newest.checkpoint.seq} "
-            f"({', '.join(later[newest])}): to verify the events it covers, add its server's public key file to the "
-            "allow-list, pass the file with --key, or (after a key rotation) wait for the server's next checkpoint"
+            f"{_with_unknown_key(len(uncovered), 'checkpoint')}, the newest at seq {newest.checkpoint.seq} "
+            f"({', '.join(uncovered[newest])}): to verify the events it covers, add its server's public key file to "
+            "the allow-list, pass the file with --key, or (after a key rotation) wait for the server's next checkpoint"
         )
-    elif not agreed and not _signs_nothing(found, config):
+    elif not matching_seqs and not _signs_nothing(evidence, config):
         yield _ONLY_CHAINED
 
 
-def _signs_nothing(found: CheckpointEvidence, config: ClusterConfig | None) -> bool:
+def _signs_nothing(evidence: CheckpointEvidence, config: ClusterConfig | None) -> bool:
     """Return whether the cluster runs without keys and therefore signs no checkpoints."""
-    return config is not None and config.security != CURVE and not found.keys
+    return config is not None and config.security != CURVE and not evidence.keys
 
 
 def _with_unknown_key(number: int, noun: str) -> str:
     return f"{count(number, noun)} {'is' if number == 1 else 'are'} signed with an unknown key"
 
 
-def _notes(found: CheckpointEvidence, agreed: Sequence[int], config: ClusterConfig | None) -> Iterator[str]:
-    yield from found.notes
-    if older := sum(one.checkpoint.seq <= max(agreed, default=0) for one in found.with_unknown_key()):
-        yield f"{_with_unknown_key(older, 'older checkpoint')}, as after a rotation"
-    if not agreed and _signs_nothing(found, config):
+def _notes(evidence: CheckpointEvidence, matching_seqs: Sequence[int], config: ClusterConfig | None) -> Iterator[str]:
+    yield from evidence.notes
+    if older_count := sum(
+        signed.checkpoint.seq <= max(matching_seqs, default=0) for signed in evidence.with_unknown_key()
+    ):
+        yield f"{_with_unknown_key(older_count, 'older checkpoint')}, as after a rotation"
+    if not matching_seqs and _signs_nothing(evidence, config):
         yield _ONLY_CHAINED
 
 
-def _places(held: Held, signed: SignedCheckpoint) -> str:
-    return f"a checkpoint {', '.join(held[signed])}"
+def _places(locations: CheckpointLocations, signed: SignedCheckpoint) -> str:
+    return f"a checkpoint {', '.join(locations[signed])}"

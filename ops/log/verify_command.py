@@ -49,8 +49,8 @@ def verify(data_dir: Path, against: tuple[Path, ...], keys: tuple[PublicKeys, ..
       aulario log verify cluster/server-a --against saved.json --key server-a.toml
     """
     config = config_beside(data_dir)
-    found = evidence(data_dir, config, against, keys)
-    verification = verified(data_dir, config, found)
+    collected = evidence(data_dir, config, against, keys)
+    verification = verified(data_dir, config, collected)
     outcome, exit_code = _outcome(data_dir, verification)
     with telling(outcome, exit_code):
         if output == JSON:
@@ -72,17 +72,23 @@ def checkpoint(data_dir: Path, output: str) -> None:
       aulario log checkpoint cluster/server-a > saved.json
     """
     node = from_child(data_dir, partial(_node_of, data_dir))
-    found = evidence(data_dir, config_beside(data_dir))
+    collected = evidence(data_dir, config_beside(data_dir))
     is_backup = backup_containing(data_dir) is not None  # a backup has the servers' checkpoints, and none of its own
-    signed = [one for one in found.genuine() or found.held if is_backup or one.checkpoint.node == node]
+    signed = [
+        candidate
+        for candidate in collected.genuine() or collected.held
+        if is_backup or candidate.checkpoint.node == node
+    ]
     if not signed:
         signer = "a server" if is_backup else f"server {node}"
         raise CommandExit(f"the log in {data_dir} has no checkpoint signed by {signer}", REFUSED)
-    newest = max(signed, key=lambda one: one.checkpoint.seq)
-    plain = to_plain(newest, found.key_of(newest))
+    newest = max(signed, key=lambda candidate: candidate.checkpoint.seq)
+    json_object = to_plain(newest, collected.key_of(newest))
     if output == TABLE:
-        plain |= {name: short_hash(plain[name]) for name in ("hash", "signature", "key") if plain[name]}
-    print_rows([plain], tuple(plain), output)
+        json_object |= {
+            name: short_hash(json_object[name]) for name in ("hash", "signature", "key") if json_object[name]
+        }
+    print_rows([json_object], tuple(json_object), output)
 
 
 def _node_of(data_dir: Path) -> str:
@@ -132,17 +138,17 @@ def _json_fields(verification: VerificationResult) -> dict[str, Any]:
 
 def _print_verification(verification: VerificationResult) -> None:
     report = verification.report
-    doubts = (*verification.snapshots, *verification.forged, *verification.unproven, *verification.damaged)
-    verdict = "NOT AS SIGNED" if verification.findings else "NOT SHOWN" if doubts else "ok"
+    problems = (*verification.snapshots, *verification.forged, *verification.unproven, *verification.damaged)
+    verdict = "NOT AS SIGNED" if verification.findings else "NOT SHOWN" if problems else "ok"
     click.echo(f"{verdict}: {report.events} events in {report.batches} batches up to seq {report.head.seq}, "
                f"epoch {report.head.epoch}, hash {short_hash(report.head.hash.hex())}")  # fmt: skip
     if verification.held:
-        after = count(report.head.seq - verification.signed_seq, "event")
-        held, places = count(verification.held, "checkpoint"), ", ".join(verification.places)
-        echo(f"signed up to seq {verification.signed_seq}, {after} after it; {held}: {places}")
+        later_events = count(report.head.seq - verification.signed_seq, "event")
+        checkpoints, locations = count(verification.held, "checkpoint"), ", ".join(verification.places)
+        echo(f"signed up to seq {verification.signed_seq}, {later_events} after it; {checkpoints}: {locations}")
     for finding in verification.findings:
         echo(f"finding: {finding}")
-    for sentence in doubts:
-        echo(f"not shown: {sentence}")
+    for problem in problems:
+        echo(f"not shown: {problem}")
     for note in verification.notes:
         echo(f"note: {note}")

@@ -41,20 +41,26 @@ class ChatLoad(RetryingClients):
 
     def __init__(self, seed: int) -> None:
         super().__init__(random.Random(f"chat {seed}"), CLIENTS)
-        self.kept: set[tuple[str, str]] = set()
+        self.memberships: set[tuple[str, str]] = set()
         """Acknowledged (user, group) memberships that no command removes."""
 
         self.epochs: dict[str, int] = {}
 
     def next_command(self, client: RetryingClient) -> RegistryCommand:
         """Return a random command that creates, deletes or changes chat users and groups, or starts a lock epoch."""
-        own = f"{client.name}.{client.number}"
+        unique_name = f"{client.name}.{client.number}"
         group, user = f"group {self.random.randrange(COMMON)}", f"user-{self.random.randrange(COMMON)}"
         candidates: Sequence[Request] = [
-            CreateGroup(f"own {client.name}"), CreateUser(f"own-{own}", (f"own {client.name}",)), BeginEpoch(own),
-            CreateGroup(group), DestroyGroup(group), CreateUser(user, (group,)), DestroyUser(user),
-            Join(user, group), Leave(user, group),
-        ]  # fmt: skip
+            CreateGroup(f"own {client.name}"),
+            CreateUser(f"own-{unique_name}", (f"own {client.name}",)),
+            BeginEpoch(unique_name),
+            CreateGroup(group),
+            DestroyGroup(group),
+            CreateUser(user, (group,)),
+            DestroyUser(user),
+            Join(user, group),
+            Leave(user, group),
+        ]
         return RegistryCommand(f"operator:{client.name}", self.random.choice(candidates))
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
@@ -69,20 +75,20 @@ class ChatLoad(RetryingClients):
 
     def _record(self, request: Request, answer: RegistryAnswer) -> None:
         if isinstance(request, CreateUser) and request.user.startswith("own-"):
-            self.kept.add((request.user, request.groups[0]))
+            self.memberships.add((request.user, request.groups[0]))
         elif isinstance(request, BeginEpoch):
-            known = self.epochs.setdefault(request.life, answer.epoch)
-            if known != answer.epoch or len({*self.epochs.values()}) < len(self.epochs):
+            first_epoch = self.epochs.setdefault(request.life, answer.epoch)
+            if first_epoch != answer.epoch or len({*self.epochs.values()}) < len(self.epochs):
                 raise InvariantViolation("epoch", f"{request.life} got conflicting epoch {answer.epoch}: {self.epochs}")
 
     def check(self, cluster: SimulatedCluster) -> None:
         """Check the log, and that every acknowledged membership exists in the final state."""
         batches = [*cluster.nodes["a"].log.batches()]
-        for broken in check_registry(batches):
-            raise InvariantViolation(broken.rule, f"seq {broken.seq}: {broken.sentence}")
+        for violation in check_registry(batches):
+            raise InvariantViolation(violation.rule, f"seq {violation.seq}: {violation.sentence}")
         replica = cluster.nodes["a"].replica
         state = None if replica is None else replica.node.fold.machines[NAME]
         assert isinstance(state, GroupRegistry)
-        for user, group in self.kept:
+        for user, group in self.memberships:
             if group not in state.users.get(user, ()):
                 raise InvariantViolation("member", f"{user} was added to {group!r} but is not a member")

@@ -57,8 +57,8 @@ class ClientJournal:
         """Record a command that a client is about to send for the first time."""
         if isinstance(command, CloseTerm):
             self.closing.add(command.term)
-            known = (*self.proposals, *self.results)
-            self._opened[command.term] = any(self.reserves[key].term == command.term for key in known)
+            answered_transactions = (*self.proposals, *self.results)
+            self._opened[command.term] = any(self.reserves[key].term == command.term for key in answered_transactions)
         elif isinstance(command, Reserve | Answer | Release):
             transaction = _transaction(command)
             self._floors.setdefault((type(command), transaction), self.checker.acknowledged_seq)
@@ -103,8 +103,8 @@ class ClientJournal:
     def _check_operator_command(self, command: OpenTerm | Correct, answer: Any, seq: int | None) -> None:
         """Check that retries of an operator command get the same result. Refusals may come from earlier attempts."""
         if isinstance(answer, TermChangeResult) and seq is not None:
-            first = self.acts.setdefault(command.transaction_id, (answer, seq))
-            _expect((answer, seq) == first, command, (answer, seq), first)
+            first_reply = self.acts.setdefault(command.transaction_id, (answer, seq))
+            _expect((answer, seq) == first_reply, command, (answer, seq), first_reply)
 
     def _check_closing(self, command: CloseTerm, answer: Any, seq: int | None) -> None:
         """Check the reply to a command that closes a term.
@@ -114,10 +114,10 @@ class ClientJournal:
         """
         assert isinstance(answer, TermResult)
         if answer.status == commands.ACCEPTED:
-            first = self._closed.setdefault(command.term, (answer, seq))
-            _expect((answer, seq) == first, command, (answer, seq), first)
-        unknown = answer.code == commands.UNKNOWN_TERM and not self._opened[command.term]
-        _expect(unknown or answer.status == commands.ACCEPTED, command, answer)
+            first_reply = self._closed.setdefault(command.term, (answer, seq))
+            _expect((answer, seq) == first_reply, command, (answer, seq), first_reply)
+        is_unknown_term = answer.code == commands.UNKNOWN_TERM and not self._opened[command.term]
+        _expect(is_unknown_term or answer.status == commands.ACCEPTED, command, answer)
 
     def _check_proposal(self, command: Any, transaction: Transaction, proposal: Proposal, seq: int | None) -> None:
         """Check that a retried request gets the same proposal, with the same rooms and sequence number.
@@ -125,8 +125,8 @@ class ClientJournal:
         Deadlines are not compared, because an outage postpones them.
         """
         self._check_seq(command, transaction, seq)
-        first, first_seq = self.proposals.setdefault(transaction, (proposal, seq))
-        _expect((proposal[:4], seq) == (first[:4], first_seq), command, proposal, first)
+        first_reply, first_seq = self.proposals.setdefault(transaction, (proposal, seq))
+        _expect((proposal[:4], seq) == (first_reply[:4], first_seq), command, proposal, first_reply)
 
     def _check_result(self, command: Any, transaction: Transaction, result: Any, seq: int | None) -> None:
         """Check that retries of a transaction get the same result, and that the rooms granted are those proposed."""
@@ -138,8 +138,8 @@ class ClientJournal:
             elif isinstance(command, Answer):
                 self._check_seq(command, transaction, seq)
         result = result._replace(now=None)  # the original allocation is fixed, but the current one may change
-        first = self.results.setdefault(transaction, (result, seq))
-        _expect((result, seq) == first, command, (result, seq), first)
+        first_reply = self.results.setdefault(transaction, (result, seq))
+        _expect((result, seq) == first_reply, command, (result, seq), first_reply)
         if result.status == commands.ACCEPTED and transaction in self.proposals:
             proposal, _ = self.proposals[transaction]
             _expect(result[4:7] == proposal[1:4], command, result, proposal)
@@ -152,37 +152,41 @@ class ClientJournal:
 
     def check_log(self, log: EventLog) -> None:
         """Check the log's room allocations (I9), the event that each reply refers to, and each hold's duration."""
-        observed = [
+        observations = [
             ObservedAllocation(transaction_id, faculty_id, seq, self.checker.promises[seq].hex(), *result[4:7])
             for (faculty_id, transaction_id), (result, seq) in self.results.items()
             if result.status == commands.ACCEPTED and seq is not None
         ]
-        for violation in check_rooms(log.batches(), observed):
+        for violation in check_rooms(log.batches(), observations):
             raise InvariantViolation("I9", f"{violation.rule} at seq {violation.seq}: {violation.sentence}")
         self._check_receipts(log)
         self._check_holds(log)
 
     def _check_receipts(self, log: EventLog) -> None:
         """Check that each reply's sequence number points to the matching event in the log (I5)."""
-        reported = {seq: ("Reserved", transaction) for transaction, (_, seq) in self.proposals.items()}
-        reported |= {seq: ("Released", transaction) for transaction, seq in self.released.items()}
+        reported_events = {seq: ("Reserved", transaction) for transaction, (_, seq) in self.proposals.items()}
+        reported_events |= {seq: ("Released", transaction) for transaction, seq in self.released.items()}
         for transaction, (result, seq) in self.results.items():
-            reported[seq] = (ENDINGS[result.status, result.code], transaction)
-        acts = {seq: transaction_id for transaction_id, (_, seq) in self.acts.items()}
+            reported_events[seq] = (ENDINGS[result.status, result.code], transaction)
+        operator_replies = {seq: transaction_id for transaction_id, (_, seq) in self.acts.items()}
         for batch in log.batches():
             for entry in batch.entries:
-                if (act := acts.pop(batch.first_seq + entry.offset, entry.request_id)) != entry.request_id:
+                if (
+                    reply_id := operator_replies.pop(batch.first_seq + entry.offset, entry.request_id)
+                ) != entry.request_id:
                     raise InvariantViolation(
-                        "I5", f"the reply to {act!r} named an event that belongs to {entry.request_id!r}"
+                        "I5", f"the reply to {reply_id!r} named an event that belongs to {entry.request_id!r}"
                     )
-                expected = reported.pop(batch.first_seq + entry.offset, None)
+                expected = reported_events.pop(batch.first_seq + entry.offset, None)
                 if expected is None:
                     continue
-                found = (entry.type, (entry.body[0], transaction_id_of(entry.request_id)))
-                if found != expected:
-                    raise InvariantViolation("I5", f"a reply named the event {expected}, but the log has {found}")
-        if reported or acts:
-            raise InvariantViolation("I5", f"replies referred to events that are not in the log: {reported or acts}")
+                logged = (entry.type, (entry.body[0], transaction_id_of(entry.request_id)))
+                if logged != expected:
+                    raise InvariantViolation("I5", f"a reply named the event {expected}, but the log has {logged}")
+        if reported_events or operator_replies:
+            raise InvariantViolation(
+                "I5", f"replies referred to events that are not in the log: {reported_events or operator_replies}"
+            )
 
     def _check_holds(self, log: EventLog) -> None:
         """Check that no proposal expired before its rooms had been held for `hold_ms` of real time (A9).
@@ -190,23 +194,23 @@ class ClientJournal:
         The exact start of a hold is unknown. It is therefore measured from the creation of the batch before the one
         with the proposal, which is the earliest possible start, to the creation of the batch with the expiry.
         """
-        held: dict[tuple[int, str | bytes], tuple[int, int]] = {}
-        before_us = 0
+        holds: dict[tuple[int, str | bytes], tuple[int, int]] = {}
+        previous_batch_us = 0
         for batch in log.batches():
-            read_us = self.checker.born_us[batch.hash]
+            batch_us = self.checker.born_us[batch.hash]
             for entry in batch.entries:
                 if entry.application != NAME or not entry.request_id:
                     continue
                 key = entry.body[0], entry.request_id
                 if entry.type == "Reserved":
-                    held[key] = (before_us, events.Reserved(*entry.body).hold_ms)
+                    holds[key] = (previous_batch_us, events.Reserved(*entry.body).hold_ms)
                 elif entry.type == "Expired":
-                    began_us, hold_ms = held.pop(key)
-                    if read_us - began_us < hold_ms * 1_000:
+                    start_us, hold_ms = holds.pop(key)
+                    if batch_us - start_us < hold_ms * 1_000:
                         raise InvariantViolation(
-                            "A9", f"the hold of {key} expired too early, after {(read_us - began_us) // 1_000} ms"
+                            "A9", f"the hold of {key} expired too early, after {(batch_us - start_us) // 1_000} ms"
                         )
-            before_us = read_us
+            previous_batch_us = batch_us
 
 
 def _transaction(command: Reserve | Answer | Release) -> Transaction:

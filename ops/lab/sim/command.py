@@ -34,12 +34,12 @@ SEEDS: Final = 100
 class _CommaSeparatedSet(click.ParamType):  # type: ignore[type-arg]  # not generic in click 8.1
     """A click parameter type that parses a comma-separated list into a frozenset."""
 
-    def __init__(self, each: click.ParamType[Any]) -> None:
-        self.each = each
-        self.name = each.name
+    def __init__(self, item_type: click.ParamType[Any]) -> None:
+        self.item_type = item_type
+        self.name = item_type.name
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> frozenset[Any]:
-        return frozenset(self.each.convert(word, param, ctx) for word in value.split(",") if word)
+        return frozenset(self.item_type.convert(item, param, ctx) for item in value.split(",") if item)
 
 
 @click.command()
@@ -84,33 +84,50 @@ def sim(
       aulario sim --mutant "resumed epoch" -o json
     """
     interrupt_on_signals()
-    available = tuple(ONE_ROUND_TRIP_LOADS if one_round_trip else LOADS)
-    names = loads or available
-    if not set(names) <= set(available):
-        raise click.UsageError(f"--one-round-trip applies only to the workloads {', '.join(available)}")
+    names = _select_loads(loads, one_round_trip=one_round_trip)
     if one_round_trip and search_mutants:
         raise click.UsageError("--one-round-trip cannot be combined with --mutants")
-    if seed is not None and not (seeds is None and first is None):
-        raise click.UsageError("--seed cannot be combined with --seeds or --first")
-    first, count = (first or 0, SEEDS if seeds is None else seeds) if seed is None else (seed, 1)
-    span = range(first, first + count)
-    altered = bool(without or calm or draw)
-    if altered and (seed is None or len(names) > 1):
+    seed_range = _select_seeds(seed, first, seeds)
+    is_altered = bool(without or calm or draw)
+    if is_altered and (seed is None or len(names) > 1):
         raise click.UsageError("--without, --calm and --draw apply to a single schedule; specify --load and --seed")
-    if coverage and (search_mutants or trace or altered):
+    if coverage and (search_mutants or trace or is_altered):
         raise click.UsageError("--coverage cannot be combined with --mutants, --trace, --without, --calm or --draw")
     if search_mutants:
-        failed = _search([mutant] if mutant else list(MUTANTS), names, span, jobs, output)
-    elif trace or altered:
+        has_failed = _search([mutant] if mutant else list(MUTANTS), names, seed_range, jobs, output)
+    elif trace or is_altered:
         schedules = [
-            SeededSchedule(load, number, without, calm, draw, one_round_trip) for number in span for load in names
+            SeededSchedule(load, number, without, calm, draw, one_round_trip) for number in seed_range for load in names
         ]
-        failed = _show(schedules, mutant, output)
+        has_failed = _show(schedules, mutant, output)
     else:
-        failed = _run(
-            names, span, mutant, jobs, output, directed=seed is None, coverage=coverage, one_round_trip=one_round_trip
+        has_failed = _run(
+            names,
+            seed_range,
+            mutant,
+            jobs,
+            output,
+            directed=seed is None,
+            coverage=coverage,
+            one_round_trip=one_round_trip,
         )
-    raise click.exceptions.Exit(REFUSED if failed else OK)
+    raise click.exceptions.Exit(REFUSED if has_failed else OK)
+
+
+def _select_loads(loads: tuple[str, ...], *, one_round_trip: bool) -> tuple[str, ...]:
+    available = tuple(ONE_ROUND_TRIP_LOADS if one_round_trip else LOADS)
+    if not set(loads) <= set(available):
+        raise click.UsageError(f"--one-round-trip applies only to the workloads {', '.join(available)}")
+    return loads or available
+
+
+def _select_seeds(seed: int | None, first: int | None, count: int | None) -> range:
+    if seed is None:
+        start = first or 0
+        return range(start, start + (SEEDS if count is None else count))
+    if count is not None or first is not None:
+        raise click.UsageError("--seed cannot be combined with --seeds or --first")
+    return range(seed, seed + 1)
 
 
 def _run(
@@ -119,14 +136,17 @@ def _run(
 ) -> bool:  # fmt: skip
     started = time.monotonic()
     failures = run_directed(mutant) if directed else []
-    tally = NOTHING
+    totals = NOTHING
     if not failures:
         with progress("schedules", len(seeds) * len(names)) as update, open_pool(jobs) as pool:
-            for tally in run_parallel(pool, names, seeds, mutant, one_round_trip=one_round_trip):
-                update(tally.schedules)
+            for totals in run_parallel(pool, names, seeds, mutant, one_round_trip=one_round_trip):
+                update(totals.schedules)
     seconds = time.monotonic() - started
-    failure = failures[0] if failures else tally.failure
-    report.show_run(tally, failure, _shrink_failure(failure, mutant), mutant, jobs, seconds, output, coverage)
+    failure = failures[0] if failures else totals.failure
+    report.show_run(
+        totals, failure, _shrink_failure(failure, mutant), mutant=mutant, jobs=jobs, seconds=seconds, output=output,
+        coverage=coverage,
+    )  # fmt: skip
     return failure is not None
 
 
@@ -142,9 +162,9 @@ def _show(schedules: list[SeededSchedule], mutant: str | None, output: str) -> b
     started = time.monotonic()
     runs, failure = 0, None
     for schedule in schedules:
-        traced = watch(schedule, mutant)
-        runs, failure = runs + 1, traced.failure
-        click.echo("\n".join((f"{schedule}:", *traced.trace)), err=output == JSON)
+        traced_run = watch(schedule, mutant)
+        runs, failure = runs + 1, traced_run.failure
+        click.echo("\n".join((f"{schedule}:", *traced_run.trace)), err=output == JSON)
         if failure is not None:
             break
     report.show_traced(runs, failure, mutant, time.monotonic() - started, output)
@@ -154,6 +174,6 @@ def _show(schedules: list[SeededSchedule], mutant: str | None, output: str) -> b
 def _search(mutants: list[str], names: tuple[str, ...], seeds: range, jobs: int, output: str) -> bool:
     started = time.monotonic()
     with progress("mutants found", len(mutants)) as update, open_pool(jobs) as pool:
-        found = search(pool, mutants, names, seeds, update)
-    report.show_mutants(found, len(seeds), time.monotonic() - started, output)
-    return any(result.survives for result in found)
+        results = search(pool, mutants, names, seeds, update)
+    report.show_mutants(results, len(seeds), time.monotonic() - started, output)
+    return any(result.survives for result in results)

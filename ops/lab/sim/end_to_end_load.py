@@ -49,8 +49,8 @@ CUT_US = (50_000, 1_200_000)
 class SimulatedProgram:
     """A simulated academic program that requests rooms from one faculty and occasionally changes its name.
 
-    `asking` is the outstanding request and `peer` identifies its connection. `rival` is a second client, used to test
-    conflicts: it sends a different request under this program's transaction id.
+    `retry_state` is the outstanding request and `peer` identifies its connection. `rival` is a second client, used to
+    test conflicts: it sends a different request under this program's transaction id.
     """
 
     name: str
@@ -59,7 +59,7 @@ class SimulatedProgram:
     limit: AdaptiveTimeout
     request: ProgramRequest
     rival: SimulatedProgram | None = None
-    asking: RequestRetryState | None = None
+    retry_state: RequestRetryState | None = None
     peer: bytes = b""
     connections: int = 0
     is_done: bool = True
@@ -119,8 +119,8 @@ class EndToEndLoad:
     def idle(self) -> bool:
         """Return whether every program has its result and no rooms are on hold."""
         rivals = [program.rival for program in self.programs]
-        done = all(client is None or client.is_done for client in (*self.programs, *rivals))
-        return done and nothing_held(self.cluster)
+        is_done = all(client is None or client.is_done for client in (*self.programs, *rivals))
+        return is_done and nothing_held(self.cluster)
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
         """Fail if called: in this workload, replies go through the servers' frontends."""
@@ -136,61 +136,61 @@ class EndToEndLoad:
         """Start a new transaction."""
         if self.stopped:
             return
-        draw = self.random
+        rng = self.random
         transaction_id = f"{program.name}, {self.transactions}"
-        if draw.random() < 0.5:
-            transaction_id = str(UUID(int=draw.getrandbits(128)))
+        if rng.random() < 0.5:
+            transaction_id = str(UUID(int=rng.getrandbits(128)))
         self.transactions += 1
-        term = self.transactions // TERM_TRANSACTIONS - (draw.random() < 0.2)
+        term = self.transactions // TERM_TRANSACTIONS - (rng.random() < 0.2)
         program.request = ProgramRequest(
-            f"{program.name}{self.transactions // NAME_TRANSACTIONS}", draw.randint(1, 3), draw.randint(0, 2),
-            f"term {term}" if term > 0 else None, transaction_id, draw.random() < 0.3,
+            f"{program.name}{self.transactions // NAME_TRANSACTIONS}", rng.randint(1, 3), rng.randint(0, 2),
+            f"term {term}" if term > 0 else None, transaction_id, rng.random() < 0.3,
         )  # fmt: skip
         self._ask(program)
-        if draw.random() < RIVALS:
-            self.cluster.after(draw.randint(*RIVAL_US), self._send_rival_conflict, program, program.request)
+        if rng.random() < RIVALS:
+            self.cluster.after(rng.randint(*RIVAL_US), self._send_rival_conflict, program, program.request)
 
     def _ask(self, program: SimulatedProgram) -> None:
         program.is_done = False
         request = program.request
         assert request.transaction_id is not None
         self.journal.requested((program.faculty.id, request.transaction_id), request)
-        program.asking = RequestRetryState(request, program.limit, self.cluster.now_us, program.encoding)
-        self._attempt(program, program.asking)
+        program.retry_state = RequestRetryState(request, program.limit, self.cluster.now_us, program.encoding)
+        self._attempt(program, program.retry_state)
 
-    def _attempt(self, program: SimulatedProgram, asking: RequestRetryState) -> None:
+    def _attempt(self, program: SimulatedProgram, retry_state: RequestRetryState) -> None:
         """Close the current connection and retry on a new one, or give up if no attempts remain."""
-        if program.asking is not asking:
+        if program.retry_state is not retry_state:
             return
         self.waiting.pop(program.peer, None)
-        until_us = asking.next_attempt()
+        until_us = retry_state.next_attempt()
         now_us = self.cluster.now_us
         if until_us is None:
-            self._on_no_answer(program, asking.give_up(now_us))
+            self._on_no_answer(program, retry_state.give_up(now_us))
             return
         program.connections += 1
         program.peer = f"{program.name}, connection {program.connections}".encode()
         self.waiting[program.peer] = program
         faculty = program.faculty
-        self.network.send(program.name, faculty.name, faculty.on_request, program.peer, asking.payload)
-        self.cluster.after(max(until_us - now_us, 0), self._time_out, program, asking, program.connections)
+        self.network.send(program.name, faculty.name, faculty.on_request, program.peer, retry_state.payload)
+        self.cluster.after(max(until_us - now_us, 0), self._time_out, program, retry_state, program.connections)
 
-    def _time_out(self, program: SimulatedProgram, asking: RequestRetryState, connection: int) -> None:
-        if program.asking is asking and program.connections == connection:
-            self._attempt(program, asking)
+    def _time_out(self, program: SimulatedProgram, retry_state: RequestRetryState, connection: int) -> None:
+        if program.retry_state is retry_state and program.connections == connection:
+            self._attempt(program, retry_state)
 
     def _on_answer(self, peer: bytes, payload: bytes) -> None:
         program = self.waiting.pop(peer, None)
-        if program is None or program.asking is None:
+        if program is None or program.retry_state is None:
             return
-        reply = program.asking.on_payload(payload, self.cluster.now_us)
+        reply = program.retry_state.on_payload(payload, self.cluster.now_us)
         if reply is None:
-            self._attempt(program, program.asking)
+            self._attempt(program, program.retry_state)
         else:
             self._on_reply(program, reply)
 
     def _on_no_answer(self, program: SimulatedProgram, no_answer: NoAnswer) -> None:
-        program.asking = None
+        program.retry_state = None
         self.cluster.counts["programs without an answer"] += 1
         self.journal.left_in_doubt((program.faculty.id, no_answer.transaction_id), program.request)
         if program.rival is None:
@@ -199,23 +199,23 @@ class EndToEndLoad:
             self.cluster.after(self.random.randint(*PAUSE_US), self._ask, program)
 
     def _on_reply(self, program: SimulatedProgram, reply: ProgramReply) -> None:
-        program.asking = None
-        res, draw = reply.res, self.random
+        program.retry_state = None
+        res, rng = reply.res, self.random
         self.cluster.counts[f"programs told {res.status}"] += 1
         self.journal.told(program.faculty.id, program.request, res)
         if program.rival is None:
             program.is_done = True
             return
         is_in_doubt = ((program.faculty.id, res.transaction_id), program.request) in self.journal.in_doubt
-        chance = draw.random()
+        chance = rng.random()
         if res.status == UNKNOWN or (res.status == UNAVAILABLE and (is_in_doubt or chance < 0.5)):
-            self.cluster.after(draw.randint(*PAUSE_US), self._ask, program)
+            self.cluster.after(rng.randint(*PAUSE_US), self._ask, program)
             return
         program.is_done = True
         next_step: Callable[[SimulatedProgram], None] = self._begin
         if res.status not in (UNAVAILABLE, INVALID) and chance < 0.3:
             next_step = self._repeat if chance < 0.2 else self._send_conflict
-        self.cluster.after(draw.randint(*(PAUSE_US if res.status == UNAVAILABLE else THINK_US)), next_step, program)
+        self.cluster.after(rng.randint(*(PAUSE_US if res.status == UNAVAILABLE else THINK_US)), next_step, program)
 
     def _repeat(self, program: SimulatedProgram) -> None:
         """Send the same request with the same id, which must return the same result."""
@@ -272,18 +272,18 @@ class EndToEndLoad:
         if self.cluster.faults is CALM:
             return
         self._plan_fault()
-        draw = self.random
-        faculty = draw.choice(list(self.faculties.values()))
-        server = draw.choice("ab")
+        rng = self.random
+        faculty = rng.choice(list(self.faculties.values()))
+        server = rng.choice("ab")
         to_server, to_faculty = (faculty.name, server), (server, faculty.name)
-        kind = draw.choice(("crash", "freeze", "cut", "deaf", "mute", "isolated"))
+        kind = rng.choice(("crash", "freeze", "cut", "deaf", "mute", "isolated"))
         self.cluster.counts[f"fault: faculty {kind}"] += 1
         match kind:
             case "crash":
-                faculty.crash(draw.randint(0, EFFECTS_MAX), CRASH_WITHIN_US)
-                self.cluster.after(CRASH_WITHIN_US + draw.randint(*DOWN_US), faculty.start)
+                faculty.crash(rng.randint(0, EFFECTS_MAX), CRASH_WITHIN_US)
+                self.cluster.after(CRASH_WITHIN_US + rng.randint(*DOWN_US), faculty.start)
             case "freeze":
-                faculty.freeze(draw.randint(*FROZEN_US))
+                faculty.freeze(rng.randint(*FROZEN_US))
             case "cut":
                 self._cut(to_server, to_faculty)
             case "deaf":
@@ -303,6 +303,6 @@ def _without_accept(payload: bytes) -> bytes:
     encoded = []
     for message in messages:
         assert isinstance(message, Reserve | Answer)
-        known = message._replace(accept=False) if isinstance(message, Reserve) else message
-        encoded.append(wire.encode(known, encoding))
+        plain_message = message._replace(accept=False) if isinstance(message, Reserve) else message
+        encoded.append(wire.encode(plain_message, encoding))
     return whole(encoded, encoding)

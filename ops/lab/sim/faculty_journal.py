@@ -14,7 +14,7 @@ from projections.rooms.commands import Answer, Proposal, Reserve, Result
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.machine import NAME
 
-Asked: TypeAlias = tuple[Transaction, ProgramRequest]
+TransactionRequest: TypeAlias = tuple[Transaction, ProgramRequest]
 """A request with its transaction. Conflicting requests share a transaction."""
 
 
@@ -31,10 +31,10 @@ class FacultyJournal(ClientJournal):
         self.submissions: dict[Transaction, list[Reserve]] = {}
         self.accepts: dict[Transaction, bool] = {}
         self.receipts: dict[int, Receipt] = {}
-        self.stands: dict[Transaction, ProgramRequest] = {}
-        self.conflicts: set[Asked] = set()
-        self.in_doubt: set[Asked] = set()
-        self.untouched: set[Asked] = set()
+        self.decided_requests: dict[Transaction, ProgramRequest] = {}
+        self.conflicts: set[TransactionRequest] = set()
+        self.in_doubt: set[TransactionRequest] = set()
+        self.untouched: set[TransactionRequest] = set()
 
     # -- requests
 
@@ -72,15 +72,17 @@ class FacultyJournal(ClientJournal):
         submissions = self.submissions.setdefault(transaction, [])
         if reserve in submissions:
             return
-        asked = [request for request in self.requests.get(transaction, []) if self._is_asked_by(reserve, request)]
-        if not asked:
+        matching_requests = [
+            request for request in self.requests.get(transaction, []) if self._matches_request(reserve, request)
+        ]
+        if not matching_requests:
             raise InvariantViolation("I5", f"{reserve} matches no program's request")
-        for earlier in submissions:
-            if self._is_asked_by(earlier, asked[0]):
-                raise InvariantViolation("I5", f"a retry changed its request from {earlier} to {reserve}")
+        for earlier_reserve in submissions:
+            if self._matches_request(earlier_reserve, matching_requests[0]):
+                raise InvariantViolation("I5", f"a retry changed its request from {earlier_reserve} to {reserve}")
         submissions.append(reserve)
 
-    def _is_asked_by(self, reserve: Reserve, request: ProgramRequest) -> bool:
+    def _matches_request(self, reserve: Reserve, request: ProgramRequest) -> bool:
         """Return whether a faculty's reservation request matches a program's request."""
         term = self.own_term if request.term is None else request.term
         return (reserve.program, reserve.classrooms, reserve.labs, reserve.term, reserve.partial) == (
@@ -121,9 +123,11 @@ class FacultyJournal(ClientJournal):
         else:
             self._check_res(transaction, res)
             self.in_doubt.discard((transaction, request))
-            if self.stands.setdefault(transaction, request) != request:
-                raise InvariantViolation("A10", f"{request} got {res}, which belongs to {self.stands[transaction]}")
-        if self.stands.get(transaction) == request and (transaction, request) in self.conflicts:
+            if self.decided_requests.setdefault(transaction, request) != request:
+                raise InvariantViolation(
+                    "A10", f"{request} got {res}, which belongs to {self.decided_requests[transaction]}"
+                )
+        if self.decided_requests.get(transaction) == request and (transaction, request) in self.conflicts:
             raise InvariantViolation("A10", f"{request} received both a result and a conflict error")
 
     def left_in_doubt(self, transaction: Transaction, request: ProgramRequest) -> None:
@@ -144,9 +148,9 @@ class FacultyJournal(ClientJournal):
         result = Result(*res[:7])
         self.check(self._command_of(transaction, result), result, seq)
         if res.receipt is not None:
-            first = self.receipts.setdefault(res.receipt.seq, res.receipt)
-            if res.receipt[:3] != first[:3] or not 1 <= res.receipt.copies <= 2:
-                raise InvariantViolation("I5", f"{res} has an invalid receipt or one that differs from {first}")
+            first_receipt = self.receipts.setdefault(res.receipt.seq, res.receipt)
+            if res.receipt[:3] != first_receipt[:3] or not 1 <= res.receipt.copies <= 2:
+                raise InvariantViolation("I5", f"{res} has an invalid receipt or one that differs from {first_receipt}")
 
     def _command_of(self, transaction: Transaction, answer: Any) -> Reserve | Answer:
         """Return the command that caused a reply: an answer to a proposal, or a conflicting or original request."""
@@ -187,14 +191,14 @@ class FacultyJournal(ClientJournal):
                 self._check_request(transaction, kind(*entry.body))
 
     def _check_request(self, transaction: Transaction, event: events.Reserved | events.Denied) -> None:
-        in_log = event.asked_classrooms, event.asked_labs, event.partial
+        logged_values = event.asked_classrooms, event.asked_labs, event.partial
         for request in self.requests[transaction]:
-            is_logged = (request.classrooms, request.labs, request.partial) == in_log
+            is_logged = (request.classrooms, request.labs, request.partial) == logged_values
             if is_logged and (transaction, request) in self.untouched:
                 raise InvariantViolation("I5", f"{transaction} was refused as UNAVAILABLE, but {event} is in the log")
             if is_logged and (transaction, request) in self.conflicts:
                 raise InvariantViolation("A10", f"{request} received a conflict error, but {event} is in the log")
-            if not is_logged and self.stands.get(transaction) == request:
+            if not is_logged and self.decided_requests.get(transaction) == request:
                 raise InvariantViolation(
                     "A10", f"{request} received a result, but the log has a different request: {event}"
                 )

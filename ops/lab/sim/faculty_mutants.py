@@ -41,10 +41,12 @@ def _invent_result(self: FacultyCore, transaction_id: str, why: str | None = Non
 
 
 def _follow_any_active(self: FacultyCore, now: ClockReading) -> list[Effect]:
-    seen = self._heartbeats
-    self._heartbeats = {name: _LastHeartbeat(beat._replace(epoch=1), boot_us) for name, (beat, boot_us) in seen.items()}
+    heartbeats = self._heartbeats
+    self._heartbeats = {
+        name: _LastHeartbeat(heartbeat._replace(epoch=1), boot_us) for name, (heartbeat, boot_us) in heartbeats.items()
+    }
     effects = _follow(self, now)
-    self._heartbeats = seen
+    self._heartbeats = heartbeats
     return effects
 
 
@@ -63,9 +65,9 @@ def _push_to_the_oldest(
     request_id: str | bytes,  # noqa: ARG001 - patched signature
     faculty_id: int,
 ) -> None:
-    oldest = next((key for key in self._expiry_recipients if key[0] == faculty_id), None)
-    if oldest is not None:
-        _push_expiry(self, batch, seq, oldest[1], faculty_id)
+    oldest_key = next((key for key in self._expiry_recipients if key[0] == faculty_id), None)
+    if oldest_key is not None:
+        _push_expiry(self, batch, seq, oldest_key[1], faculty_id)
 
 
 def _trust_refusal(self: RequestRetryState, res: Res) -> Res:  # noqa: ARG001 - patched signature

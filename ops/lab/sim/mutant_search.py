@@ -41,23 +41,23 @@ class MutantResult(NamedTuple):
 
 
 def search(
-    pool: ProcessPool, names: Sequence[str], loads: Sequence[str], seeds: range, tell: Callable[[int], None]
+    pool: ProcessPool, names: Sequence[str], loads: Sequence[str], seeds: range, on_progress: Callable[[int], None]
 ) -> list[MutantResult]:
     """Simulate each deliberate bug (mutant) until a seed detects it, then run the scripted scenarios against it.
 
-    `tell` is called with the number of mutants that seeds have detected so far.
+    `on_progress` is called with the number of mutants that seeds have detected so far.
     """
-    seeded: dict[str, ScheduleFailure] = {}
+    seeded_failures: dict[str, ScheduleFailure] = {}
 
     def tasks() -> Iterator[tuple[str, list[SeededSchedule]]]:
         for chunk in chunks(loads, seeds):
-            yield from ((name, chunk) for name in names if name not in seeded)
+            yield from ((name, chunk) for name in names if name not in seeded_failures)
 
-    for name, tally in pool.in_order(_run, tasks()):
-        if tally.failure is not None and name not in seeded:
-            seeded[name] = tally.failure
-            tell(len(seeded))
-    return [MutantResult(name, tuple(run_directed(name)), seeded.get(name)) for name in names]
+    for name, totals in pool.in_order(_run, tasks()):
+        if totals.failure is not None and name not in seeded_failures:
+            seeded_failures[name] = totals.failure
+            on_progress(len(seeded_failures))
+    return [MutantResult(name, tuple(run_directed(name)), seeded_failures.get(name)) for name in names]
 
 
 def _run(mutant: str, schedules: Sequence[SeededSchedule]) -> tuple[str, SuiteTotals]:

@@ -74,7 +74,7 @@ def _every_shared_room(self: Timetable, hours: Hours) -> int:  # noqa: ARG001 - 
 
 def _leave_at_every_hour(self: Timetable, rooms: int, hours: Hours) -> int:  # noqa: ARG001 - patched signature
     for by_slot in self._taken.values():
-        by_slot.update({slot: taken & ~rooms for slot, taken in by_slot.items()})
+        by_slot.update({slot: occupied_rooms & ~rooms for slot, occupied_rooms in by_slot.items()})
     self.rooms &= ~rooms
     return rooms
 
@@ -87,18 +87,18 @@ def _forget_results(self: WriteModel, actor: str, request_id: str | bytes) -> No
     """Inject a bug: never find the earlier result of a retried request."""
 
 
-def _remember_newest(self: WriteModel, event: Event, act: TermCommandOutcome) -> None:
+def _remember_newest(self: WriteModel, event: Event, outcome: TermCommandOutcome) -> None:
     key = act_key(event.actor, event.request_id)
     if self.sessions.get(key) is None:
-        self.sessions.add(act.term, key, pack_act(act))
+        self.sessions.add(outcome.term, key, pack_act(outcome))
 
 
 def _extend_nothing(self: Holds, by_us: int) -> None:
     """Inject a bug: leave the deadlines unchanged after an outage."""
 
 
-def _repeat_without_compare(state: WriteModel, command: Reserve, kept: TransactionOutcome) -> Decision:
-    return ReadResult(reserve._result_of(state, command.transaction_id, command.faculty_id, kept), kept.seq)
+def _repeat_without_compare(state: WriteModel, command: Reserve, outcome: TransactionOutcome) -> Decision:
+    return ReadResult(reserve._result_of(state, command.transaction_id, command.faculty_id, outcome), outcome.seq)
 
 
 ROOMS_MUTANTS: dict[str, Mutant] = {

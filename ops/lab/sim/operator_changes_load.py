@@ -17,7 +17,7 @@ from projections.rooms.domain.meeting_times import hours_of, weeks_of
 from projections.rooms.domain.requirements import Requirements
 
 CORRECTION_US: Final = (60_000, 200_000)
-FITS: Final = (
+REQUIREMENTS: Final = (
     None, Requirements(25), Requirements(50), Requirements(0, ("beamer",)), Requirements(20, (), ("B1",)),
     Requirements(20, hours=hours_of(["MO 08:00-09:50"])),
     Requirements(hours=hours_of(["MO 09:50-11:40"]), group="02"),
@@ -42,9 +42,9 @@ class OperatorChangesLoad(RoomsLoad):
 
     def _ask(self, client: SimulatedClient, command: commands.Command) -> None:
         if isinstance(command, Reserve) and client.command is None and command.fit is None:
-            first = self.journal.reserves.get((command.faculty_id, command.transaction_id))
-            if first is None:
-                command = command._replace(fit=self.random.choice(FITS))
+            original = self.journal.reserves.get((command.faculty_id, command.transaction_id))
+            if original is None:
+                command = command._replace(fit=self.random.choice(REQUIREMENTS))
         super()._ask(client, command)
 
     def _correct(self) -> None:
@@ -57,25 +57,26 @@ class OperatorChangesLoad(RoomsLoad):
 
     def _opening(self) -> OpenTerm:
         """Return a command that opens a term, omitting two random rooms and any combined rooms that include them."""
-        missing = {room.id for room in self.random.sample(JOINED.rooms, 2)}
-        rooms = tuple(room for room in JOINED.rooms if not missing & {room.id, *room.parts})
+        missing_rooms = {room.id for room in self.random.sample(JOINED.rooms, 2)}
+        rooms = tuple(room for room in JOINED.rooms if not missing_rooms & {room.id, *room.parts})
         return OpenTerm(f"open-{self._operator_commands}", self.random.choice(self.terms), rooms, REGISTRAR)
 
     def _correction(self) -> Correct:
         """Return a random correction that moves or releases allocated rooms and closes or reopens rooms."""
-        draw, term = self.random, self.random.choice(self.terms)
-        taken = [
-            Change(*transaction, room, draw.choice((None, "", *JOINED.ids)))
+        rng, term = self.random, self.random.choice(self.terms)
+        possible_changes = [
+            Change(*transaction, room, rng.choice((None, "", *JOINED.ids)))
             for transaction, (result, _) in self.journal.results.items()
-            if result.status == commands.ACCEPTED and transaction not in self.journal.released
+            if result.status == commands.ACCEPTED
+            and transaction not in self.journal.released
             and self.journal.reserves[transaction].term == term
             for room in (*result.classrooms, *result.labs, *result.mobile)
         ]
-        closes = tuple(draw.sample(JOINED.ids, draw.random() < 0.3))
-        reopens = tuple(draw.sample(JOINED.ids, draw.randint(0, 4)))
-        changes = tuple(draw.sample(taken[-6:], min(len(taken), 6, draw.randint(0, 2))))
+        closes = tuple(rng.sample(JOINED.ids, rng.random() < 0.3))
+        reopens = tuple(rng.sample(JOINED.ids, rng.randint(0, 4)))
+        changes = tuple(rng.sample(possible_changes[-6:], min(len(possible_changes), 6, rng.randint(0, 2))))
         transaction_id = f"correct-{self._operator_commands}"
-        return Correct(transaction_id, term, REGISTRAR, "flood", closes, reopens, changes)
+        return Correct(transaction_id, term, REGISTRAR, "flood", closes=closes, reopens=reopens, changes=changes)
 
     def _advance(self, client: SimulatedClient, command: commands.Command, answer: Any) -> None:
         if not isinstance(command, OpenTerm | Correct):

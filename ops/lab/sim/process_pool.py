@@ -17,7 +17,7 @@ from nodes.process.parent_death import die_with_parent
 TASKS_PER_PROCESS = 3
 """Tasks submitted per process: one running, and two queued while the caller waits for the oldest result."""
 
-TOLD_TO_END = (signal.SIGINT, signal.SIGTERM)
+TERMINATION_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 
 _fork = get_context("fork")
 """Workers exit when their parent does, so they must be forked from this process and not from a fork server."""
@@ -52,14 +52,14 @@ def open_pool(jobs: int) -> Iterator[ProcessPool]:
     if jobs == 1:
         yield ProcessPool(None, 1)
         return
-    others = active_children()
+    existing_children = active_children()
     with ProcessPoolExecutor(jobs, _fork, initializer=_prepare, initargs=(os.getpid(),)) as executor:
         try:
             _start(executor)
             yield ProcessPool(executor, jobs)
         except BaseException:
             for worker in active_children():
-                if worker not in others:
+                if worker not in existing_children:
                     worker.terminate()  # its result is not needed any more
             raise
         finally:
@@ -71,17 +71,17 @@ def _start(executor: ProcessPoolExecutor) -> None:
 
     An executor that is interrupted while starting workers can hang or leave a worker behind.
     """
-    before = signal.pthread_sigmask(signal.SIG_BLOCK, TOLD_TO_END)
+    previous_mask = signal.pthread_sigmask(signal.SIG_BLOCK, TERMINATION_SIGNALS)
     try:
         executor.submit(os.getpid)  # with fork, the first task starts all workers
     finally:
-        signal.pthread_sigmask(signal.SIG_SETMASK, before)
+        signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
 
 
 def _prepare(parent: int) -> None:
     """Set up a worker: ignore Ctrl-C, exit with the parent, and exclude inherited objects from garbage collection."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
-    signal.pthread_sigmask(signal.SIG_UNBLOCK, TOLD_TO_END)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, TERMINATION_SIGNALS)
     die_with_parent(parent)
     gc.freeze()

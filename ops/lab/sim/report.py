@@ -22,33 +22,39 @@ MUTANT_COLUMNS = ("mutant", "rule", "load", "seed", "invariant", "directed")
 
 
 def show_run(
-    tally: SuiteTotals, failure: ScheduleFailure | None, shrunk: ShrinkResult | None, mutant: str | None, jobs: int,
-    seconds: float, output: str, coverage: bool = False,
-) -> None:  # fmt: skip
+    totals: SuiteTotals,
+    failure: ScheduleFailure | None,
+    shrink_result: ShrinkResult | None,
+    mutant: str | None,
+    jobs: int,
+    seconds: float,
+    output: str,
+    coverage: bool = False,
+) -> None:
     """Print the statistics of a run and its failure, if any. JSON always includes the coverage; text on request."""
-    runs = tally.schedules + (shrunk is not None)
+    runs = totals.schedules + (shrink_result is not None)
     details = {
         "commit": revision(),
         "jobs": jobs,
         "schedules_per_s": round(runs / max(seconds, 0.001), 1),
-        "commands": tally.commands,
-        "faults": tally.faults,
-        "coverage": tally.coverage.figures(),
-        "never_met": tally.coverage.never_met(),
-        "counts": {**tally.coverage.counts(), "events": dict(sorted(tally.counts.items()))},
+        "commands": totals.commands,
+        "faults": totals.faults,
+        "coverage": totals.coverage.figures(),
+        "never_met": totals.coverage.never_met(),
+        "counts": {**totals.coverage.counts(), "events": dict(sorted(totals.counts.items()))},
     }
-    if shrunk is not None:
-        details |= {"shrunk": _shrink_summary(shrunk), "trace": shrunk.after.trace}
-        failure = shrunk.after.failure
+    if shrink_result is not None:
+        details |= {"shrunk": _shrink_summary(shrink_result), "trace": shrink_result.after.trace}
+        failure = shrink_result.after.failure
     if output == JSON:
         _show_json(runs, failure, mutant, seconds, details)
         return
     click.echo(f"{runs} schedules in {seconds:.1f} s ({details['schedules_per_s']}/s), commit {details['commit']}")
-    if tally.schedules:
-        click.echo(f"{tally.commands} commands before healing, {tally.faults} faults")
+    if totals.schedules:
+        click.echo(f"{totals.commands} commands before healing, {totals.faults} faults")
         if coverage:
-            _show_coverage(tally)
-    _show_failure(failure, shrunk, mutant)
+            _show_coverage(totals)
+    _show_failure(failure, shrink_result, mutant)
 
 
 def show_traced(runs: int, failure: ScheduleFailure | None, mutant: str | None, seconds: float, output: str) -> None:
@@ -59,10 +65,10 @@ def show_traced(runs: int, failure: ScheduleFailure | None, mutant: str | None, 
         _show_failure(failure, None, mutant)
 
 
-def show_mutants(found: Sequence[MutantResult], seeds: int, seconds: float, output: str) -> None:
+def show_mutants(results: Sequence[MutantResult], seeds: int, seconds: float, output: str) -> None:
     """Print how each mutant was detected, and report the surviving mutants as failures."""
-    rows = [result.row() for result in found]
-    survivors = [result.mutant for result in found if result.survives]
+    rows = [result.row() for result in results]
+    survivors = [result.mutant for result in results if result.survives]
     if output == JSON:
         failures = tuple(
             check_results.CheckFailure(f"{name} survives", f'aulario sim --mutants --mutant "{name}" --seeds {seeds}')
@@ -72,9 +78,9 @@ def show_mutants(found: Sequence[MutantResult], seeds: int, seconds: float, outp
         check_results.show(RunSeriesSummary("mutants", len(rows), failures, round(seconds, 1), details), output)
         return
     print_table([row | {"directed": ", ".join(row["directed"]) or None} for row in rows], MUTANT_COLUMNS)
-    by_seed = sum(result.seeded is not None for result in found)
+    by_seed = sum(result.seeded is not None for result in results)
     click.echo(
-        f"{len(found) - len(survivors)} of {len(found)} mutants found, {by_seed} of them by {seeds} seeds, "
+        f"{len(results) - len(survivors)} of {len(results)} mutants found, {by_seed} of them by {seeds} seeds, "
         f"in {seconds:.1f} s, commit {revision()}"
     )
     for name in survivors:
@@ -88,41 +94,43 @@ def _show_json(
     check_results.show(RunSeriesSummary(NAME, runs, failures, round(seconds, 1), details), JSON)
 
 
-def _shrink_summary(shrunk: ShrinkResult) -> dict[str, Any]:
-    before, after = shrunk.before, shrunk.after
+def _shrink_summary(shrink_result: ShrinkResult) -> dict[str, Any]:
+    original_run, shrunk_run = shrink_result.before, shrink_result.after
     return {
-        "from_faults": len(before.struck),
-        "to_faults": len(after.struck),
-        "calm": sorted(after.schedule.calm),
-        "runs": shrunk.runs,
+        "from_faults": len(original_run.struck),
+        "to_faults": len(shrunk_run.struck),
+        "calm": sorted(shrunk_run.schedule.calm),
+        "runs": shrink_result.runs,
     }
 
 
-def _show_coverage(tally: SuiteTotals) -> None:
+def _show_coverage(totals: SuiteTotals) -> None:
     """Print event counts and which fault situations the simulations reached.
 
     The situations never reached are listed only after several runs, since a short run misses most of them.
     """
     for name in COUNTS_SHOWN:
-        click.echo(f"  {tally.counts[name]:>10} {name}")
-    click.echo(tally.coverage.figures())
-    for group, names in tally.coverage.never_met().items():
-        if names and tally.schedules > len(LOADS):
-            listed = click.wrap_text("; ".join(names), width=120, initial_indent="  ", subsequent_indent="  ")
-            click.echo(f"{group} never covered:\n{listed}")
+        click.echo(f"  {totals.counts[name]:>10} {name}")
+    click.echo(totals.coverage.figures())
+    for group, names in totals.coverage.never_met().items():
+        if names and totals.schedules > len(LOADS):
+            wrapped_names = click.wrap_text("; ".join(names), width=120, initial_indent="  ", subsequent_indent="  ")
+            click.echo(f"{group} never covered:\n{wrapped_names}")
 
 
-def _show_failure(failure: ScheduleFailure | None, shrunk: ShrinkResult | None, mutant: str | None) -> None:
+def _show_failure(failure: ScheduleFailure | None, shrink_result: ShrinkResult | None, mutant: str | None) -> None:
     if failure is None:
         click.echo("no violation")
         return
     click.echo(f"VIOLATION {failure}")
-    if shrunk is not None:
-        before = shrunk.before
-        assert before.failure is not None
-        click.echo(f"replay the original failure ({len(before.struck)} faults): {before.failure.replay(mutant)}")
-        click.echo(f"shrunk to {len(shrunk.after.struck)} faults in {shrunk.runs} runs:")
-        click.echo("\n".join(shrunk.after.trace))
+    if shrink_result is not None:
+        original_run = shrink_result.before
+        assert original_run.failure is not None
+        click.echo(
+            f"replay the original failure ({len(original_run.struck)} faults): {original_run.failure.replay(mutant)}"
+        )
+        click.echo(f"shrunk to {len(shrink_result.after.struck)} faults in {shrink_result.runs} runs:")
+        click.echo("\n".join(shrink_result.after.trace))
     elif isinstance(failure.where, str):
         click.echo(DIRECTED[failure.where].strip())
     click.echo(f"commit {revision()}")

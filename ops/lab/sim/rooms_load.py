@@ -54,7 +54,7 @@ class RoomsLoad:
         ]
         self.registrar = SimulatedClient(CLIENTS, 0, "a")
         self.terms = [f"term-{number}" for number in range(OPEN_TERMS)]
-        self.terms_ever = OPEN_TERMS
+        self.terms_created = OPEN_TERMS
         self.transactions = 0
         self.commands = 0
         self.stopped = False
@@ -77,8 +77,8 @@ class RoomsLoad:
 
     def idle(self) -> bool:
         """Return whether no client is waiting and no rooms are on hold."""
-        busy = any(client.command is not None for client in (*self.clients, self.registrar))
-        return not busy and nothing_held(self.cluster)
+        is_busy = any(client.command is not None for client in (*self.clients, self.registrar))
+        return not is_busy and nothing_held(self.cluster)
 
     def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
         """Check a reply to any attempt, and advance the client if it answers the outstanding command."""
@@ -100,13 +100,14 @@ class RoomsLoad:
     def _begin(self, client: SimulatedClient) -> None:
         if self.stopped:
             return
-        draw = self.random
+        rng = self.random
         self.transactions += 1
-        client.plan = draw.choices(("accept", "reject", "never"), (70, 15, 15))[0]
+        client.plan = rng.choices(("accept", "reject", "never"), (70, 15, 15))[0]
         reserve = Reserve(
-            f"{client.name}-{self.transactions}", client.faculty_id, f"faculty {client.faculty_id}", client.name,
-            f"program {client.name}", draw.choice(self.terms), draw.randint(1, 3), draw.randint(0, 2),
-            draw.random() < 0.3, accept=self.one_round_trip and client.plan == "accept",
+            transaction_id=f"{client.name}-{self.transactions}", faculty_id=client.faculty_id,
+            faculty=f"faculty {client.faculty_id}", program_id=client.name, program=f"program {client.name}",
+            term=rng.choice(self.terms), classrooms=rng.randint(1, 3), labs=rng.randint(0, 2),
+            partial=rng.random() < 0.3, accept=self.one_round_trip and client.plan == "accept",
         )  # fmt: skip
         self._ask(client, reserve)
 
@@ -144,25 +145,25 @@ class RoomsLoad:
             self._ask(client, step)
 
     def _next_step(self, client: SimulatedClient, command: commands.Command, answer: Any) -> commands.Command | None:
-        draw = self.random.random()
+        chance = self.random.random()
         match command, answer:
             case Reserve(), Proposal():
                 return Answer(command.transaction_id, client.faculty_id, client.plan == "accept")
-            case ((Reserve() | Answer()), Result(status=commands.ACCEPTED)) if draw < 0.5:
-                actor = f"faculty:{client.faculty_id}" if draw < 0.4 else REGISTRAR
+            case ((Reserve() | Answer()), Result(status=commands.ACCEPTED)) if chance < 0.5:
+                actor = f"faculty:{client.faculty_id}" if chance < 0.4 else REGISTRAR
                 return Release(command.transaction_id, client.faculty_id, actor, "the roof leaks")
-            case ((Reserve() | Answer() | Release()), Result()) if draw < 0.7:
+            case ((Reserve() | Answer() | Release()), Result()) if chance < 0.7:
                 return self._repetition(command.transaction_id, client.faculty_id)
         return None
 
     def _repetition(self, transaction_id: str, faculty_id: int) -> commands.Command:
         """Return a follow-up to a finished transaction: a duplicate request, a conflicting one or a late answer."""
-        first = self.journal.reserves[faculty_id, transaction_id]
+        original = self.journal.reserves[faculty_id, transaction_id]
         kind = self.random.randrange(3)
         if kind == 0:
-            return first
+            return original
         if kind == 1:
-            return first._replace(classrooms=first.classrooms + 1)
+            return original._replace(classrooms=original.classrooms + 1)
         return Answer(transaction_id, faculty_id, self.random.random() < 0.5)
 
     # -- the registrar
@@ -174,6 +175,6 @@ class RoomsLoad:
         if self.registrar.command is None:
             term = self.terms.pop(0)
             if len(self.terms) < OPEN_TERMS:
-                self.terms.append(f"term-{self.terms_ever}")
-                self.terms_ever += 1
+                self.terms.append(f"term-{self.terms_created}")
+                self.terms_created += 1
             self._ask(self.registrar, CloseTerm(term, REGISTRAR))

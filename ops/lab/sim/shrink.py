@@ -45,15 +45,15 @@ class ShrinkResult(NamedTuple):
 def watch(schedule: SeededSchedule, mutant: str | None) -> ScheduleRun:
     """Run a schedule with tracing. If it fails, the last trace line is the violation."""
     trace: list[str] = []
-    struck: list[int] = []
+    fault_numbers: list[int] = []
     failure: ScheduleFailure | None = None
     with applied(MUTANTS[mutant] if mutant else None):
         try:
-            run_schedule(schedule, trace, struck)
+            run_schedule(schedule, trace, fault_numbers)
         except Exception as error:  # noqa: BLE001 - any exception is a finding
             failure = ScheduleFailure.of(schedule, error)
             trace.append(f"VIOLATION {failure.sentence}")
-    return ScheduleRun(schedule, failure, tuple(trace), tuple(struck))
+    return ScheduleRun(schedule, failure, tuple(trace), tuple(fault_numbers))
 
 
 def shrink(
@@ -64,14 +64,16 @@ def shrink(
     Like ddmin (Zeller and Hildebrandt, TSE 2002), remove halves, then quarters, down to single faults. Stop after
     `runs_max` runs or `seconds_max` seconds. Raise `ValueError` if the schedule does not fail.
     """
-    before = watch(schedule, mutant)
-    if before.failure is None:
+    original_run = watch(schedule, mutant)
+    if original_run.failure is None:
         raise ValueError(f"cannot shrink {schedule}: it does not fail")
-    search = _ShrinkSearch(before, before.failure.invariant, mutant, runs_max, time.monotonic() + seconds_max)
+    search = _ShrinkSearch(
+        original_run, original_run.failure.invariant, mutant, runs_max, time.monotonic() + seconds_max
+    )
     search.calm()
     search.leave_out()
     search.calm()
-    return ShrinkResult(before, search.best, search.runs)
+    return ShrinkResult(original_run, search.best, search.runs)
 
 
 def _rates(schedule: SeededSchedule) -> list[str]:
@@ -83,8 +85,10 @@ def _rates(schedule: SeededSchedule) -> list[str]:
 class _ShrinkSearch:
     """State of a shrinking search. `best` is the smallest failing schedule found so far."""
 
-    def __init__(self, before: ScheduleRun, invariant: str, mutant: str | None, runs_max: int, until_s: float) -> None:
-        self.best = before
+    def __init__(
+        self, original_run: ScheduleRun, invariant: str, mutant: str | None, runs_max: int, until_s: float
+    ) -> None:
+        self.best = original_run
         self.runs = 0
         self._invariant = invariant
         self._mutant = mutant
@@ -106,20 +110,20 @@ class _ShrinkSearch:
         """Remove runs of consecutive faults, halving their length, until every remaining fault is needed."""
         length = len(self.best.struck)
         while length:
-            left_out = self._leave_out(length)
-            if length == 1 and not left_out:
+            has_removed = self._leave_out(length)
+            if length == 1 and not has_removed:
                 return
             length = max(1, length // 2)
 
     def _leave_out(self, length: int) -> bool:
-        index, left_out = 0, False
+        index, has_removed = 0, False
         while index < len(self.best.struck):
             schedule, faults = self.best.schedule, self.best.struck[index : index + length]
             if self._try_draws(schedule._replace(without=schedule.without.union(faults))):
-                left_out = True
+                has_removed = True
             else:
                 index += length
-        return left_out
+        return has_removed
 
     def _try_draws(self, schedule: SeededSchedule) -> bool:
         draws = (self.best.schedule.draw, *range(DRAWS))
@@ -130,8 +134,8 @@ class _ShrinkSearch:
             return False
         self.runs += 1
         candidate = watch(schedule, self._mutant)
-        same = candidate.failure is not None and candidate.failure.invariant == self._invariant
-        if not same or candidate.size >= self.best.size:
+        is_same_violation = candidate.failure is not None and candidate.failure.invariant == self._invariant
+        if not is_same_violation or candidate.size >= self.best.size:
             return False
         self.best = candidate
         return True

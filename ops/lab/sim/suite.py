@@ -89,15 +89,15 @@ class ScheduleFailure(NamedTuple):
     sentence: str
 
     @classmethod
-    def of(cls, where: SeededSchedule | str, error: Exception) -> ScheduleFailure:
+    def of(cls, schedule: SeededSchedule | str, error: Exception) -> ScheduleFailure:
         """Build a failure from the exception that a schedule raised."""
         if isinstance(error, InvariantViolation):
-            return cls(where, error.name, str(error))
-        return cls(where, type(error).__name__, f"{type(error).__name__}: {error}")
+            return cls(schedule, error.name, str(error))
+        return cls(schedule, type(error).__name__, f"{type(error).__name__}: {error}")
 
     def __str__(self) -> str:
-        where = f"directed schedule {self.where!r}" if isinstance(self.where, str) else str(self.where)
-        return f"{where}: {self.sentence}"
+        schedule_name = f"directed schedule {self.where!r}" if isinstance(self.where, str) else str(self.where)
+        return f"{schedule_name}: {self.sentence}"
 
     def replay(self, mutant: str | None) -> str:
         """Return the command that reproduces this failure and shows the steps leading to it."""
@@ -126,30 +126,36 @@ NOTHING = SuiteTotals(0, 0, 0, Counter(), NOT_COVERED, None)
 
 
 def run_schedule(
-    one: SeededSchedule, trace: list[str] | None = None, struck: list[int] | None = None
+    schedule: SeededSchedule, trace: list[str] | None = None, struck: list[int] | None = None
 ) -> random_schedule.ScheduleResult:
     """Run one seeded simulation. Invariant violations and other exceptions propagate."""
-    machines, load = LOADS[one.load]
-    if one.one_round_trip:
-        load = ONE_ROUND_TRIP_LOADS[one.load]
-    profile = FaultProfile.drawn(one.seed).calmed(one.calm)
+    machines, load = LOADS[schedule.load]
+    if schedule.one_round_trip:
+        load = ONE_ROUND_TRIP_LOADS[schedule.load]
+    profile = FaultProfile.drawn(schedule.seed).calmed(schedule.calm)
     return random_schedule.run(
-        one.seed, machines, load(one.seed), profile=profile, trace=trace, without=one.without, draw=one.draw,
+        schedule.seed,
+        machines,
+        load(schedule.seed),
+        profile=profile,
+        trace=trace,
+        without=schedule.without,
+        draw=schedule.draw,
         struck=struck,
-    )  # fmt: skip
+    )
 
 
 def run_schedules(schedules: Sequence[SeededSchedule], mutant: str | None = None) -> SuiteTotals:
     """Run schedules in order until one fails, and return their totals."""
-    tally = NOTHING
+    totals = NOTHING
     with applied(MUTANTS[mutant] if mutant else None):
-        for current in schedules:
+        for schedule in schedules:
             try:
-                result = run_schedule(current)
+                result = run_schedule(schedule)
             except Exception as error:  # noqa: BLE001 - any exception is a finding
-                return tally._replace(failure=ScheduleFailure.of(current, error))
-            tally += SuiteTotals(1, result.commands, result.faults, result.counts, result.coverage, None)
-    return tally
+                return totals._replace(failure=ScheduleFailure.of(schedule, error))
+            totals += SuiteTotals(1, result.commands, result.faults, result.counts, result.coverage, None)
+    return totals
 
 
 def chunks(loads: Sequence[str], seeds: range, *, one_round_trip: bool = False) -> Iterator[list[SeededSchedule]]:
@@ -163,12 +169,12 @@ def run_parallel(
     pool: ProcessPool, loads: Sequence[str], seeds: range, mutant: str | None, *, one_round_trip: bool = False
 ) -> Iterator[SuiteTotals]:
     """Run every workload at every seed in `pool`, yielding running totals until the first failure."""
-    tally = NOTHING
+    totals = NOTHING
     tasks = ((chunk, mutant) for chunk in chunks(loads, seeds, one_round_trip=one_round_trip))
-    for part in pool.in_order(run_schedules, tasks):
-        tally += part
-        yield tally
-        if tally.failure is not None:
+    for chunk_totals in pool.in_order(run_schedules, tasks):
+        totals += chunk_totals
+        yield totals
+        if totals.failure is not None:
             return
 
 
