@@ -12,6 +12,7 @@ from projections.rooms import events
 from projections.rooms.domain.catalog import PLAIN_FIELDS, Catalog, CatalogRows, Room
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.periods import Period
+from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.events import NAME
@@ -126,8 +127,10 @@ class EventExporter:
                     | self._requirement_fields(record)
                     | self._proposal_fields(record, ts_us)
                 )
-            case events.Confirmed() | events.Rejected() | events.Expired() | events.Released():
+            case events.Confirmed() | events.Rejected() | events.Expired():
                 return {"transaction_id": transaction_id_of(request_id)} | record._asdict()
+            case events.Released():
+                return _release_body(record, request_id)
             case events.Denied():
                 return (
                     self._request_fields(record, request_id) | self._requirement_fields(record) | {"code": record.code}
@@ -186,6 +189,11 @@ class EventExporter:
                 {"room": catalog.ids[room], "closed": closes, **Period(hours, weeks).texts()}
                 for room, closes, hours, weeks in record.closures
             ]
+        if record.dismissed:
+            body["dismissed"] = [
+                {"transaction_id": transaction_id_of(request_id), "faculty_id": faculty_id}
+                for faculty_id, request_id in record.dismissed
+            ]
         return body
 
     def _request_fields(self, record: events.Reserved | events.Denied, request_id: str | bytes) -> Body:
@@ -218,6 +226,13 @@ class EventExporter:
         }
 
 
+def _release_body(record: events.Released, request_id: str | bytes) -> Body:
+    body = {"transaction_id": transaction_id_of(request_id), "faculty_id": record.faculty_id, "reason": record.reason}
+    periods = [Period(*period).texts() for period in record.at or ()]
+    optional_fields = {"since": record.since, "at": periods, "by_import": record.by_import}
+    return body | {name: value for name, value in optional_fields.items() if value}
+
+
 def _change_body(catalog: Catalog, change: events.PlacementMoved) -> Body:
     faculty_id, request_id, room, to, hours, weeks, as_lab = change
     return {
@@ -232,12 +247,15 @@ def _change_body(catalog: Catalog, change: events.PlacementMoved) -> Body:
 
 
 def _amendment_body(amendment: events.Amended) -> Body:
+    """Return an amendment's enrollment, hours and weeks, and each other field that changed. None clears a field."""
+    new_values = amendment.applied_to(ANY).told()
     return {
         "transaction_id": transaction_id_of(amendment.request_id),
         "faculty_id": amendment.faculty_id,
         "seats": amendment.seats,
         "hours": hour_texts(amendment.hours),
         "weeks": week_texts(amendment.weeks),
+        **{name: new_values.get(name) for name, _ in amendment.extra},
     }
 
 
