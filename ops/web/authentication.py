@@ -51,14 +51,14 @@ class SignedInUser(NamedTuple):
     speaks_as: tuple[Principal, ...]
     name: str | None = None
 
-    def may_be(self, wanted: Principal) -> bool:
-        """Return whether this person may act as the identity `wanted`.
+    def may_be(self, identity: Principal) -> bool:
+        """Return whether this person may act as the identity `identity`.
 
         A faculty-wide program key covers each program.
         """
-        faculty_id = wanted.name.partition("/")[0]
-        return wanted in self.speaks_as or (
-            wanted.kind == "program" and Principal("program", f"{faculty_id}/{EVERY_PROGRAM}") in self.speaks_as
+        faculty_id = identity.name.partition("/")[0]
+        return identity in self.speaks_as or (
+            identity.kind == "program" and Principal("program", f"{faculty_id}/{EVERY_PROGRAM}") in self.speaks_as
         )
 
 
@@ -68,7 +68,7 @@ class UserSessions:
     def __init__(self, config: ClusterConfig, directory: Path) -> None:
         """Set up authentication for the cluster in `directory`. Raises ConfigError or OSError."""
         self._config = config
-        self._named = dict(_parse_people(config.web.people))
+        self._configured_people = dict(_parse_people(config.web.people))
         self._directory = directory
         self._allowed = str(allowed_directory(config.keys))
         self._signer = signer_of(directory)
@@ -83,31 +83,36 @@ class UserSessions:
 
         Raises KeysError if this host has no allowed key, or OSError.
         """
-        alone = take(self._directory, code)
-        if alone is None:
+        restricted_to = take(self._directory, code)
+        if restricted_to is None:
             return None
-        owner, fingerprint = self.own_key(alone)
+        owner, fingerprint = self.own_key(restricted_to)
         self.note(SignedInUser(owner, fingerprint, ()), "signed in")
-        cookie = self._signer.dumps([str(owner), fingerprint, bool(alone)])
+        cookie = self._signer.dumps([str(owner), fingerprint, bool(restricted_to)])
         assert isinstance(cookie, str)
         return cookie
 
     def person(self, cookie: str) -> SignedInUser | None:
         """Return the person that a session cookie belongs to, or None if it is invalid, expired or revoked."""
         try:
-            text, fingerprint, is_alone = self._signer.loads(cookie, max_age=SESSION_S)
+            text, fingerprint, is_restricted = self._signer.loads(cookie, max_age=SESSION_S)
             owner = principal(text, KINDS)
         except (BadData, ValueError, TypeError):
             return None
         if not self._is_allowed(owner, fingerprint):
             return None
-        return SignedInUser(owner, fingerprint, (owner,) if is_alone else self._local_principals())
+        return SignedInUser(owner, fingerprint, (owner,) if is_restricted else self._local_principals())
 
     def named(self, name: str) -> SignedInUser:
         """Return the SignedInUser for a user name authenticated by the university's proxy."""
-        listed = self._named.get(composed(name), ())
-        chat_roles = tuple(who for who in listed if who.kind in PERSONS)
-        return SignedInUser(None, "", (*(who for who in self._local_principals() if who in listed), *chat_roles), name)
+        configured = self._configured_people.get(composed(name), ())
+        chat_roles = tuple(identity for identity in configured if identity.kind in PERSONS)
+        return SignedInUser(
+            None,
+            "",
+            (*(identity for identity in self._local_principals() if identity in configured), *chat_roles),
+            name,
+        )
 
     def lasts(self, person: SignedInUser) -> bool:
         """Return whether a person's session is still valid, that is, its key has not been revoked."""
@@ -115,8 +120,11 @@ class UserSessions:
 
     def note(self, person: SignedInUser, act: str, **details: Any) -> None:
         """Append an action to the audit trail. Raises OSError."""
-        who = {"at": datetime.now(UTC).isoformat(timespec="milliseconds"), "who": person.name or str(person.principal)}
-        line = json.dumps(who | {"key": person.fingerprint, "act": act} | details, ensure_ascii=False)
+        entry = {
+            "at": datetime.now(UTC).isoformat(timespec="milliseconds"),
+            "who": person.name or str(person.principal),
+        }
+        line = json.dumps(entry | {"key": person.fingerprint, "act": act} | details, ensure_ascii=False)
         path = web_directory(self._directory) / "acts.jsonl"
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
         try:
@@ -124,22 +132,22 @@ class UserSessions:
         finally:
             os.close(descriptor)
 
-    def own_key(self, alone: str) -> tuple[Principal, str]:
+    def own_key(self, restricted_to: str) -> tuple[Principal, str]:
         """Return the owner and fingerprint of the key that a new session is tied to.
 
-        This is the first allowed key on this host or, if `alone` names an owner, that owner's key. Raises KeysError if
-        there is none.
+        This is the first allowed key on this host or, if `restricted_to` names an owner, that owner's key. Raises
+        KeysError if there is none.
         """
-        candidates = [who for who in self._local_principals() if alone in ("", str(who))]
+        candidates = [identity for identity in self._local_principals() if restricted_to in ("", str(identity))]
         if candidates and self._config.security != CURVE:
             return candidates[0], ""
         for owner in candidates:
-            found = load_secret(self._config.keys, owner).public.fingerprint
-            if self._is_allowed(owner, found):
-                return owner, found
-        whose = alone or "an operator, auditor, faculty or program"
-        how = pasteable_command("keys new", ("operator:NAME",), pasteable_option("--dir", self._directory))
-        raise KeysError(f"no allowed key for {whose} in {self._config.keys}; run `{how}` to create one")
+            fingerprint = load_secret(self._config.keys, owner).public.fingerprint
+            if self._is_allowed(owner, fingerprint):
+                return owner, fingerprint
+        owner_text = restricted_to or "an operator, auditor, faculty or program"
+        command = pasteable_command("keys new", ("operator:NAME",), pasteable_option("--dir", self._directory))
+        raise KeysError(f"no allowed key for {owner_text} in {self._config.keys}; run `{command}` to create one")
 
     def _is_allowed(self, owner: Principal, fingerprint: str) -> bool:
         if self._config.security != CURVE:
@@ -157,13 +165,15 @@ class UserSessions:
             names = {Path(name).stem for name in os.listdir(secret_directory(self._config.keys))}
         except FileNotFoundError:
             return ()
-        return tuple(sorted(_key_owners(names & allowed_names), key=lambda who: (ROLES.index(who.kind), who.name)))
+        return tuple(
+            sorted(_key_owners(names & allowed_names), key=lambda identity: (ROLES.index(identity.kind), identity.name))
+        )
 
 
 def _parse_people(people: Mapping[str, Iterable[str]]) -> Iterable[tuple[str, tuple[Principal, ...]]]:
-    for name, own in people.items():
+    for name, identities in people.items():
         try:
-            yield composed(name), tuple(principal(text, _NAMED_KINDS) for text in own)
+            yield composed(name), tuple(principal(text, _NAMED_KINDS) for text in identities)
         except ValueError as error:
             raise ConfigError(f"web.people.{name}", str(error)) from None
 

@@ -72,7 +72,7 @@ def feeds_by_hash(directory: Path) -> dict[str, Feed]:
 
 def revoke_feed(directory: Path, feed_id: str) -> Feed | None:
     """Delete a feed and return it, or return None if no feed has this id. Raises KeysError or OSError."""
-    path = next((one for one in _files(directory) if one.name[:_ID_LENGTH] == feed_id), None)
+    path = next((file for file in _files(directory) if file.name[:_ID_LENGTH] == feed_id), None)
     if path is None:
         return None
     feed = _load(path)

@@ -28,9 +28,9 @@ NICENESS = 10
 """Nice value of the web server, which gives the cluster's processes priority over it."""
 
 
-def new_link(directory: Path, config: ClusterConfig, alone: str = "") -> str:
+def new_link(directory: Path, config: ClusterConfig, restricted_to: str = "") -> str:
     """Create and return a single-use sign-in link (see `new_code`). Raises OSError."""
-    return f"{page_url(config)}/entrar#{new_code(directory, alone)}"
+    return f"{page_url(config)}/entrar#{new_code(directory, restricted_to)}"
 
 
 def is_in_journal() -> bool:
@@ -86,9 +86,9 @@ def web(context: click.Context, directory: Path, listen: IpAddress | None, paren
 
 @web.command()
 @directory_option
-@click.option("--as", "speaker", type=named_principal, metavar="PRINCIPAL",
+@click.option("--as", "principal", type=named_principal, metavar="PRINCIPAL",
               help="Restrict the session to this principal (default: all keys on this machine).")  # fmt: skip
-def link(directory: Path, speaker: Principal | None) -> None:
+def link(directory: Path, principal: Principal | None) -> None:
     """Print a single-use sign-in link that is valid for ten minutes.
 
     \b
@@ -98,12 +98,12 @@ def link(directory: Path, speaker: Principal | None) -> None:
     """
     directory = directory.absolute()
     config = config_in_force(directory)
-    if speaker is not None and config.security == CURVE:
-        load_secret(config.keys, speaker)  # raises if the key is missing
+    if principal is not None and config.security == CURVE:
+        load_secret(config.keys, principal)  # raises if the key is missing
     from ops.web.authentication import UserSessions
 
-    UserSessions(config, directory).own_key("" if speaker is None else str(speaker))  # raises if the key is missing
-    click.echo(new_link(directory, config, "" if speaker is None else str(speaker)))
+    UserSessions(config, directory).own_key("" if principal is None else str(principal))  # raises if the key is missing
+    click.echo(new_link(directory, config, "" if principal is None else str(principal)))
 
 
 web.add_command(token)
@@ -140,17 +140,17 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
     from ops.rooms.services.calendar_sections import BUILDING, PROGRAM, ROOM, feed_terms, find_subject
     from projections.rooms.history.store import RequestHistory
 
-    given = [(kind, name) for kind, name in ((ROOM, room), (BUILDING, building), (PROGRAM, program)) if name]
-    if len(given) != 1:
+    subjects = [(kind, name) for kind, name in ((ROOM, room), (BUILDING, building), (PROGRAM, program)) if name]
+    if len(subjects) != 1:
         raise click.UsageError("name exactly one of ROOM, --building and --program")
-    [(kind, typed)] = given
+    [(kind, text)] = subjects
     config = configuration(directory, None)
     name, terms = from_longest_log(
         ClusterOptions(directory), RequestHistory(),
-        lambda history: (find_subject(history, kind, typed, history.terms), feed_terms(history)), quiet=True,
+        lambda history: (find_subject(history, kind, text, history.terms), feed_terms(history)), quiet=True,
     )  # fmt: skip
     if name is None:
-        raise CommandExit(f"there is no {kind} {typed}", USAGE)
+        raise CommandExit(f"there is no {kind} {text}", USAGE)
     feed, path = create_feed(directory, kind, name)
     click.echo(f"Created feed {feed.id} for {kind} {printable(name)}. Its URL is shown only once:", err=True)
     click.echo(f"{_proxy_url(config) or page_url(config)}{path}")

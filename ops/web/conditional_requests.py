@@ -13,5 +13,5 @@ def validators(entity_tag: str) -> dict[str, str]:
 def is_unchanged(request: Request, entity_tag: str) -> bool:
     """Return whether the client already has the response with this ETag."""
     # A proxy that compresses responses marks their tags as weak.
-    known = {tag.strip().removeprefix("W/") for tag in request.headers.get("if-none-match", "").split(",")}
-    return bool(known & {entity_tag, "*"})
+    client_tags = {tag.strip().removeprefix("W/") for tag in request.headers.get("if-none-match", "").split(",")}
+    return bool(client_tags & {entity_tag, "*"})

@@ -93,9 +93,9 @@ class LiveUpdateHub:
         """
         self.publish_lazily(str(change["about"]), lambda: change)
 
-    def publish_lazily(self, about: str, describe: Callable[[], Mapping[str, object]]) -> None:
+    def publish_lazily(self, subject: str, describe: Callable[[], Mapping[str, object]]) -> None:
         """Like `publish`, for a change that is costly to describe. `describe` is called at most once per frame."""
-        self._pending[about] = describe
+        self._pending[subject] = describe
         self._has_changes.set()
 
     async def run(self) -> None:
@@ -116,23 +116,23 @@ class LiveUpdateHub:
         self._is_closed = True
         self._emitted.set()
 
-    async def after(self, place: str) -> AsyncGenerator[str, None]:
-        """Yield the frames after cursor `place` as they are emitted, until the hub is closed. Raises UpdatesMissed."""
-        run_id, _, number = place.partition("-")
+    async def after(self, cursor: str) -> AsyncGenerator[str, None]:
+        """Yield the frames after cursor `cursor` as they are emitted, until the hub is closed. Raises UpdatesMissed."""
+        run_id, _, number = cursor.partition("-")
         if run_id != self._run_id or not number.isdecimal() or int(number) > self._next:
             raise UpdatesMissed
-        wanted = int(number)
+        next_frame = int(number)
         self._open_pages += 1
         try:
             while not self._is_closed:
-                if wanted == self._next:
+                if next_frame == self._next:
                     await self._emitted.wait()
                     continue
                 oldest = self._next - len(self._frames)
-                if wanted < oldest:
+                if next_frame < oldest:
                     raise UpdatesMissed
-                frame = self._frames[wanted - oldest]
-                wanted += 1
+                frame = self._frames[next_frame - oldest]
+                next_frame += 1
                 yield frame
         finally:
             self._open_pages -= 1
@@ -163,21 +163,21 @@ def shown(freshness: Freshness) -> Mapping[str, object]:
 
 
 def _collapse(pending: Mapping[str, Callable[[], Mapping[str, object]]]) -> list[Mapping[str, object]]:
-    """Return the changes, replacing those of one subject type with a single `many` entry if they exceed CHANGES_MAX.
+    """Return the changes, replacing those of one subject type with a single `summary` entry if they exceed CHANGES_MAX.
 
     If the subjects are numbered, the entry's `range` holds the lowest and highest number.
     """
     kinds: dict[str, list[str]] = {}
-    for about in pending:
-        kinds.setdefault(about.partition("/")[0], []).append(about)
+    for subject in pending:
+        kinds.setdefault(subject.partition("/")[0], []).append(subject)
     changes: list[Mapping[str, object]] = []
     for kind, subjects in kinds.items():
         if len(subjects) <= CHANGES_MAX:
-            changes += [pending[about]() for about in subjects]
+            changes += [pending[subject]() for subject in subjects]
             continue
-        many: dict[str, object] = {"about": f"{kind}/", "many": True}
-        names = [about.partition("/")[2] for about in subjects]
+        summary: dict[str, object] = {"about": f"{kind}/", "many": True}
+        names = [subject.partition("/")[2] for subject in subjects]
         if all(map(str.isdecimal, names)):
-            many["range"] = [min(map(int, names)), max(map(int, names))]
-        changes.append(many)
+            summary["range"] = [min(map(int, names)), max(map(int, names))]
+        changes.append(summary)
     return changes

@@ -85,14 +85,16 @@ def _parts(directory: Path, config: ClusterConfig) -> Sequence[WebApp]:
     from ops.web.chat.send_deduplication import SendDeduplicator
     from ops.web.chat.websocket_session import SharedChatState
 
-    place = place_of(directory)
+    location = place_of(directory)
     programs = [name for faculty in config.faculties for name in faculty.programs.values()]
-    plans = RoomMapBuilder(follower, config)
-    announcer = RoomAnnouncer(follower, plans, place)
+    map_builder = RoomMapBuilder(follower, config)
+    announcer = RoomAnnouncer(follower, map_builder, location)
     return [
         *rooms,
         chat.part(
-            SharedChatState(place, ProgramScheduleCache(follower, plans, programs), announcer, SendDeduplicator())
+            SharedChatState(
+                location, ProgramScheduleCache(follower, map_builder, programs), announcer, SendDeduplicator()
+            )
         ),
     ]
 

@@ -48,12 +48,12 @@ class NavigationEntry(NamedTuple):
 class WebApp:
     """The pages of one application.
 
-        folder       contains `templates/`, loaded as `NAME/…`, and `static/`, served at `/static/NAME/`
-        running      context manager entered before the first request is served and exited after the last
-        search       path of a search page that takes `?q=`, linked from error pages
-        read_seq     returns the sequence number of the last event that the pages reflect
-        own_people   path prefix under which this application does its own authentication
-        api          serves everything under /api, without sessions
+    folder       contains `templates/`, loaded as `NAME/…`, and `static/`, served at `/static/NAME/`
+    running      context manager entered before the first request is served and exited after the last
+    search       path of a search page that takes `?q=`, linked from error pages
+    read_seq     returns the sequence number of the last event that the pages reflect
+    own_people   path prefix under which this application does its own authentication
+    api          serves everything under /api, without sessions
     """
 
     name: str
@@ -94,7 +94,7 @@ class SiteContext:
 def build(parts: Sequence[WebApp], people: UserSessions, hosts: Iterable[str] = ()) -> tuple[ASGIApp, LiveUpdateHub]:
     """Return the ASGI application and its live update hub. It accepts the local host names and those in `hosts`."""
     site = SiteContext(parts, people)
-    others = [part.own_people for part in parts if part.own_people]
+    exempt_prefixes = [part.own_people for part in parts if part.own_people]
     app = Starlette(
         routes=[
             Route("/", _redirect_home),
@@ -106,8 +106,8 @@ def build(parts: Sequence[WebApp], people: UserSessions, hosts: Iterable[str] = 
             _static("/static", HERE),
         ],
         middleware=[
-            Middleware(sessions.LoginRequiredMiddleware, people=people, others=others),
-            Middleware(SharedRefreshMiddleware, hub=site.hub, others=others),
+            Middleware(sessions.LoginRequiredMiddleware, people=people, exempt_prefixes=exempt_prefixes),
+            Middleware(SharedRefreshMiddleware, hub=site.hub, exempt_prefixes=exempt_prefixes),
         ],
         exception_handlers={HTTPException: _http_error, Exception: _server_error},
         lifespan=_lifespan,
@@ -209,8 +209,8 @@ async def _lifespan(app: Starlette) -> AsyncIterator[None]:
 async def _status(request: Request) -> Response:
     """Serve this process's status, in the format shared by all cluster processes."""
     parts: Sequence[WebApp] = request.app.state.site.parts
-    read = {part.name: part.read_seq() for part in parts if part.read_seq is not None}
-    return JSONResponse({"kind": "web", "pid": os.getpid(), "read": read})
+    read_seqs = {part.name: part.read_seq() for part in parts if part.read_seq is not None}
+    return JSONResponse({"kind": "web", "pid": os.getpid(), "read": read_seqs})
 
 
 async def _redirect_home(request: Request) -> Response:
@@ -238,9 +238,9 @@ async def _live(websocket: WebSocket) -> None:
 async def _http_error(request: Request, error: Exception) -> Response:
     """Render the error page for an HTTPException, with its `detail` if that is a custom message."""
     assert isinstance(error, HTTPException)
-    known = error.status_code if error.status_code in (403, 404, 405, 413, 503) else 400
+    status = error.status_code if error.status_code in (403, 404, 405, 413, 503) else 400
     custom = error.detail if error.detail != HTTPException(error.status_code).detail else None
-    return page(request, "refusal.html", error.status_code, reason=f"refusal.{known}", sentence=custom)
+    return page(request, "refusal.html", error.status_code, reason=f"refusal.{status}", sentence=custom)
 
 
 async def _server_error(request: Request, _error: Exception) -> Response:

@@ -44,11 +44,11 @@ Page = Callable[..., Response]
 class LoginRequiredMiddleware:
     """ASGI middleware that identifies the person, and redirects unauthenticated requests to the sign-in page."""
 
-    def __init__(self, app: ASGIApp, people: UserSessions, others: Sequence[str] = ()) -> None:
-        """Wrap `app`. `others` lists path prefixes under which an application does its own authentication."""
+    def __init__(self, app: ASGIApp, people: UserSessions, exempt_prefixes: Sequence[str] = ()) -> None:
+        """Wrap `app`. `exempt_prefixes` lists path prefixes under which an application does its own authentication."""
         self._app = app
         self._people = people
-        self._others = tuple(others)
+        self._exempt_prefixes = tuple(exempt_prefixes)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] == "lifespan":
@@ -58,15 +58,15 @@ class LoginRequiredMiddleware:
         connection.state.people = self._people
         connection.state.person = self._person(connection)
         path = connection.url.path
-        if connection.state.person is not None or _is_public(path) or path.startswith(self._others):
+        if connection.state.person is not None or _is_public(path) or path.startswith(self._exempt_prefixes):
             await self._app(scope, receive, send)
         elif scope["type"] == "websocket":
             await turn_away(WebSocket(scope, receive, send), LOAD_ANEW)
         else:
             is_form = scope["method"] == "POST"
-            wanted = URL(connection.headers.get("referer", "/")) if is_form else connection.url
-            where = f"{SIGN_IN}?to={quote(local(wanted), safe='/')}{'&' + UNSENT if is_form else ''}"
-            await RedirectResponse(where, 303)(scope, receive, send)
+            return_url = URL(connection.headers.get("referer", "/")) if is_form else connection.url
+            sign_in_url = f"{SIGN_IN}?to={quote(local(return_url), safe='/')}{'&' + UNSENT if is_form else ''}"
+            await RedirectResponse(sign_in_url, 303)(scope, receive, send)
 
     def _person(self, connection: HTTPConnection) -> SignedInUser | None:
         name = connection.headers.get(USER_HEADER)
@@ -97,16 +97,16 @@ async def turn_away(websocket: WebSocket, code: int) -> None:
 
 def language_of(request: HTTPConnection) -> str:
     """Return the language that the reader selected, or else the browser's preferred one among LANGUAGES."""
-    chosen = request.cookies.get(_LANGUAGE_COOKIE)
-    return chosen if chosen in LANGUAGES else wanted_language(request.headers.get("accept-language", ""))
+    language = request.cookies.get(_LANGUAGE_COOKIE)
+    return language if language in LANGUAGES else wanted_language(request.headers.get("accept-language", ""))
 
 
 def routes(page: Page) -> Sequence[BaseRoute]:
     """Return this module's routes. `page` is the template renderer of ops.web.server."""
 
-    def render_form(request: Request, status: int, to: str, typed: str = "", error: str | None = None) -> Response:
+    def render_form(request: Request, status: int, to: str, code: str = "", error: str | None = None) -> Response:
         people: UserSessions = request.state.people
-        return page(request, "sign_in.html", status, to=to, typed=typed, error=error, link_command=people.link_command)
+        return page(request, "sign_in.html", status, to=to, typed=code, error=error, link_command=people.link_command)
 
     async def show_form(request: Request) -> Response:
         return render_form(request, 200, request.query_params.get("to", "/"))
@@ -118,10 +118,10 @@ def routes(page: Page) -> Sequence[BaseRoute]:
         form = await form_of(request)
         people: UserSessions = request.state.people
         to = str(form.get("to", "/"))
-        typed = str(form.get("code", ""))
-        cookie = await run_in_threadpool(people.sign_in, typed)
+        code = str(form.get("code", ""))
+        cookie = await run_in_threadpool(people.sign_in, code)
         if cookie is None:
-            return render_form(request, 403, to, typed, "session.wrong_code")
+            return render_form(request, 403, to, code, "session.wrong_code")
         response = RedirectResponse(_safe_redirect(to), 303)
         set_cookie(request, response, cookie_name(request), cookie, SESSION_S)
         return response
@@ -158,10 +158,10 @@ def cookie_name(connection: HTTPConnection) -> str:
     return f"aulario-{connection.url.port or connection.url.scheme.replace('ws', 'http')}"
 
 
-def set_cookie(request: Request, answer: Response, name: str, value: str, lasts_s: int, path: str = "/") -> None:
+def set_cookie(request: Request, response: Response, name: str, value: str, max_age_s: int, path: str = "/") -> None:
     """Set an HttpOnly, SameSite=Lax cookie, marked Secure if the request used HTTPS."""
     is_secure = request.url.scheme == "https"
-    answer.set_cookie(name, value, max_age=lasts_s, path=path, httponly=True, samesite="lax", secure=is_secure)
+    response.set_cookie(name, value, max_age=max_age_s, path=path, httponly=True, samesite="lax", secure=is_secure)
 
 
 def local(url: URL) -> str:

@@ -44,9 +44,9 @@ class _RenderingKey(NamedTuple):
 class SharedRefreshMiddleware:
     """ASGI middleware that shares refreshes. It must run after the person has been identified."""
 
-    def __init__(self, app: ASGIApp, hub: LiveUpdateHub, others: Sequence[str] = ()) -> None:
-        """Wrap `app`. `others` lists path prefixes with their own authentication, which are never shared."""
-        self._app, self._hub, self._others = app, hub, tuple(others)
+    def __init__(self, app: ASGIApp, hub: LiveUpdateHub, exempt_prefixes: Sequence[str] = ()) -> None:
+        """Wrap `app`. `exempt_prefixes` lists path prefixes with their own authentication, which are never shared."""
+        self._app, self._hub, self._exempt_prefixes = app, hub, tuple(exempt_prefixes)
         self._renderings: dict[_RenderingKey, asyncio.Task[list[Message]]] = {}
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -65,7 +65,7 @@ class SharedRefreshMiddleware:
         if scope["type"] != "http" or scope["method"] != "GET" or REFRESH_HEADER not in Headers(scope=scope):
             return None
         request = HTTPConnection(scope)
-        if (person := person_of(request)) is None or scope["path"].startswith(self._others):
+        if (person := person_of(request)) is None or scope["path"].startswith(self._exempt_prefixes):
             return None
         return _RenderingKey(
             self._hub.version, scope["scheme"], request.headers.get("host", ""), scope["path"], scope["query_string"],

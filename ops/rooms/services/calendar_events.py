@@ -54,11 +54,11 @@ class _WeeklyMeeting(NamedTuple):
 
 
 class _Series(NamedTuple):
-    """The meetings of a section that share a time of day. `home` is their usual rooms."""
+    """The meetings of a section that share a time of day. `usual_rooms` is their usual rooms."""
 
     uid: str
     weekdays: frozenset[int]
-    home: Rooms
+    usual_rooms: Rooms
 
 
 def dated_events(term: TermSections, section: CalendarSection) -> list[CalendarEvent]:
@@ -67,7 +67,7 @@ def dated_events(term: TermSections, section: CalendarSection) -> list[CalendarE
     assert calendar is not None, "only a term with dates has meeting dates"
 
     def events_of(version: SectionVersion) -> Iterator[CalendarEvent]:
-        for _, same_day in groupby(_weekly_meetings(version, calendar), key=lambda one: one.weekday):
+        for _, same_day in groupby(_weekly_meetings(version, calendar), key=lambda meeting: meeting.weekday):
             for position, meeting in enumerate(same_day, start=1):
                 time = meeting.time if version.hours else None
                 for day, rooms in meeting.rooms.items():
@@ -93,8 +93,8 @@ def weekly_events(term: TermSections, section: CalendarSection, first: date, las
             by_time[meeting.time].append(meeting)
         series = _continue_series(series, by_time, section.id, number)
         versions.append([
-            event for time, one in series.items()
-            for event in _series_events(one, by_time[time], version, calendar, first, last)
+            event for time, each_series in series.items()
+            for event in _series_events(each_series, by_time[time], version, calendar, first, last)
         ])  # fmt: skip
     return _current_and_cancelled(versions, term.rooms)
 
@@ -107,17 +107,21 @@ def _assumed_calendar(first: date, last: date) -> TermCalendar:
 
 
 def _weekly_meetings(version: SectionVersion, calendar: TermCalendar) -> Iterator[_WeeklyMeeting]:
-    held = requested_times(calendar, version.hours)
-    placements = sorted(version.placements, key=lambda one: in_order(one[0]))
+    requested = requested_times(calendar, version.hours)
+    placements = sorted(version.placements, key=lambda placement: in_order(placement[0]))
     for start, end in meetings(version.hours or WHOLE_DAYS):
         weekday, slot = divmod(start, SLOTS_A_DAY)
         placed = [(room, times.weeks_during(start, end)) for room, times in placements]
         rooms: dict[date, Rooms] = {}
-        weeks = held.weeks_during(start, end)
-        usual = tuple(dict.fromkeys(room for room, own in placed if own & weeks))
-        is_constant = all(own & weeks in (0, weeks) for _, own in placed)
+        weeks = requested.weeks_during(start, end)
+        usual_rooms = tuple(dict.fromkeys(room for room, room_weeks in placed if room_weeks & weeks))
+        is_constant = all(room_weeks & weeks in (0, weeks) for _, room_weeks in placed)
         for week, day in _dates(calendar.date_of(1, weekday), weeks):
-            rooms[day] = usual if is_constant else tuple(dict.fromkeys(room for room, own in placed if own & week))
+            rooms[day] = (
+                usual_rooms
+                if is_constant
+                else tuple(dict.fromkeys(room for room, room_weeks in placed if room_weeks & week))
+            )
         yield _WeeklyMeeting(weekday, (slot * SLOT_MINUTES, (slot + end - start) * SLOT_MINUTES), rooms)
 
 
@@ -128,40 +132,46 @@ def _dates(first: date, weeks: Weeks) -> Sequence[tuple[Weeks, date]]:
 
 
 def _continue_series(
-    before: Mapping[TimeOfDay, _Series], by_time: Mapping[TimeOfDay, Sequence[_WeeklyMeeting]], prefix: str,
+    previous_series: Mapping[TimeOfDay, _Series], by_time: Mapping[TimeOfDay, Sequence[_WeeklyMeeting]], prefix: str,
     version: int,
 ) -> dict[TimeOfDay, _Series]:  # fmt: skip
     """Return the series of a section's next version. A new time of day takes over the UID of one that was dropped."""
-    weekdays = {time: frozenset(one.weekday for one in own) for time, own in by_time.items()}
-    continued = {time: before[time] for time in by_time if time in before}
-    pairs = [(new, old) for new in by_time if new not in before for old in before if old not in by_time]
-    for new, old in sorted(pairs, key=lambda pair: (-len(weekdays[pair[0]] & before[pair[1]].weekdays), pair)):
-        if new not in continued and before[old] not in continued.values():
-            continued[new] = before[old]
+    weekdays = {time: frozenset(meeting.weekday for meeting in same_time) for time, same_time in by_time.items()}
+    continued = {time: previous_series[time] for time in by_time if time in previous_series}
+    pairs = [
+        (new, old) for new in by_time if new not in previous_series for old in previous_series if old not in by_time
+    ]
+    for new, old in sorted(pairs, key=lambda pair: (-len(weekdays[pair[0]] & previous_series[pair[1]].weekdays), pair)):
+        if new not in continued and previous_series[old] not in continued.values():
+            continued[new] = previous_series[old]
     series = {}
-    for time, own in by_time.items():
+    for time, same_time in by_time.items():
         # An earlier series may have taken the UID of this time with it, so later ones include the version number.
         uid = f"{prefix}-{time[0]}-{time[1]}{f'-v{version}' if version else ''}"
         previous = continued.get(time)
-        used = Counter(rooms for meeting in own for rooms in meeting.rooms.values())
-        home = previous.home if previous and previous.home in used else max(used, key=used.__getitem__, default=())
-        series[time] = _Series(previous.uid if previous else uid, weekdays[time], home)
+        room_counts = Counter(rooms for meeting in same_time for rooms in meeting.rooms.values())
+        usual_rooms = (
+            previous.usual_rooms
+            if previous and previous.usual_rooms in room_counts
+            else max(room_counts, key=room_counts.__getitem__, default=())
+        )
+        series[time] = _Series(previous.uid if previous else uid, weekdays[time], usual_rooms)
     return series
 
 
 def _series_events(
-    series: _Series, own: Sequence[_WeeklyMeeting], version: SectionVersion, calendar: TermCalendar, first: date,
+    series: _Series, same_time: Sequence[_WeeklyMeeting], version: SectionVersion, calendar: TermCalendar, first: date,
     last: date,
 ) -> Iterator[CalendarEvent]:  # fmt: skip
     """Yield the series in its usual rooms, one for each weekday that is always elsewhere, and other moved dates."""
-    time = own[0].time if version.hours else None
+    time = same_time[0].time if version.hours else None
     dates: defaultdict[tuple[str, Rooms], list[date]] = defaultdict(list)
-    for meeting in own:
+    for meeting in same_time:
         is_constant = len(set(meeting.rooms.values())) == 1
         for day, rooms in meeting.rooms.items():
             if not first <= day <= last:
                 continue
-            if rooms == series.home:
+            if rooms == series.usual_rooms:
                 dates[series.uid, rooms].append(day)
             elif is_constant:
                 dates[f"{series.uid}-{DAYS[meeting.weekday]}", rooms].append(day)
@@ -169,9 +179,9 @@ def _series_events(
                 yield CalendarEvent(f"{series.uid}-{_compact(day)}", day, time, rooms)
     for (uid, rooms), days in dates.items():
         start, until = min(days), max(days) if weeks_in(version.hours) else last
-        weekdays, held = sorted({day.weekday() for day in days}), set(days)
+        weekdays, meeting_days = sorted({day.weekday() for day in days}), set(days)
         between = (start + timedelta(offset) for offset in range((min(until, calendar.last) - start).days + 1))
-        excluded = [day for day in between if day.weekday() in weekdays and day not in held]
+        excluded = [day for day in between if day.weekday() in weekdays and day not in meeting_days]
         yield CalendarEvent(uid, start, time, rooms, Recurrence(weekdays, until, excluded))
 
 
@@ -183,11 +193,14 @@ def _current_and_cancelled(versions: Iterable[Iterable[CalendarEvent]], rooms: R
         earlier |= current
         current = {event.uid: event for event in events}
     cancelled = (event._replace(is_cancelled=True) for uid, event in earlier.items() if uid not in current)
-    found = [*current.values(), *cancelled]
+    all_events = [*current.values(), *cancelled]
     if rooms is None:
-        return found
-    shown = {own: tuple(room for room in own if room in rooms) for own in {event.rooms for event in found}}
-    return [event._replace(rooms=shown[event.rooms]) for event in found if shown[event.rooms]]
+        return all_events
+    visible_rooms = {
+        event_rooms: tuple(room for room in event_rooms if room in rooms)
+        for event_rooms in {event.rooms for event in all_events}
+    }
+    return [event._replace(rooms=visible_rooms[event.rooms]) for event in all_events if visible_rooms[event.rooms]]
 
 
 @lru_cache(maxsize=1_024)

@@ -115,7 +115,7 @@ class _EventWriter:
         yield self._text("END", "VEVENT")
 
     def _time_properties(self, first: date, last: date, minutes: tuple[int, int] | None) -> bytes:
-        start, end = (first, last + _DAY) if minutes is None else (self._moment(first, one) for one in minutes)
+        start, end = (first, last + _DAY) if minutes is None else (self._moment(first, minute) for minute in minutes)
         return _property("DTSTART", vDDDTypes(start)) + _property("DTEND", vDDDTypes(end))
 
     def _moment(self, day: date, minutes: int) -> datetime:

@@ -53,20 +53,26 @@ def select_sections(
     program: str | None = None,
 ) -> TermSections:  # fmt: skip
     """Return a term's confirmed sections, optionally filtered. A closed term is shown in its final state."""
-    found = history.terms[term]
-    seq, catalog = found.last_seq or history.seq, found.catalog
-    if room is not None and (position := found.position_of(room)) is not None:
+    term_history = history.terms[term]
+    seq, catalog = term_history.last_seq or history.seq, term_history.catalog
+    if room is not None and (position := term_history.position_of(room)) is not None:
         room = catalog.ids[position]  # a feed may use a room's former name
     rooms = None
-    positions: Iterable[int] = found.given
+    positions: Iterable[int] = term_history.given
     if room is not None or building is not None:
-        rooms = tuple(one.id for one in catalog.single if room in (None, one.id) and building in (None, one.building))
-        positions = [index for index, one in enumerate(catalog.rooms) if set(one.parts or (one.id,)) & set(rooms)]
+        rooms = tuple(
+            single.id for single in catalog.single if room in (None, single.id) and building in (None, single.building)
+        )
+        positions = [
+            index
+            for index, candidate in enumerate(catalog.rooms)
+            if set(candidate.parts or (candidate.id,)) & set(rooms)
+        ]
     sections = tuple(
-        _section(history, found, row) for row in _confirmed_rows(history, found, positions)
+        _section(history, term_history, row) for row in _confirmed_rows(history, term_history, positions)
         if program is None or program in _programs(history, row)
     )  # fmt: skip
-    return TermSections(found.calendar_at(seq), sections, rooms)
+    return TermSections(term_history.calendar_at(seq), sections, rooms)
 
 
 def select_for_feed(history: RequestHistory, kind: str, name: str) -> tuple[TermSections, ...]:
@@ -81,7 +87,7 @@ def feed_terms(history: RequestHistory) -> list[str]:
     ]  # fmt: skip
 
 
-def find_subject(history: RequestHistory, kind: str, typed: str, term_names: Iterable[str]) -> str | None:
+def find_subject(history: RequestHistory, kind: str, text: str, term_names: Iterable[str]) -> str | None:
     """Return the name of a room or building of these terms, or of a program, ignoring spelling variants."""
     terms = [history.terms[name] for name in term_names]
     if kind == PROGRAM:
@@ -89,9 +95,9 @@ def find_subject(history: RequestHistory, kind: str, typed: str, term_names: Ite
         names = {*history.programs.values(), *(name for row in rows for name in _programs(history, row))}
     else:
         names = {room.id if kind == ROOM else room.building for term in terms for room in term.catalog.single}
-    if typed in names:
-        return typed
-    return min((name for name in names if spelling(name) == spelling(typed)), default=None)
+    if text in names:
+        return text
+    return min((name for name in names if spelling(name) == spelling(text)), default=None)
 
 
 def _confirmed_rows(history: RequestHistory, term: TermRoomHistory, positions: Iterable[int]) -> list[int]:
@@ -99,7 +105,7 @@ def _confirmed_rows(history: RequestHistory, term: TermRoomHistory, positions: I
     seq = term.last_seq or history.seq
     marks: set[int] = set()
     for position in positions:
-        marks.update(term.given.get(position, ()), (one.mark for one in term.moved.get(position, ())))
+        marks.update(term.given.get(position, ()), (move.mark for move in term.moved.get(position, ())))
     rows = {mark // 2 for mark in marks}
     return sorted(row for row in rows if 0 < history.answered[row] <= seq and not 0 < history.ended[row] <= seq)
 
@@ -117,17 +123,17 @@ def _section(history: RequestHistory, term: TermRoomHistory, row: int) -> Calend
         SectionVersion(
             (history.wish_at(row, seq).fit or ANY).times,
             tuple(
-                (part, one.times) for one in history.placements(row, seq)
-                for part in rooms[one.room].parts or (rooms[one.room].id,)
+                (part, placement.times) for placement in history.placements(row, seq)
+                for part in rooms[placement.room].parts or (rooms[placement.room].id,)
             ),
         )
         for seq in (confirmed, *corrections)
     )  # fmt: skip
     changes = [seq for seq in (*corrections, *term.dated_seqs, *term.relisted_seqs) if seq > confirmed]
-    fit = history.wish_of(row).fit or ANY
+    requirements = history.wish_of(row).fit or ANY
     return CalendarSection(
         id=f"{history.transaction_id(row)}-{history.decided[row]}",
-        names=(f"{history.program_of(row)} {fit.group}".strip(), *fit.also),
+        names=(f"{history.program_of(row)} {requirements.group}".strip(), *requirements.also),
         versions=versions,
         sequence=len(changes),
         changed_us=history.ts_us(max(changes, default=confirmed)),

@@ -89,7 +89,11 @@ class Dispatcher:
         # Split before decoding, because a term or id may contain an encoded slash.
         path = raw_path.decode("latin-1").removeprefix(API_PATH)
         segments = [unquote(segment, errors="surrogateescape") for segment in path.split("/")]
-        matches = {one.method: (one, values) for one in self._endpoints if (values := one.match(segments)) is not None}
+        matches = {
+            endpoint.method: (endpoint, values)
+            for endpoint in self._endpoints
+            if (values := endpoint.match(segments)) is not None
+        }
         if not matches:
             raise ApiError(404, f"there is no such route; {API_PATH}/openapi.json lists the routes")
         if "GET" in matches:

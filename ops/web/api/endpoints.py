@@ -40,8 +40,8 @@ class Endpoint:
         hints = get_type_hints(handler)
         self.parameters: type[Input] | None = hints.get("parameters")
         self.body: type[Input] | None = hints.get("body")
-        returned = get_args(hints["return"]) or (hints["return"],)
-        self.response: Any = next((one for one in returned if not issubclass(one, Response)), None)
+        return_types = get_args(hints["return"]) or (hints["return"],)
+        self.response: Any = next((option for option in return_types if not issubclass(option, Response)), None)
         fields = msgspec.structs.fields(self.parameters) if self.parameters else ()
         self.fields = {field.encode_name: field for field in fields}
         self._segments = path.split("/")
@@ -51,9 +51,9 @@ class Endpoint:
         if len(segments) != len(self._segments):
             return None
         values = {}
-        for own, given in zip(self._segments, segments, strict=True):
-            if own.startswith("{") and given:
-                values[own[1:-1]] = given
-            elif own != given:
+        for pattern, segment in zip(self._segments, segments, strict=True):
+            if pattern.startswith("{") and segment:
+                values[pattern[1:-1]] = segment
+            elif pattern != segment:
                 return None
         return values

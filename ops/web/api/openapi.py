@@ -29,14 +29,14 @@ _ERRORS: Final = {
 
 
 def openapi_document(endpoints: Sequence[Endpoint]) -> Schema:
-    types = [kind for one in endpoints for kind in (one.parameters, one.body, one.response) if kind]
+    types = [kind for endpoint in endpoints for kind in (endpoint.parameters, endpoint.body, endpoint.response) if kind]
     types.append(problems.Problem)
     references, components = msgspec.json.schema_components(types, ref_template="#/components/schemas/{name}")
     schemas = dict(zip(types, references, strict=True))
     # OpenAPI lists parameters one by one, so their Structs are not components.
     parameters = {
         kind: components.pop(schemas[kind]["$ref"].rpartition("/")[2])
-        for kind in {one.parameters for one in endpoints} if kind
+        for kind in {endpoint.parameters for endpoint in endpoints} if kind
     }  # fmt: skip
     paths: dict[str, Schema] = {}
     for endpoint in endpoints:
@@ -71,18 +71,18 @@ def _parameters(endpoint: Endpoint, struct: Schema) -> list[Schema]:
     parameters = []
     for name, field in struct["properties"].items():
         schema = _without_null(field)
-        described = {"description": schema.pop("description")} if "description" in schema else {}
-        place = "path" if f"{{{name}}}" in endpoint.path else "query"
+        description = {"description": schema.pop("description")} if "description" in schema else {}
+        location = "path" if f"{{{name}}}" in endpoint.path else "query"
         is_required = endpoint.fields[name].required
-        parameters.append({"name": name, "in": place, "required": is_required, "schema": schema, **described})
+        parameters.append({"name": name, "in": location, "required": is_required, "schema": schema, **description})
     return parameters
 
 
 def _without_null(schema: Schema) -> Schema:
     """Remove null from a parameter's schema. A parameter can be omitted, but a URL cannot express null."""
-    rest = {key: value for key, value in schema.items() if key != "anyOf" and value is not None}
+    keywords = {key: value for key, value in schema.items() if key != "anyOf" and value is not None}
     options = [option for option in schema.get("anyOf", ()) if option != {"type": "null"}]
-    return rest | ({"anyOf": options} if len(options) > 1 else options[0] if options else {})
+    return keywords | ({"anyOf": options} if len(options) > 1 else options[0] if options else {})
 
 
 def _responses(endpoint: Endpoint, schemas: Mapping[Any, Schema]) -> Schema:

@@ -64,11 +64,11 @@ def list_command(directory: Path, output: str) -> None:
       aulario web token list --dir cluster
     """
     store, rows = _store(directory), []
-    for one in store.all():
-        principals = list(map(str, store.valid_principals(one)))
+    for entry in store.all():
+        principals = list(map(str, store.valid_principals(entry)))
         rows.append({
-            "name": one.name, "as": principals if output == JSON else ", ".join(principals) or "keys revoked",
-            "created": str(local(one.created_us).date()), "created_by": one.creator or None,
+            "name": entry.name, "as": principals if output == JSON else ", ".join(principals) or "keys revoked",
+            "created": str(local(entry.created_us).date()), "created_by": entry.creator or None,
         })  # fmt: skip
     print_rows(rows, ("name", "as", "created", "created_by"), output)
 
@@ -84,10 +84,10 @@ def revoke(name: str, directory: Path) -> None:
       aulario web token revoke door-signs --dir cluster
     """
     store = _store(directory)
-    found = store.named(name)
-    if found is None:
+    entry = store.named(name)
+    if entry is None:
         raise CommandExit(f"there is no token {printable(name)}; `aulario web token list` shows the names", USAGE)
-    store.revoke(found)
+    store.revoke(entry)
     click.echo(f"Revoked token {name}.")
 
 

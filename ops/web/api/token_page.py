@@ -41,20 +41,24 @@ def routes(tokens: TokenStore, people: UserSessions) -> Sequence[BaseRoute]:
     async def show(request: Request) -> Response:
         return render(request)
 
-    async def create(request: Request, name: str, chosen: list[str]) -> Response:
+    async def create(request: Request, name: str, selected_principals: list[str]) -> Response:
         person, say = _signed_in(request), texts_in(request)
         grantable = _grantable(person)
-        if not grantable.keys() >= set(chosen):
+        if not grantable.keys() >= set(selected_principals):
             raise HTTPException(403)
-        if not chosen:
-            return render(request, 400, name=name, chosen=chosen, keys_error=say("tokens.no_principal"))
+        if not selected_principals:
+            return render(request, 400, name=name, chosen=selected_principals, keys_error=say("tokens.no_principal"))
         try:
-            secret = await asyncio.to_thread(tokens.create, name, [grantable[one] for one in chosen], _name_of(person))
+            secret = await asyncio.to_thread(
+                tokens.create, name, [grantable[principal] for principal in selected_principals], _name_of(person)
+            )
         except TokenRefused as error:
-            return render(request, 400, name=name, chosen=chosen, name_error=say(error.key, **error.values))
+            return render(
+                request, 400, name=name, chosen=selected_principals, name_error=say(error.key, **error.values)
+            )
         except KeysError as error:
             raise HTTPException(403, str(error)) from None
-        people.note(person, "created an API token", token=name, principals=chosen)
+        people.note(person, "created an API token", token=name, principals=selected_principals)
         return render(request, secret=secret)  # a redirect would put the token in a URL
 
     async def change(request: Request) -> Response:
@@ -82,4 +86,4 @@ def _name_of(person: SignedInUser) -> str:
 
 
 def _grantable(person: SignedInUser) -> dict[str, Principal]:
-    return {str(one): one for one in person.speaks_as if one.kind in ROLES}
+    return {str(principal): principal for principal in person.speaks_as if principal.kind in ROLES}

@@ -68,10 +68,10 @@ class TokenStore:
         """Create and return a token. Raises TokenRefused, or KeysError if a principal has no key on this machine."""
         if not _NAME.fullmatch(name):
             raise TokenRefused("tokens.bad_name", limit=NAME_CHARS_MAX)
-        keys = dict(self._people.own_key(str(one)) for one in principals)
+        keys = dict(self._people.own_key(str(owner)) for owner in principals)
         secret = _PREFIX + secrets.token_urlsafe(_RANDOM_BYTES)
         fields = {
-            "name": name, "keys": " ".join(f"{quote(str(one), safe=':/*')}={key}" for one, key in keys.items()),
+            "name": name, "keys": " ".join(f"{quote(str(owner), safe=':/*')}={key}" for owner, key in keys.items()),
             "created_us": str(time.time_ns() // 1_000), "creator": quote(creator, safe=":@"),
         }  # fmt: skip
         with self._locked():
@@ -94,7 +94,7 @@ class TokenStore:
         """Return the token without its revoked keys, or None if it no longer gives access."""
         if not os.path.exists(f"{self._folder}/{token.hash}"):
             return None
-        keys = {one: key for one, key in token.keys.items() if self._people.lasts(SignedInUser(one, key, ()))}
+        keys = {owner: key for owner, key in token.keys.items() if self._people.lasts(SignedInUser(owner, key, ()))}
         return token._replace(keys=keys) if keys else None
 
     def valid_principals(self, token: Token) -> tuple[Principal, ...]:

@@ -25,8 +25,10 @@ def parse_parameters(endpoint: Endpoint, path_values: Mapping[str, str], query: 
     pairs = parse_qsl(query.decode(errors="surrogateescape"), keep_blank_values=True, errors="surrogateescape")
     for name, text in pairs:
         if name not in endpoint.fields or name in path_values:
-            known = ", ".join(one for one in endpoint.fields if one not in path_values) or "none"
-            raise bad_field(_shown(name), f"unknown parameter; this route accepts {known}")
+            accepted_names = (
+                ", ".join(field_name for field_name in endpoint.fields if field_name not in path_values) or "none"
+            )
+            raise bad_field(_displayable(name), f"unknown parameter; this route accepts {accepted_names}")
         if name in texts:
             raise bad_field(name, "the parameter is repeated")
         texts[name] = text
@@ -70,13 +72,13 @@ def _body_error(message: str) -> ApiError:
     located = _LOCATED.fullmatch(message)
     assert located is not None, "the pattern matches any text"
     reason, path = located["reason"], located["path"]
-    if named := _NAMED.fullmatch(reason):
-        field = ".".join(filter(None, (path, _shown(named["name"]))))
-        return bad_field(field, "unknown field" if "unknown" in named["fault"] else "the field is required")
+    if match := _NAMED.fullmatch(reason):
+        field = ".".join(filter(None, (path, _displayable(match["name"]))))
+        return bad_field(field, "unknown field" if "unknown" in match["fault"] else "the field is required")
     return bad_field(path or "body", _lowercased(reason))
 
 
-def _shown(name: str) -> str:
+def _displayable(name: str) -> str:
     return _SURROGATE.sub("?", name[:_NAME_SHOWN_MAX])
 
 

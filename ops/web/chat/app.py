@@ -37,32 +37,34 @@ def part(shared: SharedChatState) -> WebApp:
     """Return the chat's pages, which `aulario web` serves if the cluster has a chat."""
     people, open_pages = ChatUserSessions(shared.place), OpenPageLimiter()
     sockets: Sockets
-    stored: MessageHistoryReader
+    message_reader: MessageHistoryReader
 
     def signed_in(connection: HTTPConnection) -> Principal | None:
         """Return the person authenticated for this chat page by the university's proxy or a session cookie, if any."""
         name = connection.path_params["name"]
-        by_proxy = next((who for who in people.of_university(person_of(connection)) if who.name == name), None)
+        by_proxy = next(
+            (identity for identity in people.of_university(person_of(connection)) if identity.name == name), None
+        )
         return by_proxy or people.with_session(name, connection.cookies.get(_cookie_name(connection), ""))
 
-    def sign_in_form(request: Request, status: int, typed: str = "", error: str | None = None) -> Response:
+    def sign_in_form(request: Request, status: int, code: str = "", error: str | None = None) -> Response:
         return page(
-            request, "sign_in.html", status, to="", typed=typed, error=error, person=None, action=request.url.path,
+            request, "sign_in.html", status, to="", typed=code, error=error, person=None, action=request.url.path,
             how="chat.sign_in.how", link_command=None,
         )  # fmt: skip
 
     async def show(request: Request) -> Response:
-        who = signed_in(request)
-        if who is None:
+        principal = signed_in(request)
+        if principal is None:
             return sign_in_form(request, 200)
-        has_session = who not in people.of_university(person_of(request))
-        return page(request, "chat/chat.html", person=None, who=who, has_session=has_session)
+        has_session = principal not in people.of_university(person_of(request))
+        return page(request, "chat/chat.html", person=None, who=principal, has_session=has_session)
 
     async def sign_in(request: Request) -> Response:
-        name, typed = request.path_params["name"], str((await form_of(request)).get("code", ""))
-        cookie = await run_in_threadpool(people.sign_in, name, typed)
+        name, code = request.path_params["name"], str((await form_of(request)).get("code", ""))
+        cookie = await run_in_threadpool(people.sign_in, name, code)
         if cookie is None:
-            return sign_in_form(request, 403, typed, "chat.sign_in.wrong_code")
+            return sign_in_form(request, 403, code, "chat.sign_in.wrong_code")
         response = RedirectResponse(page_path(name), 303)
         sessions.set_cookie(request, response, _cookie_name(request), cookie, SESSION_S, page_path(name))
         return response
@@ -74,25 +76,25 @@ def part(shared: SharedChatState) -> WebApp:
         return response
 
     async def serve_websocket(websocket: WebSocket) -> None:
-        who = signed_in(websocket)
-        if who is None or not open_pages.open(who):
-            await sessions.turn_away(websocket, sessions.LOAD_ANEW if who is None else TRY_LATER)
+        principal = signed_in(websocket)
+        if principal is None or not open_pages.open(principal):
+            await sessions.turn_away(websocket, sessions.LOAD_ANEW if principal is None else TRY_LATER)
             return
         try:
-            conversation = WebSocketSession(websocket, who, shared, sockets, stored, texts_in(websocket))
+            conversation = WebSocketSession(websocket, principal, shared, sockets, message_reader, texts_in(websocket))
             await conversation.run(lambda: signed_in(websocket) is not None)
         finally:
-            open_pages.close(who)
+            open_pages.close(principal)
 
     @asynccontextmanager
     async def running(_pages: live_updates.LiveUpdateHub) -> AsyncIterator[None]:
-        nonlocal sockets, stored
+        nonlocal sockets, message_reader
         with open_sockets() as sockets:
-            stored = MessageHistoryReader(shared.place.config, sockets)
+            message_reader = MessageHistoryReader(shared.place.config, sockets)
             shared.announcer.start(sockets)
             yield
             await shared.announcer.stop()
-            await stored.close()
+            await message_reader.close()
 
     return WebApp(
         name=CHAT,

@@ -28,17 +28,19 @@ SESSION_S: Final = 30 * 24 * 3600
 class ChatUserSessions:
     """List a chat's participants and manage their sign-in codes and sessions."""
 
-    def __init__(self, place: ChatLocation) -> None:
+    def __init__(self, location: ChatLocation) -> None:
         """Load the cookie signing key. Raises OSError."""
-        self._keys: Path = place.config.keys
-        self._campus = place.campus
-        self._signer: URLSafeTimedSerializer = signer_of(place.campus, "chat")
+        self._keys: Path = location.config.keys
+        self._campus = location.campus
+        self._signer: URLSafeTimedSerializer = signer_of(location.campus, "chat")
         self._fingerprints: dict[Principal, str] = {}
 
     def everyone(self) -> Sequence[Principal]:
         """Return all participants except the room announcement bot, sorted by name. Raises OSError."""
-        found = {owner_of(name, KINDS) for name, _ in allowed_files(self._keys)} - {None, Principal(USER, ANNOUNCER)}
-        return sorted((who for who in found if who and who.kind in PERSONS), key=lambda who: (plain(who.name), who))
+        owners = {owner_of(name, KINDS) for name, _ in allowed_files(self._keys)} - {None, Principal(USER, ANNOUNCER)}
+        return sorted(
+            (owner for owner in owners if owner and owner.kind in PERSONS), key=lambda owner: (plain(owner.name), owner)
+        )
 
     def new_code(self, person: Principal) -> str:
         """Create a single-use sign-in code for `person`. Raises KeysError or OSError."""
@@ -75,10 +77,10 @@ class ChatUserSessions:
         """
         if person is None or person.name is None:
             return ()
-        listed = [who for who in person.speaks_as if who.kind in PERSONS]
-        if not listed and (named := _parse_person(f"{USER}:{composed(person.name)}")):
-            listed = [named]
-        return [who for who in listed if self._has_allowed_key(who)]
+        identities = [identity for identity in person.speaks_as if identity.kind in PERSONS]
+        if not identities and (same_name := _parse_person(f"{USER}:{composed(person.name)}")):
+            identities = [same_name]
+        return [identity for identity in identities if self._has_allowed_key(identity)]
 
     def _has_allowed_key(self, owner: Principal) -> bool:
         """Return whether the person has an allowed key on this machine."""

@@ -33,19 +33,18 @@ def page_path(name: str) -> str:
 def routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
     """Return the routes of `/mensajes`."""
 
-    def search(typed: str) -> Sequence[Principal]:
-        return [who for who in people.everyone() if plain(typed) in plain(who.name)]
+    def search(query: str) -> Sequence[Principal]:
+        return [person for person in people.everyone() if plain(query) in plain(person.name)]
 
-    def show(request: Request, typed: str, links: Mapping[Principal, str]) -> Response:
-        matching = search(typed)
+    def show(request: Request, query: str, links: Mapping[Principal, str]) -> Response:
+        matches = search(query)
         return page(
-            request, "chat/people.html", typed=typed, links=links, count=len(matching), people=matching[:SHOWN_MAX],
+            request, "chat/people.html", typed=query, links=links, count=len(matches), people=matches[:SHOWN_MAX],
             own=people.of_university(person_of(request)), is_operator=True, page_path=page_path,
         )  # fmt: skip
 
     def new_link(request: Request, person: Principal) -> str:
-        """Create a sign-in link with the host name that the operator's browser used, and record it in the audit trail.
-        """
+        """Create a sign-in link with the host name that the operator's browser used, and add it to the audit trail."""
         operator = person_of(request)
         assert operator is not None, "this route requires a signed-in person"
         request.state.people.note(operator, "made a link", whose=str(person))
@@ -53,24 +52,28 @@ def routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
         return f"{host}{page_path(person.name)}#{people.new_code(person)}"
 
     async def index(request: Request) -> Response:
-        own = people.of_university(person_of(request))
+        identities = people.of_university(person_of(request))
         if operator_of(person_of(request)) is not None:
             return await run_in_threadpool(show, request, request.query_params.get("q", ""), {})
-        if len(own) == 1:
-            return RedirectResponse(page_path(own[0].name), 303)
-        return page(request, "chat/people.html", own=own, is_operator=False, page_path=page_path)
+        if len(identities) == 1:
+            return RedirectResponse(page_path(identities[0].name), 303)
+        return page(request, "chat/people.html", own=identities, is_operator=False, page_path=page_path)
 
     async def create_links(request: Request) -> Response:
         if operator_of(person_of(request)) is None:
             raise HTTPException(403)
         form, say = await form_of(request), texts_in(request)
-        typed, wanted = str(form.get("q", "")), str(form.get("persona", ""))
-        chosen = [who for who in await run_in_threadpool(search, typed) if wanted in ("", str(who))]
-        if wanted:
-            links = {person: new_link(request, person) for person in chosen}
-            return await run_in_threadpool(show, request, typed, links)
+        query, selected_name = str(form.get("q", "")), str(form.get("persona", ""))
+        selected_people = [
+            person for person in await run_in_threadpool(search, query) if selected_name in ("", str(person))
+        ]
+        if selected_name:
+            links = {person: new_link(request, person) for person in selected_people}
+            return await run_in_threadpool(show, request, query, links)
         heads = [say(f"chat.people.{name}") for name in ("name", "role", "link")]
-        rows = [(who.name, say(f"chat.roles.{who.kind}"), new_link(request, who)) for who in chosen]
+        rows = [
+            (person.name, say(f"chat.roles.{person.kind}"), new_link(request, person)) for person in selected_people
+        ]
         return file_of(say("chat.people.file"), "links.xlsx", heads, rows)
 
     return [Route(PATH, index), Route(PATH, create_links, methods=["POST"])]

@@ -17,7 +17,7 @@ LATEST_MAX: Final = 200
 """Maximum number of past messages shown per group."""
 
 ATTEMPTS: Final = 3
-AGAIN_S: Final = 0.3
+RETRY_S: Final = 0.3
 """Delay between read attempts. The two stores that answer may not yet have a message that two others accepted."""
 
 
@@ -33,37 +33,37 @@ class MessageHistoryReader:
 
     async def latest(self, group: str) -> Sequence[MessageRecord]:
         """Return a group's last LATEST_MAX messages. Raises RequestFailed or KeysError."""
-        found: list[MessageRecord] = []
+        messages: list[MessageRecord] = []
         after: int | None = self._starts.get(group, 0)
         while after is not None:
             records, after = await self._storage().read(group, after)
-            found = [*found, *records][-LATEST_MAX:]
-        if len(found) == LATEST_MAX:
-            self._starts[group] = found[0].number - 1
-        return found
+            messages = [*messages, *records][-LATEST_MAX:]
+        if len(messages) == LATEST_MAX:
+            self._starts[group] = messages[0].number - 1
+        return messages
 
     async def read(self, group: str, numbers: Collection[int]) -> Sequence[MessageRecord]:
         """Return a group's messages with the given numbers, omitting any that cannot be read after a few attempts."""
-        found: list[MessageRecord] = []
+        messages: list[MessageRecord] = []
         for _ in range(ATTEMPTS):
             try:
-                found = await self._read(group, numbers)
+                messages = await self._read(group, numbers)
             except (RequestFailed, KeysError):
                 break
-            if len(found) >= len(numbers):
+            if len(messages) >= len(numbers):
                 break
-            await asyncio.sleep(AGAIN_S)
-        return found
+            await asyncio.sleep(RETRY_S)
+        return messages
 
     async def _read(self, group: str, numbers: Collection[int]) -> list[MessageRecord]:
         """Make one attempt to read a group's messages from the stores. Raises RequestFailed or KeysError."""
         storage, last = self._storage(), max(numbers)
-        found: list[MessageRecord] = []
+        messages: list[MessageRecord] = []
         after: int | None = min(numbers) - 1
         while after is not None and after < last:
             records, after = await storage.read(group, after)
-            found += [record for record in records if record.number in numbers]
-        return found
+            messages += [record for record in records if record.number in numbers]
+        return messages
 
     def _storage(self) -> QuorumClient:
         """Return a storage client, connecting on first use. Raises KeysError."""

@@ -20,15 +20,15 @@ class OpenPageLimiter:
         self._pages = Counter[Principal]()
         self._closed_at_s: dict[Principal, float] = {}
 
-    def open(self, who: Principal) -> bool:
+    def open(self, principal: Principal) -> bool:
         """Count a new page and return True, or return False if it is refused."""
-        is_connected = self._pages[who] > 0 or time.monotonic() < self._closed_at_s.get(who, 0.0) + KEPT_S
+        is_connected = self._pages[principal] > 0 or time.monotonic() < self._closed_at_s.get(principal, 0.0) + KEPT_S
         if self._pages.total() >= PAGES_MAX and not is_connected:
             return False
-        self._pages[who] += 1
+        self._pages[principal] += 1
         return True
 
-    def close(self, who: Principal) -> None:
+    def close(self, principal: Principal) -> None:
         """Record that one of the person's pages has closed."""
-        self._pages[who] -= 1
-        self._closed_at_s[who] = time.monotonic()
+        self._pages[principal] -= 1
+        self._closed_at_s[principal] = time.monotonic()

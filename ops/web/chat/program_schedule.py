@@ -23,7 +23,7 @@ from projections.rooms.queries.timetable import Meeting, meeting_dates, week_of
 SHARE: Final = 10
 """Reloading the meetings may take at most 1/SHARE of the elapsed time."""
 
-AT_ONCE: Final = 6
+VISIBLE_LINES: Final = 6
 """Number of lines, including day headings, that are shown without expanding. This many fit on a phone."""
 
 
@@ -53,9 +53,9 @@ class ProgramSchedule(NamedTuple):
 class ProgramScheduleCache:
     """Cache every program's schedule, computed from the local logs without querying a server."""
 
-    def __init__(self, follower: LogFollower, plans: RoomMapBuilder, programs: Iterable[str]) -> None:
+    def __init__(self, follower: LogFollower, map_builder: RoomMapBuilder, programs: Iterable[str]) -> None:
         """Create the cache. `programs` lists the configured programs; others become known when they request rooms."""
-        self._history, self._plans, self._configured = follower.chronicle, plans, frozenset(programs)
+        self._history, self._map_builder, self._configured = follower.chronicle, map_builder, frozenset(programs)
         self._meetings: Mapping[str, Sequence[Meeting]] = {}
         self._read_seq = -1
         self._read_again_s = 0.0
@@ -81,15 +81,15 @@ class ProgramScheduleCache:
         if not self.is_program(group):
             return None
         meetings = filter(None, map(self._next_occurrence, self._meetings.get(group, ())))
-        return ProgramSchedule(self._plans.usual, *_split_days(_from_now(meetings, *self._now, say)))
+        return ProgramSchedule(self._map_builder.usual, *_split_days(_from_now(meetings, *self._now, say)))
 
     def _next_occurrence(self, meeting: Meeting) -> Meeting | None:
         """Return None if, by the term's dates, a meeting is not in this room the next time that its hour comes."""
-        when, (today, minute) = meeting_dates(self._history, meeting), self._now
+        sort_key, (today, minute) = meeting_dates(self._history, meeting), self._now
         ahead = _days_ahead(meeting, today, minute)
-        if when.calendar is None or ahead is None:
+        if sort_key.calendar is None or ahead is None:
             return meeting
-        takes_place = today + timedelta(ahead) in {one.day for one in when.occurrences()}
+        takes_place = today + timedelta(ahead) in {occurrence.day for occurrence in sort_key.occurrences()}
         return meeting._replace(weeks=0) if takes_place else None
 
     def _refresh(self) -> None:
@@ -103,12 +103,12 @@ class ProgramScheduleCache:
         if self._read_seq == self._history.seq or now_s < self._read_again_s:
             return
         self._read_seq = self._history.seq
-        term, found = self._plans.usual, defaultdict(list)
+        term, by_program = self._map_builder.usual, defaultdict(list)
         if term in self._history.terms and self._history.terms[term].closed_seq is None:
             for meeting in week_of(self._history, term):
                 if not meeting.waits:
-                    found[meeting.program].append(meeting)
-        self._meetings = found
+                    by_program[meeting.program].append(meeting)
+        self._meetings = by_program
         self._cache.clear()
         self._read_again_s = now_s + SHARE * (time.monotonic() - now_s)
 
@@ -137,33 +137,33 @@ def _heading(today: date, ahead: int | None, say: Translations) -> str:
     """Return a day's heading, such as `Today, Monday 4` or `Monday 11`."""
     if ahead is None:
         return say("chat.rooms.all_week")
-    then = today + timedelta(ahead)
-    day = f"{say.table('days')[DAYS[then.weekday()]]} {then.day}"
+    meeting_day = today + timedelta(ahead)
+    day = f"{say.table('days')[DAYS[meeting_day.weekday()]]} {meeting_day.day}"
     return day.capitalize() if ahead else say("chat.rooms.today", day=day)
 
 
 def _split_days(days: Iterable[ScheduleDay]) -> tuple[Sequence[ScheduleDay], Sequence[ScheduleDay]]:
     """Split a schedule into its first AT_ONCE lines, which are shown immediately, and the collapsed remainder."""
-    first, others, left = [], [], AT_ONCE
+    visible, collapsed, lines_left = [], [], VISIBLE_LINES
     for name, lines in days:
-        count = max(0, left - 1)
+        count = max(0, lines_left - 1)
         if count:
-            first.append(ScheduleDay(name, lines[:count]))
+            visible.append(ScheduleDay(name, lines[:count]))
         if lines[count:]:
-            others.append(ScheduleDay(name, lines[count:]))
-        left -= 1 + len(lines)
-    return first, others
+            collapsed.append(ScheduleDay(name, lines[count:]))
+        lines_left -= 1 + len(lines)
+    return visible, collapsed
 
 
 def _lines(meetings: Iterable[Meeting], say: Translations) -> Sequence[ScheduleLine]:
     """Return one line per meeting time and section, listing all its rooms."""
 
-    def when(meeting: Meeting) -> tuple[int, int, str, int]:
+    def sort_key(meeting: Meeting) -> tuple[int, int, str, int]:
         return meeting.start, meeting.end, meeting.group, meeting.weeks
 
     lines = []
-    for (start, end, group, weeks), together in groupby(sorted(meetings, key=when), when):
-        members = list(together)
+    for (start, end, group, weeks), same_line in groupby(sorted(meetings, key=sort_key), sort_key):
+        members = list(same_line)
         times = "" if members[0].day is None else times_in_words(start, end)
         if weeks:
             times = say("chat.rooms.weeks", times=times, weeks=weeks_in_words(weeks))
@@ -174,10 +174,10 @@ def _lines(meetings: Iterable[Meeting], say: Translations) -> Sequence[ScheduleL
 
 def rooms_named(rooms: Sequence[Room]) -> str:
     """Format room ids, adding the building unless the ids contain it: `B01-C01–B01-C03` or `203 (Ciencias)`."""
-    named = []
+    texts = []
     in_buildings = sorted(rooms, key=lambda room: (in_order(room.building), in_order(room.id)))
     for building, members in groupby(in_buildings, lambda room: room.building):
         ids = [room.id for room in members]
         text = shortened(ids) or ""
-        named.append(text if all(building in room_id for room_id in ids) else f"{text} ({building})")
-    return ", ".join(named)
+        texts.append(text if all(building in room_id for room_id in ids) else f"{text} ({building})")
+    return ", ".join(texts)

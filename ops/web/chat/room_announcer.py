@@ -35,7 +35,7 @@ from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.request_schedules import Schedule, revisions_at, schedule_of
 from projections.rooms.queries.requests import RequestLifecycle
 
-TOLD: Final = ("Confirmed", "Denied", "Released", "Corrected", "TermClosed")
+ANNOUNCED_TYPES: Final = ("Confirmed", "Denied", "Released", "Corrected", "TermClosed")
 LATE_MAX: Final = 100
 """Maximum number of backlogged events announced after a chat outage."""
 
@@ -45,7 +45,7 @@ CHANGES_MAX: Final = 10
 TRANSLATED_MAX: Final = 5_000
 """Maximum number of message lines in the translation cache."""
 
-RETOLD_MAX: Final = 1_000
+REBUILT_MAX: Final = 1_000
 """Number of past events whose messages are rebuilt at startup to fill the translation cache."""
 
 _WORD: Final = re.compile(r"[^\W\d_]{3}")
@@ -57,9 +57,9 @@ AGAIN_S: Final = 2.0
 class RoomAnnouncer:
     """Background task that posts chat announcements for the log events that `follower` reads."""
 
-    def __init__(self, follower: LogFollower, plans: RoomMapBuilder, place: ChatLocation) -> None:
-        self._follower, self._plans, self._place = follower, plans, place
-        self._path: Path = web_directory(place.campus) / "announced"
+    def __init__(self, follower: LogFollower, map_builder: RoomMapBuilder, location: ChatLocation) -> None:
+        self._follower, self._map_builder, self._location = follower, map_builder, location
+        self._path: Path = web_directory(location.campus) / "announced"
         self._task: asyncio.Task[None]
         self._started_us = 0
         self._translations: OrderedDict[str, Mapping[str, str]] = OrderedDict()
@@ -89,7 +89,7 @@ class RoomAnnouncer:
             while True:
                 last_seq = self._follower.chronicle.seq
                 if last_seq > announced_seq:
-                    events = self._follower.log.events(types=TOLD, limit=LATE_MAX)
+                    events = self._follower.log.events(types=ANNOUNCED_TYPES, limit=LATE_MAX)
                     for event in reversed([event for event in events if event.seq > announced_seq]):
                         await self._announce(event, sender, operator)
                         write_whole(self._path, str(event.seq))
@@ -105,7 +105,7 @@ class RoomAnnouncer:
 
         Waits until their keys exist, because the chat may still be being set up.
         """
-        config = self._place.config
+        config = self._location.config
         while True:
             with suppress(KeysError):
                 return User(config, ANNOUNCER, sockets, lambda _: None), RpcClient(config, OPERATOR, sockets)
@@ -119,7 +119,7 @@ class RoomAnnouncer:
         try:
             return int(self._path.read_text())
         except (FileNotFoundError, ValueError):
-            events = self._follower.log.events(types=TOLD, limit=LATE_MAX)
+            events = self._follower.log.events(types=ANNOUNCED_TYPES, limit=LATE_MAX)
             return max((event.seq for event in events if event.ts_us < self._started_us), default=0)
 
     async def _announce(self, event: LogEvent, sender: User, operator: RpcClient) -> None:
@@ -129,19 +129,19 @@ class RoomAnnouncer:
 
     async def _warm_translations(self) -> None:
         """Fill the translation cache by rebuilding the messages of past events."""
-        for term in self._plans.terms():
+        for term in self._map_builder.terms():
             self._cache_line({language: texts_of(language)("chat.told.term", term=term) for language in LANGUAGES})
-        for event in reversed(self._follower.log.events(types=TOLD, limit=RETOLD_MAX)):
+        for event in reversed(self._follower.log.events(types=ANNOUNCED_TYPES, limit=REBUILT_MAX)):
             self._translated(event)
             await asyncio.sleep(0)
 
     def _translated(self, event: LogEvent) -> Mapping[str, str]:
         """Return an event's announcements by chat group in the default language, and cache their translations."""
-        every = {language: self._messages(event, texts_of(language)) for language in LANGUAGES}
-        for group in every[LANGUAGES[0]]:
-            for lines in zip(*(messages[group].split("\n") for messages in every.values()), strict=True):
+        by_language = {language: self._messages(event, texts_of(language)) for language in LANGUAGES}
+        for group in by_language[LANGUAGES[0]]:
+            for lines in zip(*(messages[group].split("\n") for messages in by_language.values()), strict=True):
                 self._cache_line(dict(zip(LANGUAGES, lines, strict=True)))
-        return every[LANGUAGES[0]]
+        return by_language[LANGUAGES[0]]
 
     def _cache_line(self, line: Mapping[str, str]) -> None:
         self._translations[line[LANGUAGES[0]]] = line
@@ -156,11 +156,11 @@ class RoomAnnouncer:
                 await operator.ask(MANAGER, CreateGroup(group))
                 await (sender.send(group, text) if unconfirmed is None else sender.send_again(unconfirmed))
                 return
-            except DeliveryUnknown as failed:
-                unconfirmed = failed.message
-            except RequestFailed as failed:
-                if not failed.may_pass:
-                    logger().warning("room change not announced", group=group, code=failed.code, reason=failed.reason)
+            except DeliveryUnknown as error:
+                unconfirmed = error.message
+            except RequestFailed as error:
+                if not error.may_pass:
+                    logger().warning("room change not announced", group=group, code=error.code, reason=error.reason)
                     return
             await asyncio.sleep(AGAIN_S)
 
@@ -171,15 +171,19 @@ class RoomAnnouncer:
         if event.type == "Corrected":
             return self._corrections(event, say)
         assert event.request is not None, "the remaining event types in TOLD must refer to a request"
-        story = self._follower.requests.story(event.request)
-        assert story is not None, "a request in the log must be in the read model"
-        given = (*story.classrooms, *story.mobile, *story.labs) if event.type == "Confirmed" else story.rooms
-        schedule = schedule_of(self._follower.chronicle, story.number, event.seq)
-        rooms, when = self._room_names(story.term, given), booked_in_words(schedule.when, say)
-        section = _section_names(story.program, [story.group])
+        lifecycle = self._follower.requests.story(event.request)
+        assert lifecycle is not None, "a request in the log must be in the read model"
+        room_ids = (
+            (*lifecycle.classrooms, *lifecycle.mobile, *lifecycle.labs)
+            if event.type == "Confirmed"
+            else lifecycle.rooms
+        )
+        schedule = schedule_of(self._follower.chronicle, lifecycle.number, event.seq)
+        rooms, when = self._room_names(lifecycle.term, room_ids), booked_in_words(schedule.when, say)
+        section = _section_names(lifecycle.program, [lifecycle.group])
         line = say(f"chat.told.{event.type}", program=section, rooms=rooms, when=when)
-        reason = reason_in_words(story.ended, say) if event.type == "Released" and story.ended else ""
-        return {story.program: self._message(story.term, [line], reason, say)}
+        reason = reason_in_words(lifecycle.ended, say) if event.type == "Released" and lifecycle.ended else ""
+        return {lifecycle.program: self._message(lifecycle.term, [line], reason, say)}
 
     def _corrections(self, event: LogEvent, say: Translations) -> Mapping[str, str]:
         """Return a message for each program whose rooms or meeting times a correction changed."""
@@ -188,12 +192,12 @@ class RoomAnnouncer:
         groups = defaultdict(lambda: defaultdict(list))  # sections by program and by (old room, new room, dates)
         rescheduled = defaultdict[str, list[str]](list)
         for revision in revisions_at(self._follower.chronicle, event.seq):
-            story = self._follower.requests.story(revision.request)
-            assert story is not None, "a corrected allocation must have a request"
+            lifecycle = self._follower.requests.story(revision.request)
+            assert lifecycle is not None, "a corrected allocation must have a request"
             for room, to, when in revision.moves:
-                groups[story.program][room, to, dates_in_words(when, say)].append(story.group)
+                groups[lifecycle.program][room, to, dates_in_words(when, say)].append(lifecycle.group)
             if revision.before.times != revision.after.times:
-                rescheduled[story.program].append(self._new_times(term, story, revision.result, say))
+                rescheduled[lifecycle.program].append(self._new_times(term, lifecycle, revision.result, say))
         messages = {}
         for program in dict.fromkeys((*groups, *rescheduled)):
             changes = rescheduled[program] + [
@@ -201,8 +205,8 @@ class RoomAnnouncer:
                 for move, sections in groups[program].items()
             ]
             lines = changes[:CHANGES_MAX]
-            if more := len(changes) - len(lines):
-                lines.append(say("reason.more", count=more))
+            if omitted := len(changes) - len(lines):
+                lines.append(say("reason.more", count=omitted))
             messages[program] = self._message(term, lines, reason, say)
         return messages
 
@@ -212,16 +216,18 @@ class RoomAnnouncer:
         line = say(f"chat.told.{key}", program=sections, room=old, to=new)
         return f"{line}, {dates}" if dates else line
 
-    def _new_times(self, term: str, story: RequestLifecycle, schedule: Schedule, say: Translations) -> str:
-        rooms = self._room_names(term, [one.room for one in schedule.placements]) or say("placements.no_room")
-        section, when = _section_names(story.program, [story.group]), booked_in_words(schedule.when, say)
+    def _new_times(self, term: str, lifecycle: RequestLifecycle, schedule: Schedule, say: Translations) -> str:
+        rooms = self._room_names(term, [placement.room for placement in schedule.placements]) or say(
+            "placements.no_room"
+        )
+        section, when = _section_names(lifecycle.program, [lifecycle.group]), booked_in_words(schedule.when, say)
         return say("chat.told.rescheduled", program=section, rooms=rooms, when=when)
 
     def _message(self, term: str, lines: Sequence[str], reason: str, say: Translations) -> str:
         """Join `lines` into an announcement, adding the reason if given, and the term unless it is the current one."""
-        before = [] if term == self._plans.usual else [say("chat.told.term", term=term)]
-        after = [say("chat.told.reason", reason=translated_reason(reason, say))] if reason else []
-        return "\n".join([*before, *lines, *after])
+        header = [] if term == self._map_builder.usual else [say("chat.told.term", term=term)]
+        footer = [say("chat.told.reason", reason=translated_reason(reason, say))] if reason else []
+        return "\n".join([*header, *lines, *footer])
 
     def _room_names(self, term: str, ids: Collection[str]) -> str:
         """Format rooms for students, including their buildings."""

@@ -31,11 +31,11 @@ class SendDeduplicator:
         """
         attempt = self._attempts.get(name)
         if attempt is None or (attempt.done() and attempt.exception() is not None):
-            failed = attempt and attempt.exception()
-            again = (
-                writer.send_again(failed.message) if isinstance(failed, DeliveryUnknown) else writer.send(group, text)
+            error = attempt and attempt.exception()
+            sending = (
+                writer.send_again(error.message) if isinstance(error, DeliveryUnknown) else writer.send(group, text)
             )
-            attempt = self._attempts[name] = asyncio.create_task(again)
+            attempt = self._attempts[name] = asyncio.create_task(sending)
             if len(self._attempts) > REMEMBERED_MAX:
                 self._attempts.popitem(last=False)
         return await asyncio.shield(attempt)

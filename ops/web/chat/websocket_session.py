@@ -67,15 +67,15 @@ class WebSocketSession:
     def __init__(
         self,
         websocket: WebSocket,
-        who: Principal,
+        principal: Principal,
         shared: SharedChatState,
         sockets: Sockets,
-        stored: MessageHistoryReader,
+        message_reader: MessageHistoryReader,
         say: Translations,
     ) -> None:
         """Create the chat client that suits the person's role: user, censor or advertiser. Raises KeysError."""
-        self._stored = stored
-        self._websocket, self._who, self._shared, self._say = websocket, who, shared, say
+        self._message_reader = message_reader
+        self._websocket, self._principal, self._shared, self._say = websocket, principal, shared, say
         self._frames: asyncio.Queue[Frame | None] = asyncio.Queue(WAITING_MAX)
         self._in_flight: set[asyncio.Task[None]] = set()
         self._group = ""
@@ -87,17 +87,17 @@ class WebSocketSession:
         self._rooms: ProgramSchedule | None = None
         self._person: User | Censor | Advertiser
         config = shared.place.config
-        if who.kind == USER:
-            self._person = User(config, who.name, sockets, self._on_event)
-        elif who.kind == CENSOR:
-            self._person = Censor(config, who.name, sockets, self._on_event)
+        if principal.kind == USER:
+            self._person = User(config, principal.name, sockets, self._on_event)
+        elif principal.kind == CENSOR:
+            self._person = Censor(config, principal.name, sockets, self._on_event)
         else:
-            self._person = Advertiser(config, who.name, sockets)
+            self._person = Advertiser(config, principal.name, sockets)
 
-    async def run(self, lasts: Callable[[], bool]) -> None:
-        """Serve the page until it closes, or until `lasts` returns False because the session has ended."""
+    async def run(self, is_session_valid: Callable[[], bool]) -> None:
+        """Serve the page until it closes, or until `is_session_valid` returns False because the session has ended."""
         await self._websocket.accept()
-        sender = asyncio.create_task(self._send_frames(lasts))
+        sender = asyncio.create_task(self._send_frames(is_session_valid))
         try:
             while (message := await self._websocket.receive())["type"] == "websocket.receive":
                 self._on_text(message.get("text") or "")
@@ -114,9 +114,9 @@ class WebSocketSession:
 
     # -- to the page
 
-    async def _send_frames(self, lasts: Callable[[], bool]) -> None:
+    async def _send_frames(self, is_session_valid: Callable[[], bool]) -> None:
         with suppress(WebSocketDisconnect):
-            while lasts():
+            while is_session_valid():
                 self._show_rooms()
                 with suppress(TimeoutError):
                     async with asyncio.timeout(LOOK_S):
@@ -159,15 +159,17 @@ class WebSocketSession:
         Later frames wait for these, so that if the page closes first, the same messages are reported again.
         """
         numbers: Mapping[str, Sequence[int]] = frame["numbers"]
-        found = await asyncio.gather(*(self._stored.read(group, wanted) for group, wanted in numbers.items()))
+        records_by_group = await asyncio.gather(
+            *(self._message_reader.read(group, missed) for group, missed in numbers.items())
+        )
         return [
             {
                 "tipo": "MISSED",
                 "group": group,
-                "count": len(wanted) - sum(record.author == str(self._who) for record in records),
+                "count": len(missed) - sum(record.author == str(self._principal) for record in records),
                 "messages": [self._message_of(record) for record in records],
             }
-            for (group, wanted), records in zip(numbers.items(), found, strict=True)
+            for (group, missed), records in zip(numbers.items(), records_by_group, strict=True)
         ]
 
     async def _history(self, group: str) -> Sequence[Frame]:
@@ -176,8 +178,8 @@ class WebSocketSession:
         Raises RequestFailed.
         """
         is_reader = isinstance(self._person, Censor) or group in self._own_groups
-        records = await self._stored.latest(group)
-        return [self._message_of(record) for record in records if is_reader or record.author == str(self._who)]
+        records = await self._message_reader.latest(group)
+        return [self._message_of(record) for record in records if is_reader or record.author == str(self._principal)]
 
     def _message_of(self, record: MessageRecord) -> Frame:
         kind, _, author = record.author.partition(":")
@@ -196,23 +198,23 @@ class WebSocketSession:
             self._push({"tipo": "ROOMS", "group": self._group, **rooms._asdict()})
         self._rooms = rooms
 
-    async def _enter(self, shown: Any) -> Mapping[str, Any]:
+    async def _enter(self, displayed: Any) -> Mapping[str, Any]:
         """Log in, retrying until the chat responds. Return the person's own groups and all groups.
 
-        `shown` identifies the messages that the page already has, as in `User.login`. Raises RequestFailed.
+        `displayed` identifies the messages that the page already has, as in `User.login`. Raises RequestFailed.
         """
         while True:
             try:
-                every = await self._person.groups()
-                own = await self._person.login(shown) if isinstance(self._person, User) else []
-            except RequestFailed as failed:
-                if not failed.may_pass:
+                all_groups = await self._person.groups()
+                own_groups = await self._person.login(displayed) if isinstance(self._person, User) else []
+            except RequestFailed as error:
+                if not error.may_pass:
                     raise
                 self._push({"tipo": "AWAY"})
                 await asyncio.sleep(LOOK_S)
             else:
-                self._own_groups = self._sort_groups(own)
-                return {"own": self._own_groups, "every": every}
+                self._own_groups = self._sort_groups(own_groups)
+                return {"own": self._own_groups, "every": all_groups}
 
     # -- from the page
 
@@ -230,45 +232,45 @@ class WebSocketSession:
         """Handle a request from the page and push the result with the request's id."""
         try:
             frame = {"tipo": "DONE", "clock": clock(time.time_ns() // 1_000)[:5], **await self._execute(fields)}
-        except RequestFailed as failed:
-            frame = {"tipo": "NOT_KNOWN" if failed.code == NOT_KNOWN else "FAILED", "why": self._error_text(failed)}
+        except RequestFailed as error:
+            frame = {"tipo": "NOT_KNOWN" if error.code == NOT_KNOWN else "FAILED", "why": self._error_text(error)}
         self._push({**frame, "id": fields.get("id")})
 
     async def _execute(self, fields: Mapping[str, Any]) -> Mapping[str, Any]:
         """Execute a request from the page and return the fields of its reply. Raises RequestFailed."""
-        group, text, shown = str(fields.get("group", "")), str(fields.get("text", "")), fields.get("shown")
+        group, text, displayed = str(fields.get("group", "")), str(fields.get("text", "")), fields.get("shown")
         match self._person, fields.get("do"):
             case _, "enter":
-                return await self._enter(shown)
+                return await self._enter(displayed)
             case _, "show":
                 self._group, self._rooms = group, None
                 self._show_rooms()
                 return {"messages": await self._history(group)} if fields.get("earlier") else {}
             case (User() | Advertiser()) as writer, "send":
-                name = str(self._who), str(fields.get("name"))
+                name = str(self._principal), str(fields.get("name"))
                 screens = await self._shared.sendings.send(writer, name, group, text)
                 return {"screens": screens}
             case User() as user, "members":
-                found = await user.members(group)
-                people = [member for member in found["members"] if member != ANNOUNCER]
-                return {**found, "members": people, "count": found["count"] - (group == NOTICES)}
+                membership = await user.members(group)
+                people = [member for member in membership["members"] if member != ANNOUNCER]
+                return {**membership, "members": people, "count": membership["count"] - (group == NOTICES)}
             case User() as user, "leave":
                 await user.logout()
             case Censor() as censor, "follow":
-                await censor.follow(group, shown)
-                notes = notes_of(self._shared.place.directory, self._who.name, group)
+                await censor.follow(group, displayed)
+                notes = notes_of(self._shared.place.directory, self._principal.name, group)
                 return {"notes": [{**note, "clock": moment(_timestamp_us(note["time"]))} for note in notes]}
             case Censor() as censor, "leave":
                 await censor.stop()
             case Censor(), "note":
                 about = {"group": group, "number": fields.get("number"), "author": fields.get("author"), "text": text}
-                take_note(self._shared.place.directory, self._who.name, about, str(fields.get("note", "")))
+                take_note(self._shared.place.directory, self._principal.name, about, str(fields.get("note", "")))
         return {}
 
-    def _error_text(self, failed: RequestFailed) -> str:
-        known = self._say.table("chat.failed")
-        code = UNREACHABLE if failed.code in (NOT_ACTIVE, NO_QUORUM) else failed.code
-        return self._say(f"chat.failed.{code if code in known else 'other'}", code=failed.code)
+    def _error_text(self, error: RequestFailed) -> str:
+        messages = self._say.table("chat.failed")
+        code = UNREACHABLE if error.code in (NOT_ACTIVE, NO_QUORUM) else error.code
+        return self._say(f"chat.failed.{code if code in messages else 'other'}", code=error.code)
 
 
 def _timestamp_us(time: str) -> int:

@@ -44,40 +44,44 @@ from ops.web.server import NavigationEntry, WebApp
 
 def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebApp:
     """Build the rooms pages for the cluster in `directory`. They follow its logs for as long as they are served."""
-    plans, proofs, acts = RoomMapBuilder(follower, config), LogVerifier(config), CommandSender(config, follower)
+    map_builder, verifier, commands = (
+        RoomMapBuilder(follower, config),
+        LogVerifier(config),
+        CommandSender(config, follower),
+    )
     uploads: Uploads[ImportJob] = Uploads()
     previews = CorrectionPreviews(config, follower)
 
     @asynccontextmanager
     async def running(pages: live_updates.LiveUpdateHub) -> AsyncIterator[None]:
-        await follower.start(lambda change: publish(pages, plans, change))
-        proofs.start(lambda: pages.publish({"about": "proof/"}))
+        await follower.start(lambda change: publish(pages, map_builder, change))
+        verifier.start(lambda: pages.publish({"about": "proof/"}))
         hours = asyncio.create_task(announce_hours(pages))
         yield
         hours.cancel()
-        await proofs.stop()
+        await verifier.stop()
         await follower.stop()
 
     return WebApp(
         name="rooms",
         folder=Path(__file__).parent,
         routes=[
-            *today.routes(config, follower, plans),
-            *rooms.routes(follower, plans),
-            *week.routes(follower, plans),
-            *calendars.routes(directory, follower, plans),
-            *utilization.routes(follower, plans),
-            *requests.routes(follower, plans),
-            *new_request.routes(config, follower, plans, acts),
-            *imports.routes(config, directory, follower, plans, uploads),
+            *today.routes(config, follower, map_builder),
+            *rooms.routes(follower, map_builder),
+            *week.routes(follower, map_builder),
+            *calendars.routes(directory, follower, map_builder),
+            *utilization.routes(follower, map_builder),
+            *requests.routes(follower, map_builder),
+            *new_request.routes(config, follower, map_builder, commands),
+            *imports.routes(config, directory, follower, map_builder, uploads),
             *edit_meeting_times.routes(follower, previews),
-            *corrections.routes(follower, plans, acts, previews),
-            *correction_preview.routes(follower, previews, acts),
-            *request_actions.routes(follower, acts),
-            *term_dates.routes(plans, acts),
-            *terms.routes(follower, plans, acts, config.faculty_names, FileStore(directory)),
+            *corrections.routes(follower, map_builder, commands, previews),
+            *correction_preview.routes(follower, previews, commands),
+            *request_actions.routes(follower, commands),
+            *term_dates.routes(map_builder, commands),
+            *terms.routes(follower, map_builder, commands, config.faculty_names, FileStore(directory)),
             *file_downloads.routes(config, follower, FileStore(directory)),
-            *log.routes(follower, plans, proofs),
+            *log.routes(follower, map_builder, verifier),
             *system_status.routes(follower, ClusterStatusCache(config)),
         ],
         navigation=[
@@ -99,10 +103,10 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
 
 def _freshness(follower: LogFollower) -> live_updates.Freshness:
     """Convert the log follower's status to the staleness indicator that all pages show."""
-    known = follower.freshness()
-    warnings = () if known.differ_at_seq is None else ("follower.differ",)
-    if known.is_live:
+    status = follower.freshness()
+    warnings = () if status.differ_at_seq is None else ("follower.differ",)
+    if status.is_live:
         return live_updates.Freshness("live", warnings=warnings)
-    if known.since_us is None:
-        return live_updates.Freshness("reading", read=known.seq / max(known.end_seq, 1), warnings=warnings)
-    return live_updates.Freshness("silent", known.since_us, warnings=warnings)
+    if status.since_us is None:
+        return live_updates.Freshness("reading", read=status.seq / max(status.end_seq, 1), warnings=warnings)
+    return live_updates.Freshness("silent", status.since_us, warnings=warnings)

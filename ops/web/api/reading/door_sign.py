@@ -93,31 +93,33 @@ def _day(history: RequestHistory, term: TermState, room: str, date: dt.date | No
     if not term.is_opened:
         return Day(room, day, None, None, [])
     placements = PlacementQuery(history, term.name)
-    coming = [_meeting(history, one) for one in placements.meetings_in(room, today, today + _AHEAD)]
-    classes = coming if day == today else [_meeting(history, one) for one in placements.meetings_in(room, day, day)]
+    upcoming = [_meeting(history, meeting) for meeting in placements.meetings_in(room, today, today + _AHEAD)]
+    classes = (
+        upcoming if day == today else [_meeting(history, meeting) for meeting in placements.meetings_in(room, day, day)]
+    )
     return Day(
         room, day,
-        now=next((one for one in coming if one.start <= now < one.end), None),
-        next=next((one for one in coming if now < one.start <= now + _AHEAD), None),
-        classes=[one for one in classes if one.start.date() == day],
+        now=next((meeting for meeting in upcoming if meeting.start <= now < meeting.end), None),
+        next=next((meeting for meeting in upcoming if now < meeting.start <= now + _AHEAD), None),
+        classes=[meeting for meeting in classes if meeting.start.date() == day],
     )  # fmt: skip
 
 
 def _meeting(history: RequestHistory, meeting: DatedMeeting) -> DayMeeting:
     midnight, section = dt.datetime.combine(meeting.day, dt.time()), meeting.section
-    start, end = (with_zone(midnight + dt.timedelta(minutes=one)) for one in (meeting.start, meeting.end))
+    start, end = (with_zone(midnight + dt.timedelta(minutes=minute)) for minute in (meeting.start, meeting.end))
     faculty = history.faculties[section.faculty_id]
     return DayMeeting(start, end, section.program, section.fit.group or None, faculty, section.fit.also)
 
 
-def _room(term: TermState, typed: str) -> Room:
+def _room(term: TermState, text: str) -> Room:
     """Return a single or joined room by its id, however it is spelled."""
-    wanted = spelling(typed)
-    found = next((room for room in term.rooms if room.id == typed), None)
-    found = found or next((room for room in term.rooms if spelling(room.id) == wanted), None)
-    if found is None:
-        raise not_found("room", typed)
-    return found
+    key = spelling(text)
+    match = next((room for room in term.rooms if room.id == text), None)
+    match = match or next((room for room in term.rooms if spelling(room.id) == key), None)
+    if match is None:
+        raise not_found("room", text)
+    return match
 
 
 ENDPOINTS: Final = (Endpoint("GET", "/day", get_day, errors=(404,)),)

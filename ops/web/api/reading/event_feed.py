@@ -79,7 +79,7 @@ class EventFeed:
         events: list[bytes] = []
         last = min(after + limit, self._history.seq)
         while after < last:
-            if window := next((one for one in self._windows if one.start <= after < one.end), None):
+            if window := next((cached for cached in self._windows if cached.start <= after < cached.end), None):
                 self._use(window)
                 events += window.events[after - window.start : last - window.start]
                 after = min(last, window.end)
@@ -102,12 +102,12 @@ class EventFeed:
         self._appended.clear()
 
     def _use(self, window: _Window) -> None:
-        self._windows = [*(one for one in self._windows if one is not window), window][-WINDOWS_MAX:]
+        self._windows = [*(cached for cached in self._windows if cached is not window), window][-WINDOWS_MAX:]
 
     async def _advance(self, position: int) -> None:
         """Make progress toward a window that has the event after `position`."""
-        earlier = (one for one in self._windows if one.end <= position)
-        window = max(earlier, key=lambda one: one.end, default=None) or _Window()
+        earlier_windows = (cached for cached in self._windows if cached.end <= position)
+        window = max(earlier_windows, key=lambda cached: cached.end, default=None) or _Window()
         if window.end + 1 in self._recent:
             self._use(window)
             goal = window.end + _STEP_EVENTS
@@ -124,7 +124,7 @@ class EventFeed:
         """Read the events around `position` from any log, continuing from `base`. Return whether that succeeded."""
         until = min(position + LOAD_EVENTS, self._history.seq)
         expected_hash = self._history.hash_of(until)
-        for data_dir in [one for one in self._data_dirs if (one / DATA_FILE).exists()]:
+        for data_dir in [path for path in self._data_dirs if (path / DATA_FILE).exists()]:
             read = partial(_read_window, data_dir, base.exporter, base.end, until - LOAD_EVENTS, until, expected_hash)
             with suppress(EsError, OSError, SubprocessKilled, TimeoutError):
                 with closing(SubprocessIterator(data_dir, read, afresh=True)) as child:

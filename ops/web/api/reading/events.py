@@ -61,17 +61,17 @@ class _ConcurrencyLimit:
     """Limit how many calls of one kind are open."""
 
     def __init__(self, kind: str, limit: int) -> None:
-        self._kind, self._limit, self._taken = kind, limit, 0
+        self._kind, self._limit, self._open_calls = kind, limit, 0
 
     @contextmanager
-    def taken(self) -> Iterator[None]:
-        if self._taken >= self._limit:
+    def slot(self) -> Iterator[None]:
+        if self._open_calls >= self._limit:
             raise unavailable(f"{self._limit} {self._kind} are already open")
-        self._taken += 1
+        self._open_calls += 1
         try:
             yield
         finally:
-            self._taken -= 1
+            self._open_calls -= 1
 
 
 class EventReaders:
@@ -96,7 +96,7 @@ class _EventStream(StreamingResponse):
                 await send(message)
 
         try:
-            with self._slots.taken(), suppress(TimeoutError):
+            with self._slots.slot(), suppress(TimeoutError):
                 await super().__call__(scope, receive, send_in_time)
         except ApiError as error:  # no slot is free
             await error.reconnect_response()(scope, receive, send)
@@ -116,7 +116,7 @@ async def list_events(call: Call, parameters: EventQuery) -> EventPage | Respons
     if wants_event_stream(request):
         return _EventStream(_stream(call, await _resumed_position(call, after), parameters.limit), readers.streams)
     if parameters.wait:
-        with readers.long_polls.taken():
+        with readers.long_polls.slot():
             await _wait(call, after, parameters.wait)
     events = await _read(call, after, parameters.limit)
     return json_response({"after": after + len(events), "last": api.history.seq, "events": list(map(Raw, events))})
@@ -137,7 +137,7 @@ async def _stream(call: Call, after: int, limit: int) -> AsyncIterator[bytes]:
     with suppress(ApiError):
         while not call.api.is_stopping():
             events = await _read(call, after, limit)
-            lines = (b"id: %d\ndata: %b\n\n" % one for one in enumerate(events, after + 1))
+            lines = (b"id: %d\ndata: %b\n\n" % numbered_event for numbered_event in enumerate(events, after + 1))
             yield b"".join(lines) or b": keep-alive\n\n"
             after += len(events)
             await _wait(call, after, KEEP_ALIVE_S)

@@ -95,10 +95,10 @@ async def list_meetings(call: Call, parameters: MeetingQuery) -> MeetingPage:
     seq = min(term.seq, api.history.terms[term.name].last_seq or term.seq)
     meetings, end = api.service(_TimetableCache).meetings(term.name, seq, filters), parameters.after + parameters.limit
     optional: dict[str, Any] = dict.fromkeys(APPENDED_COLUMNS)
-    shown = meetings[parameters.after : end]
-    rows = [MeetingRow(**optional | timetable_row(api.history, one, texts_of("en"), seq)) for one in shown]
-    following = next_page(call, term=term.name, as_of=term.seq, after=end) if end < len(meetings) else None
-    return MeetingPage(term.name, term.seq, following, rows)
+    page = meetings[parameters.after : end]
+    rows = [MeetingRow(**optional | timetable_row(api.history, meeting, texts_of("en"), seq)) for meeting in page]
+    next_url = next_page(call, term=term.name, as_of=term.seq, after=end) if end < len(meetings) else None
+    return MeetingPage(term.name, term.seq, next_url, rows)
 
 
 async def get_calendar(call: Call, parameters: CalendarQuery) -> Response:

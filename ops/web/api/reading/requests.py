@@ -57,26 +57,26 @@ async def list_requests(call: Call, parameters: RequestFilters) -> RequestPage:
     """List requests and their current results, newest first."""
     api, faculty, limit = call.api, parameters.faculty, parameters.limit
     search = api.follower.requests.search
-    if faculty is not None and faculty not in (*api.history.faculties, *(one.id for one in api.config.faculties)):
+    if faculty is not None and faculty not in (*api.history.faculties, *(entry.id for entry in api.config.faculties)):
         raise not_found("faculty", faculty)
-    found = search(
+    matches = search(
         faculty_ids=None if faculty is None else [faculty], program=parameters.program,
         term=parameters.term and api.term(parameters.term), results=[parameters.result] if parameters.result else None,
         before=parameters.before, limit=limit + 1,
     )  # fmt: skip
-    if not found and parameters.program and not search(program=parameters.program, limit=1):
+    if not matches and parameters.program and not search(program=parameters.program, limit=1):
         raise not_found("program", parameters.program)
-    following = next_page(call, before=found[limit - 1].number) if len(found) > limit else None
-    return RequestPage(api.history.seq, following, [_row(one) for one in found[:limit]])
+    next_url = next_page(call, before=matches[limit - 1].number) if len(matches) > limit else None
+    return RequestPage(api.history.seq, next_url, [_row(lifecycle) for lifecycle in matches[:limit]])
 
 
 def _row(request: RequestLifecycle) -> RequestRow:
-    fit = request.fit or ANY
+    requirements = request.fit or ANY
     return RequestRow(
         request.number, request.transaction_id, request.faculty_id, request.faculty, request.program,
         request.group or None, request.term, cast(Result, request.result),
         rooms=request.rooms if request.result in (HELD, CONFIRMED, CLOSED) else (),
-        hours=hour_texts(fit.hours), weeks=week_texts(fit.weeks), seats=fit.seats or None,
+        hours=hour_texts(requirements.hours), weeks=week_texts(requirements.weeks), seats=requirements.seats or None,
         decided=utc(request.decided.ts_us),
     )  # fmt: skip
 

@@ -86,19 +86,19 @@ def _states(states: _RoomStateCache, term: TermState, parameters: RoomQuery) -> 
         return states.of(term)
     times = [] if parameters.free_for is None else _from_now(parameters.free_for, term)
     if parameters.free_at is not None:
-        typed = times_typed(parameters.free_at, term.calendar, texts_of("en"))
-        if not typed.hours:
-            raise bad_field("free_at", typed.problem or "expected times such as MO 08:00-09:50")
-        times.append(typed.times)
-    occupied = {one.room.id for hours in times for one in states.of(term, hours) if one.state != FREE}
+        time_input = times_typed(parameters.free_at, term.calendar, texts_of("en"))
+        if not time_input.hours:
+            raise bad_field("free_at", time_input.problem or "expected times such as MO 08:00-09:50")
+        times.append(time_input.times)
+    occupied = {state.room.id for hours in times for state in states.of(term, hours) if state.state != FREE}
     # Outside the term's dates there are no times to check, but a closed room is still closed.
-    available = (one.room for one in states.of(term) if one.state != CLOSED and one.room.id not in occupied)
+    available = (state.room for state in states.of(term) if state.state != CLOSED and state.room.id not in occupied)
     return [RoomState(room, FREE) for room in available]
 
 
 def _from_now(minutes: int, term: TermState) -> list[Hours]:
     now_us = time.time_ns() // 1_000
-    start, end = (local(one).replace(tzinfo=None) for one in (now_us, now_us + minutes * 60_000_000))
+    start, end = (local(moment_us).replace(tzinfo=None) for moment_us in (now_us, now_us + minutes * 60_000_000))
     # When clocks are set back, the local end can precede the start.
     return list(hours_between(start, max(end, start + timedelta(minutes=1)), term.calendar))
 

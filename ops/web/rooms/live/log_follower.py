@@ -76,8 +76,8 @@ def _newest_snapshot(config: ClusterConfig) -> RequestHistory:
     newest, snapshot = RequestHistory(), None
     for server in config.servers:
         with suppress(SnapshotUnusable):
-            found = SnapshotFiles(server.data, ()).read(newest)
-            snapshot = found if snapshot is None or found.seq > snapshot.seq else snapshot
+            candidate = SnapshotFiles(server.data, ()).read(newest)
+            snapshot = candidate if snapshot is None or candidate.seq > snapshot.seq else snapshot
     if snapshot is not None:
         restore(newest, snapshot)
     return newest
@@ -166,8 +166,8 @@ class LogFollower:
     def _follow(self, server: ServerConfig, loop: asyncio.AbstractEventLoop) -> None:
         while not self._is_stopping.is_set():
             if (server.data / DATA_FILE).exists():
-                trouble = self._relay(server, loop)
-                loop.call_soon_threadsafe(self._on_reader_exit, server.name, trouble)
+                error_text = self._relay(server, loop)
+                loop.call_soon_threadsafe(self._on_reader_exit, server.name, error_text)
             self._is_stopping.wait(RETRY_S)
 
     def _relay(self, server: ServerConfig, loop: asyncio.AbstractEventLoop) -> str:
@@ -190,31 +190,31 @@ class LogFollower:
 
     # -- Methods that run in the event loop
 
-    def _on_reader_exit(self, name: str, trouble: str) -> None:
-        self._errors[name] = trouble
+    def _on_reader_exit(self, name: str, error_text: str) -> None:
+        self._errors[name] = error_text
         self._ends.pop(name, None)
         self._diverged_at.pop(name, None)
 
-    async def _timed_update(self, name: str, news: LogUpdate) -> float:
+    async def _timed_update(self, name: str, update: LogUpdate) -> float:
         """Apply an update and return its processor time, which excludes pages and other threads."""
         began_s = time.thread_time()
-        await self._on_update(name, news)
+        await self._on_update(name, update)
         return time.thread_time() - began_s
 
-    async def _on_update(self, name: str, news: LogUpdate) -> None:
+    async def _on_update(self, name: str, update: LogUpdate) -> None:
         known_seq = self.chronicle.seq
         if self._unknown_event_error is None and name not in self._diverged_at:
             try:
-                self._read(name, news.batches)
+                self._read(name, update.batches)
             except UnknownEvent as error:
                 self._unknown_event_error = f"this version cannot read the log after event {known_seq}: {error}"
-        self._ends[name] = news.end_seq
-        trouble = self._unknown_event_error or news.trouble
-        if trouble is None:
+        self._ends[name] = update.end_seq
+        error_text = self._unknown_event_error or update.trouble
+        if error_text is None:
             self._errors.pop(name, None)
         else:
-            self._errors[name] = trouble
-        if news.is_all and news.end_seq >= self.chronicle.seq and self._unknown_event_error is None:
+            self._errors[name] = error_text
+        if update.is_all and update.end_seq >= self.chronicle.seq and self._unknown_event_error is None:
             self._live_s, self._live_us = time.monotonic(), time.time_ns() // 1_000
         if self.chronicle.seq > known_seq:
             self._on_change(self._change_after(known_seq))

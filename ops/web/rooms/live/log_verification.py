@@ -51,14 +51,14 @@ class LogVerifier:
 
     def __init__(self, config: ClusterConfig) -> None:
         self._servers = config.servers
-        self._on_proof: Callable[[], None] = lambda: None
-        self._proofs: Sequence[LogVerification] = ()
+        self._on_result: Callable[[], None] = lambda: None
+        self._results: Sequence[LogVerification] = ()
         self._verified_s = float("-inf")
         self._task: asyncio.Task[None] | None = None
 
-    def start(self, on_proof: Callable[[], None]) -> None:
+    def start(self, on_result: Callable[[], None]) -> None:
         """Set the callback that is called after each verification."""
-        self._on_proof = on_proof
+        self._on_result = on_result
 
     async def stop(self) -> None:
         """Cancel the running verification, if any."""
@@ -73,7 +73,7 @@ class LogVerifier:
 
     def worst(self) -> LogVerification | None:
         """Return the worst result across all logs, or None if there is no result yet."""
-        return min(self._proofs, key=lambda proof: _WORST_FIRST.index(proof.verdict), default=None)
+        return min(self._results, key=lambda result: _WORST_FIRST.index(result.verdict), default=None)
 
     def renew(self, *, now: bool = False) -> None:
         """Start a verification if the last result is stale or `now` is set, unless one is already running."""
@@ -81,11 +81,11 @@ class LogVerifier:
             self._task = asyncio.create_task(self._verify_all())
 
     async def _verify_all(self) -> None:
-        here = [server for server in self._servers if (server.data / DATA_FILE).exists()]
-        self._proofs = [await _verify_log(server) for server in here]
+        local_servers = [server for server in self._servers if (server.data / DATA_FILE).exists()]
+        self._results = [await _verify_log(server) for server in local_servers]
         self._verified_s = time.monotonic()
         self._task = None
-        self._on_proof()
+        self._on_result()
 
 
 async def _verify_log(server: ServerConfig) -> LogVerification:

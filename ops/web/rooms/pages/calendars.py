@@ -1,8 +1,8 @@
 """Calendars of a room, building or program.
 
-    /aulas/calendario       offers the download, and lets operators create and revoke feeds
-    /aulas/semana.ics       the download
-    /calendario/CODE.ics    a feed; it needs no session
+/aulas/calendario       offers the download, and lets operators create and revoke feeds
+/aulas/semana.ics       the download
+/calendario/CODE.ics    a feed; it needs no session
 """
 
 from __future__ import annotations
@@ -68,23 +68,26 @@ class _Selection(NamedTuple):
         return next(iter(self.names.items())) if len(self.names) == 1 else None
 
 
-def routes(directory: Path, follower: LogFollower, plans: RoomMapBuilder) -> Sequence[BaseRoute]:
+def routes(directory: Path, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the calendar page, the download and the feeds of the cluster in `directory`."""
     history, feed_cache = follower.chronicle, FeedCache(follower.chronicle)
 
     def select(request: Request) -> _Selection:
-        plan = asked_plan(request, plans)
+        room_map = asked_plan(request, map_builder)
         names = {kind: name for kind, key in _PARAMETERS.items() if (name := request.query_params.get(key))}
-        found = select_sections(history, plan.term, **names) if plan.has_begun else TermSections(None, ())
-        known = {ROOM: {cell.room.id for cell in plan.cells}, BUILDING: {cell.room.building for cell in plan.cells}}
+        sections = select_sections(history, room_map.term, **names) if room_map.has_begun else TermSections(None, ())
+        known_names = {
+            ROOM: {cell.room.id for cell in room_map.cells},
+            BUILDING: {cell.room.building for cell in room_map.cells},
+        }
         for kind, name in names.items():
-            if not found.sections and name not in known.get(kind, ()):
+            if not sections.sections and name not in known_names.get(kind, ()):
                 raise HTTPException(404, texts_in(request)("week.none_such", name=name))
-        return _Selection(plan.term, names, found)
+        return _Selection(room_map.term, names, sections)
 
     def render_page(request: Request, selection: _Selection, status: int = 200, **values: Any) -> Response:
         is_operator = operator_of(person_of(request)) is not None
-        feeds = [one for one in list_feeds(directory) if is_operator and (one.kind, one.name) == selection.subject]
+        feeds = [feed for feed in list_feeds(directory) if is_operator and (feed.kind, feed.name) == selection.subject]
         defaults = {"error": None, "feed_url": None}
         return page(
             request, "rooms/calendar.html", status, selection=selection, feeds=feeds, is_operator=is_operator,
@@ -103,11 +106,11 @@ def routes(directory: Path, follower: LogFollower, plans: RoomMapBuilder) -> Seq
         from ops.rooms.services.calendar_files import dated_calendar, weekly_calendar
 
         selection = select(request)
-        typed = [request.query_params.get(key, "") for key in ("desde", "hasta")]
+        date_texts = [request.query_params.get(key, "") for key in ("desde", "hasta")]
         days = None
-        if any(typed) or selection.sections.calendar is None:
+        if any(date_texts) or selection.sections.calendar is None:
             try:
-                days = date.fromisoformat(typed[0]), date.fromisoformat(typed[1])
+                days = date.fromisoformat(date_texts[0]), date.fromisoformat(date_texts[1])
             except ValueError:
                 return render_page(request, selection)
             if days[1] < days[0]:
@@ -134,17 +137,17 @@ def routes(directory: Path, follower: LogFollower, plans: RoomMapBuilder) -> Seq
         return render_page(request, selection, feed_url=f"{request.url.scheme}://{request.url.netloc}{path}")
 
     async def feed(request: Request) -> Response:
-        found = find_feed(directory, request.path_params["code"])
-        if found is None:
+        sections = find_feed(directory, request.path_params["code"])
+        if sections is None:
             return PlainTextResponse("This calendar does not exist or was revoked.", 404)
         if follower.freshness().since_us is None or not follower.has_caught_up():
             # Subscribers would delete every meeting that a partly read log lacks.
             return PlainTextResponse("The server is starting.", 503, {"Retry-After": "60"})
         workers = site_of(request).download_workers
-        headers = validators(await feed_cache.entity_tag(found, workers))
+        headers = validators(await feed_cache.entity_tag(sections, workers))
         if is_unchanged(request, headers["ETag"]):
             return Response(None, 304, headers)
-        headers["ETag"], content = await feed_cache.content(found, headers["ETag"], workers)
+        headers["ETag"], content = await feed_cache.content(sections, headers["ETag"], workers)
         return Response(content, 200, headers, MEDIA_TYPE)
 
     return [

@@ -32,7 +32,7 @@ from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.correction_choices import room_choices
 from ops.web.rooms.views.localization import refused_at
-from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder, asked_plan, drawn
+from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder, asked_plan, map_buildings
 from ops.web.rooms.views.time_input import hours_typed
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
@@ -85,7 +85,7 @@ def routes(
                     builder.move(fields["destino"], None)
             except InvalidCorrection as error:
                 problem = error.text(say)
-        buildings, checked = drawn(room_map, say), frozenset(selected_rooms)
+        buildings, checked = map_buildings(room_map, say), frozenset(selected_rooms)
         room_titles = [
             room_view.title
             for building in buildings

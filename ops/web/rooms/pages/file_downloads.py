@@ -39,10 +39,10 @@ def routes(config: ClusterConfig, follower: LogFollower, store: FileStore) -> Se
 
     @download
     def copy(request: Request) -> Response:
-        say, found = texts_in(request), store.load(request.path_params["key"])
-        if found is None:
+        say, loaded = texts_in(request), store.load(request.path_params["key"])
+        if loaded is None:
             raise HTTPException(404, say("copy.gone"))
-        stored, file = found
+        stored, file = loaded
         if not may_download(person_of(request), stored):
             raise HTTPException(403)
         if stored.term not in follower.chronicle.terms:

@@ -23,7 +23,7 @@ from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
 from ops.web.rooms.views.downloads import file_of
 from ops.web.rooms.views.localization import KINDS, what, who
-from ops.web.rooms.views.room_map import MapBuilding, RoomMapBuilder, drawn
+from ops.web.rooms.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, map_buildings
 from ops.web.server import download, page, texts_in
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.queries.event_log import LogEvent
@@ -55,7 +55,7 @@ class RoomsAtEvent(NamedTuple):
     - `has_moves`: whether the event is a correction that moved or released rooms
     """
 
-    told: DescribedEvent
+    described: DescribedEvent
     hash: str | None
     term: str | None
     buildings: Sequence[MapBuilding]
@@ -64,11 +64,11 @@ class RoomsAtEvent(NamedTuple):
     has_moves: bool = False
 
 
-def routes(follower: LogFollower, plans: RoomMapBuilder, proofs: LogVerifier) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVerifier) -> Sequence[BaseRoute]:
     """Return the routes of the log page."""
 
     async def log(request: Request) -> Response:
-        proofs.renew()
+        verifier.renew()
         params, say, last = request.query_params, texts_in(request), follower.chronicle.seq
         kind, faculty_id = params.get("tipo", ""), params.get("facultad", "")
         faculties = dict(sorted(follower.chronicle.faculties.items(), key=lambda item: item[1]))
@@ -81,8 +81,8 @@ def routes(follower: LogFollower, plans: RoomMapBuilder, proofs: LogVerifier) ->
             request, "rooms/log.html", last=last, seq=seq, kinds=KINDS, kind=kind, faculties=faculties,
             faculty_id=faculty_id, events=[_describe(event, follower, say) for event in events[:EVENTS]],
             older=events[EVENTS - 1].seq if len(events) > EVENTS else None, address=_address(params),
-            after=await _map_at_event(seq, follower, plans, say) if seq else None,
-            proof=proofs.worst(), is_proving=proofs.is_proving, verify_command=_verify_command(proofs),
+            after=await _map_at_event(seq, follower, map_builder, say) if seq else None,
+            proof=verifier.worst(), is_proving=verifier.is_proving, verify_command=_verify_command(verifier),
         )  # fmt: skip
 
     @download
@@ -91,16 +91,24 @@ def routes(follower: LogFollower, plans: RoomMapBuilder, proofs: LogVerifier) ->
         say = texts_in(request)
         seq = _event_number(request.query_params.get("evento", ""), follower.chronicle.seq, say)
         rows = [
-            (story.program, story.group, hours_in_words(revision.after.times, say), story.faculty, room, to or "",
-             dates_in_words(when, say))
-            for revision in revisions_at(follower.chronicle, seq) for room, to, when in revision.moves
-            if (story := follower.requests.story(revision.request)) is not None
-        ]  # fmt: skip
+            (
+                lifecycle.program,
+                lifecycle.group,
+                hours_in_words(revision.after.times, say),
+                lifecycle.faculty,
+                room,
+                to or "",
+                dates_in_words(when, say),
+            )
+            for revision in revisions_at(follower.chronicle, seq)
+            for room, to, when in revision.moves
+            if (lifecycle := follower.requests.story(revision.request)) is not None
+        ]
         heads = [say(key) for key in (*MOVES_HEADS, *(["placements.dates"] if any(row[-1] for row in rows) else ()))]
         return file_of(f"{say('log.moves')} {seq}", request.url.path, heads, [row[: len(heads)] for row in rows])
 
     async def prove(_request: Request) -> Response:
-        proofs.renew(now=True)
+        verifier.renew(now=True)
         return RedirectResponse(PATH, 303)
 
     return [Route(PATH, log), Route(f"{PATH}.{XLSX}", moves), Route(f"{PATH}/comprobar", prove, methods=["POST"])]
@@ -127,59 +135,78 @@ def _describe(event: LogEvent, follower: LogFollower, say: Translations) -> Desc
     return DescribedEvent(event, what(event, follower, say), who(event.actor, follower, say))
 
 
-def _verify_command(proofs: LogVerifier) -> str | None:
-    worst = proofs.worst()
+def _verify_command(verifier: LogVerifier) -> str | None:
+    worst = verifier.worst()
     return None if worst is None else pasteable_command("log verify", (worst.log,))
 
 
-async def _map_at_event(seq: int, follower: LogFollower, plans: RoomMapBuilder, say: Translations) -> RoomsAtEvent:
+async def _map_at_event(
+    seq: int, follower: LogFollower, map_builder: RoomMapBuilder, say: Translations
+) -> RoomsAtEvent:
     event = follower.log.event(seq)
     assert event is not None, "the caller validated the event number"
     described, digest, term = _describe(event, follower, say), await follower.hash_of(seq), _term_of(event, follower)
     if term is None:
         return RoomsAtEvent(described, digest, None, (), (), ())
-    before = {cell.room.id: cell.state for cell in follower.campus.rooms(term, seq - 1)}
-    plan = plans.plan(term, seq)
-    changes = Counter(
-        f"log.became.{cell.state}" if cell.room.id in before else "log.opened"
-        for cell in plan.cells if before.get(cell.room.id) != cell.state
-    )  # fmt: skip
-    changed = {cell.room.id for cell in plan.cells if before.get(cell.room.id, cell.state) != cell.state}
-    story = None if event.request is None else follower.requests.story(event.request)
-    sentences = [say(key, count=count) for key, count in changes.items()]
+    room_map = map_builder.plan(term, seq)
+    changed, sentences = _state_changes(follower, room_map, seq, say)
+
     revisions, updates = revisions_at(follower.chronicle, seq), list(closure_updates(follower.chronicle, term, seq))
-    sentences += [*closure_updates_in_words(updates, say), *_revisions_in_words(revisions, follower, say)]
-    sentences += [
-        say("placements.break", name=name, when=range_in_words(parse_date(first), parse_date(last), say))
-        for first, last, name in event.body.get("pauses", ())
-    ]
     moves = [move for revision in revisions for move in revision.moves]
-    changed |= {one.room for one in updates} | {room for move in moves for room in (move.room, move.to) if room}
-    if story is not None and story.hours and event.type != DENIED:
-        rooms = [one.room for one in schedule_of(follower.chronicle, story.number, seq).placements]
-        changed |= set(rooms)
+    changed.update(update.room for update in updates)
+    changed.update(room for move in moves for room in (move.room, move.to) if room)
+    sentences += closure_updates_in_words(updates, say)
+    sentences += _revisions_in_words(revisions, follower, say)
+    sentences += _breaks_in_words(event, say)
+
+    lifecycle = None if event.request is None else follower.requests.story(event.request)
+    if lifecycle is not None and lifecycle.hours and event.type != DENIED:
+        # A room that is booked by the hour usually keeps its state, so the states do not show this change.
+        rooms = [placement.room for placement in schedule_of(follower.chronicle, lifecycle.number, seq).placements]
+        changed.update(rooms)
         sentences = [say("log.by_hour", rooms=shortened(rooms))]
-    return RoomsAtEvent(described, digest, term, drawn(plan, say), changed, sentences, bool(moves))
+    return RoomsAtEvent(
+        described, digest, term, buildings=map_buildings(room_map, say), changed=changed, changes=sentences,
+        has_moves=bool(moves),
+    )  # fmt: skip
+
+
+def _state_changes(follower: LogFollower, room_map: RoomMap, seq: int, say: Translations) -> tuple[set[str], list[str]]:
+    """Return the rooms whose state event `seq` changed, and a sentence for each new state."""
+    previous_states = {cell.room.id: cell.state for cell in follower.campus.rooms(room_map.term, seq - 1)}
+    changed, counts = set(), Counter[str]()
+    for cell in room_map.cells:
+        if cell.room.id not in previous_states:
+            counts["log.opened"] += 1
+        elif previous_states[cell.room.id] != cell.state:
+            counts[f"log.became.{cell.state}"] += 1
+            changed.add(cell.room.id)
+    return changed, [say(key, count=count) for key, count in counts.items()]
+
+
+def _breaks_in_words(event: LogEvent, say: Translations) -> Iterator[str]:
+    for first, last, name in event.body.get("pauses", ()):
+        yield say("placements.break", name=name, when=range_in_words(parse_date(first), parse_date(last), say))
 
 
 def _revisions_in_words(revisions: Iterable[Revision], follower: LogFollower, say: Translations) -> Iterator[str]:
     for revision in revisions:
-        story = follower.requests.story(revision.request)
-        assert story is not None, "every revision belongs to a request"
+        lifecycle = follower.requests.story(revision.request)
+        assert lifecycle is not None, "every revision belongs to a request"
         for phrase in amendments_in_words(revision.before, revision.after, revision.result.when.calendar, say):
-            yield f"{story.called}: {phrase}"
+            yield f"{lifecycle.called}: {phrase}"
         for move in revision.moves:
             if move.to is None and move.when.is_whole:
-                yield say("log.given_back", program=story.called, room=move.room)
+                yield say("log.given_back", program=lifecycle.called, room=move.room)
             else:
-                yield f"{story.called}: {move_in_words(move, say)}"
+                yield f"{lifecycle.called}: {move_in_words(move, say)}"
 
 
 def _term_of(event: LogEvent, follower: LogFollower) -> str | None:
     """Return the term that an event belongs to, falling back to the last term opened before it."""
-    story = None if event.request is None else follower.requests.story(event.request)
-    if story is not None:
-        return story.term
+    lifecycle = None if event.request is None else follower.requests.story(event.request)
+    if lifecycle is not None:
+        return lifecycle.term
     if event.body.get("term") is not None:
         return str(event.body["term"])
     opened = [term.name for term in follower.campus.terms() if term.opened_seq <= event.seq]

@@ -42,26 +42,34 @@ def own_faculties(person: SignedInUser | None) -> set[int]:
     """Return the faculties to which the user's list is limited. It is empty for operators and auditors."""
     if person is None or any(principal.kind in ("operator", "auditor") for principal in person.speaks_as):
         return set()
-    return {int(one.name.partition("/")[0]) for one in person.speaks_as if one.kind in ("faculty", "program")}
+    return {
+        int(identity.name.partition("/")[0]) for identity in person.speaks_as if identity.kind in ("faculty", "program")
+    }
 
 
 def decision_groups(
-    overview: Overview, person: SignedInUser | None, own: set[int], unfolded: str, page: int, say: Translations
+    overview: Overview, person: SignedInUser | None, faculty_ids: set[int], unfolded: str, page: int, say: Translations
 ) -> Iterator[DecisionGroup]:
     """Yield the groups that have rows. The group of kind `unfolded` has a page of rows, the others only a few."""
     closures = overview.pending.closures
     for kind in KINDS:
-        sections = [one for one in overview.pending.sections if one.kind == kind and (not own or one.faculty_id in own)]
+        sections = [
+            section
+            for section in overview.pending.sections
+            if section.kind == kind and (not faculty_ids or section.faculty_id in faculty_ids)
+        ]
         total = len(closures if kind == CLOSED_ROOM else sections)
         if not total:
             continue
         first = min(page - 1, (total - 1) // PAGE_ROWS) * PAGE_ROWS
-        shown = slice(first, first + PAGE_ROWS) if kind == unfolded else slice(NAMED)
+        visible = slice(first, first + PAGE_ROWS) if kind == unfolded else slice(NAMED)
         if kind == CLOSED_ROOM:
-            rows = [_closure_row(overview.term, closure, person, say) for closure in closures[shown]]
+            rows = [_closure_row(overview.term, closure, person, say) for closure in closures[visible]]
             yield DecisionGroup(kind, sum(len(closure.rooms) for closure in closures), total, rows)
         else:
-            yield DecisionGroup(kind, total, total, [_section_row(one, person, say) for one in sections[shown]])
+            yield DecisionGroup(
+                kind, total, total, [_section_row(section, person, say) for section in sections[visible]]
+            )
 
 
 def _section_row(section: PendingSection, person: SignedInUser | None, say: Translations) -> DecisionRow:

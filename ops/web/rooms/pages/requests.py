@@ -55,7 +55,7 @@ MARKS: Final = {HELD: "held", CONFIRMED: "taken"}
 class RequestListRow(NamedTuple):
     """A row in the list of requests, with the request's current rooms."""
 
-    story: RequestLifecycle
+    lifecycle: RequestLifecycle
     asked: str
     result: str
     mark: str
@@ -85,89 +85,112 @@ class SequenceArrow(NamedTuple):
     ms: float | None = None
 
 
-def routes(follower: LogFollower, plans: RoomMapBuilder) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the request list and the request page."""
     requests, history = follower.requests, follower.chronicle
 
-    async def listed(request: Request) -> Response:
+    async def list_page(request: Request) -> Response:
         params, say, person = request.query_params, texts_in(request), person_of(request)
-        wanted = {name: params.get(name, "").strip() for name in ("programa", "facultad", "periodo", "resultado")}
+        filters = {name: params.get(name, "").strip() for name in ("programa", "facultad", "periodo", "resultado")}
         before = params.get("antes", "")
         faculties = dict(sorted(history.faculties.items(), key=lambda item: item[1]))
         search = partial(
-            requests.search, program=wanted["programa"], term=wanted["periodo"] or None, limit=SHOWN + 1,
-            faculty_ids=[int(wanted["facultad"])] if wanted["facultad"] in map(str, faculties) else None,
+            requests.search, program=filters["programa"], term=filters["periodo"] or None, limit=SHOWN + 1,
+            faculty_ids=[int(filters["facultad"])] if filters["facultad"] in map(str, faculties) else None,
         )  # fmt: skip
-        results = [wanted["resultado"]] if wanted["resultado"] in RESULTS else None
-        stories = search(results=results, before=int(before) if _is_number(before) else None)
-        own = {
+        results = [filters["resultado"]] if filters["resultado"] in RESULTS else None
+        lifecycles = search(results=results, before=int(before) if _is_number(before) else None)
+        own_faculty_ids = {
             faculty_id
             for faculty_id in faculties
             if person is not None and person.may_be(principals.faculty(faculty_id))
         }
-        held = [] if before or results else search(results=[HELD])
-        waiting = [story for story in held if story.faculty_id in own]
-        first = {story.number for story in waiting}
-        shown = [*waiting, *(story for story in stories[:SHOWN] if story.number not in first)]
+        held_requests = [] if before or results else search(results=[HELD])
+        unanswered = [lifecycle for lifecycle in held_requests if lifecycle.faculty_id in own_faculty_ids]
+        unanswered_numbers = {lifecycle.number for lifecycle in unanswered}
+        visible = [
+            *unanswered,
+            *(lifecycle for lifecycle in lifecycles[:SHOWN] if lifecycle.number not in unanswered_numbers),
+        ]
         return page(
-            request, "rooms/requests.html", rows=[_row(history, story, say) for story in shown], wanted=wanted,
-            faculties=faculties, terms=plans.terms(), results=RESULTS, is_filtered=any(wanted.values()),
-            changeable={story.number for story in shown if may_change(person_of(request), story)},
-            older=stories[SHOWN - 1].number if len(stories) > SHOWN else None,
-            address=f"{PATH}?{urlencode({name: value for name, value in wanted.items() if value} | {'antes': ''})}",
-        )  # fmt: skip
+            request,
+            "rooms/requests.html",
+            rows=[_row(history, lifecycle, say) for lifecycle in visible],
+            filters=filters,
+            faculties=faculties,
+            terms=map_builder.terms(),
+            results=RESULTS,
+            is_filtered=any(filters.values()),
+            changeable={lifecycle.number for lifecycle in visible if may_change(person_of(request), lifecycle)},
+            older=lifecycles[SHOWN - 1].number if len(lifecycles) > SHOWN else None,
+            address=f"{PATH}?{urlencode({name: value for name, value in filters.items() if value} | {'antes': ''})}",
+        )
 
-    async def one(request: Request) -> Response:
+    async def request_page(request: Request) -> Response:
         say, number = texts_in(request), request.path_params["number"]
-        story = requests.story(number)
-        if story is None:
+        lifecycle = requests.story(number)
+        if lifecycle is None:
             raise HTTPException(404, say("request.none_such", number=number))
         reason = reason_of(history, number)
         shortfall = shortfall_of(history, number, reason)
-        others = [_row(history, other, say) for other in map(requests.story, shortfall.competitors) if other]
+        competitors = [_row(history, other, say) for other in map(requests.story, shortfall.competitors) if other]
         schedule, revisions = schedule_of(history, number), revisions_of(history, number)
-        moments = story.decided, story.answered, *revisions, story.ended
+        moments = lifecycle.decided, lifecycle.answered, *revisions, lifecycle.ended
         last = max(moment.seq for moment in moments if moment is not None)
-        given = (*story.classrooms, *story.mobile, *story.labs) if story.corrections or story.ended else ()
+        original_rooms = (
+            (*lifecycle.classrooms, *lifecycle.mobile, *lifecycle.labs)
+            if lifecycle.corrections or lifecycle.ended
+            else ()
+        )
         return page(
-            request, "rooms/request.html", story=story, when=hours_in_words(story.hours, say),
-            meets=meetings_in_words(schedule.when, say), headline=_headline(story, schedule, say),
-            placements=_split_rooms(story, schedule, say), too_small=list(_too_small(history, story, schedule, say)),
-            steps=list(steps(history, story, say)),
-            buildings=() if story.result == RELEASED else list(_by_building(follower, story)), others=others,
+            request,
+            "rooms/request.html",
+            lifecycle=lifecycle,
+            when=hours_in_words(lifecycle.hours, say),
+            meets=meetings_in_words(schedule.when, say),
+            headline=_headline(lifecycle, schedule, say),
+            placements=_split_rooms(lifecycle, schedule, say),
+            too_small=list(_too_small(history, lifecycle, schedule, say)),
+            steps=list(steps(history, lifecycle, say)),
+            buildings=() if lifecycle.result == RELEASED else list(_by_building(follower, lifecycle)),
+            competitors=competitors,
             why=in_words(reason, say.language, lists_rooms=False, calendar=schedule.when.calendar),
-            given=shortened(given),
-            blocked=blocked_rows(history, story, shortfall.blocked, say), more_blocked=shortfall.more_blocked,
+            original_rooms=shortened(original_rooms),
+            blocked=blocked_rows(history, lifecycle, shortfall.blocked, say),
+            more_blocked=shortfall.more_blocked,
             remedies=[remedy_in_words(remedy, say) for remedy in shortfall.remedies],
-            why_ended=reason_in_words(story.ended, say) if story.ended else "",
-            arrows=list(_arrows(story, say)), last=last, hash=await follower.hash_of(last),
-            may_move=len(story.rooms) == 1 and operator_of(person_of(request)) is not None,
-            may_release=speaker_for(person_of(request), story) is not None,
-            may_change=may_change(person_of(request), story), left_s=_left_s(request, story),
-            ask_again=_prefilled_form_url(story) if story.result in (DENIED, REJECTED, EXPIRED) else None,
-        )  # fmt: skip
+            why_ended=reason_in_words(lifecycle.ended, say) if lifecycle.ended else "",
+            arrows=list(_arrows(lifecycle, say)),
+            last=last,
+            hash=await follower.hash_of(last),
+            may_move=len(lifecycle.rooms) == 1 and operator_of(person_of(request)) is not None,
+            may_release=speaker_for(person_of(request), lifecycle) is not None,
+            may_change=may_change(person_of(request), lifecycle),
+            left_s=_left_s(request, lifecycle),
+            ask_again=_prefilled_form_url(lifecycle) if lifecycle.result in (DENIED, REJECTED, EXPIRED) else None,
+        )
 
-    return [Route(PATH, listed), Route(PATH + "/{number:int}", one)]
+    return [Route(PATH, list_page), Route(PATH + "/{number:int}", request_page)]
 
 
-def _left_s(request: Request, story: RequestLifecycle) -> int | None:
+def _left_s(request: Request, lifecycle: RequestLifecycle) -> int | None:
     """Return the seconds left to answer a proposal, or None if it is not pending or the user may not answer it."""
     person = person_of(request)
-    if story.result != HELD or person is None or not person.may_be(principals.faculty(story.faculty_id)):
+    if lifecycle.result != HELD or person is None or not person.may_be(principals.faculty(lifecycle.faculty_id)):
         return None
-    return max(0, (story.deadline_us or 0) - time.time_ns() // 1_000) // 1_000_000
+    return max(0, (lifecycle.deadline_us or 0) - time.time_ns() // 1_000) // 1_000_000
 
 
-def _prefilled_form_url(story: RequestLifecycle) -> str:
+def _prefilled_form_url(lifecycle: RequestLifecycle) -> str:
     """Return the URL of the request form (`ops.web.rooms.pages.new_request`), prefilled from this request."""
     params = {
-        "facultad": story.faculty_id, "programa": story.program, "salones": story.asked_classrooms,
-        "laboratorios": story.asked_labs, "periodo": story.term, "menos": "1" if story.partial else "",
+        "facultad": lifecycle.faculty_id, "programa": lifecycle.program, "salones": lifecycle.asked_classrooms,
+        "laboratorios": lifecycle.asked_labs, "periodo": lifecycle.term, "menos": "1" if lifecycle.partial else "",
     }  # fmt: skip
-    seats, needs, wishes, hours, group, weeks, *_ = story.fit or ANY
+    seats, needs, wishes, hours, group, weeks, *_ = lifecycle.fit or ANY
     params |= {"puestos": seats or "", "necesita": ", ".join(needs), "prefiere": ", ".join(wishes)}
     params |= {"cuando": ", ".join(hour_texts(hours)), "semanas": ", ".join(week_texts(weeks)), "grupo": group}
-    params |= {"tambien": "\t".join((story.fit or ANY).also)}
+    params |= {"tambien": "\t".join((lifecycle.fit or ANY).also)}
     return f"/pedir?{urlencode({name: value for name, value in params.items() if value != ''})}"
 
 
@@ -175,63 +198,73 @@ def _is_number(text: str) -> bool:
     return text.isascii() and text.isdecimal() and len(text) < 16
 
 
-def _row(history: RequestHistory, story: RequestLifecycle, say: Translations) -> RequestListRow:
-    asked, schedule = rooms_in_words(say, story.asked_classrooms, story.asked_labs), schedule_of(history, story.number)
-    result, when = say(f"request.results.{story.result}"), meetings_in_words(schedule.when, say)
-    rooms = _split_rooms(story, schedule, say) or [shortened(story.rooms) or say("placements.no_room")]
-    return RequestListRow(story, asked, result, MARKS.get(story.result, "free"), when, rooms * (story.result in MARKS))
+def _row(history: RequestHistory, lifecycle: RequestLifecycle, say: Translations) -> RequestListRow:
+    requested_rooms, schedule = (
+        rooms_in_words(say, lifecycle.asked_classrooms, lifecycle.asked_labs),
+        schedule_of(history, lifecycle.number),
+    )
+    result, when = say(f"request.results.{lifecycle.result}"), meetings_in_words(schedule.when, say)
+    rooms = _split_rooms(lifecycle, schedule, say) or [shortened(lifecycle.rooms) or say("placements.no_room")]
+    return RequestListRow(
+        lifecycle,
+        requested_rooms,
+        result,
+        MARKS.get(lifecycle.result, "free"),
+        when,
+        rooms * (lifecycle.result in MARKS),
+    )
 
 
-def _split_rooms(story: RequestLifecycle, schedule: Schedule, say: Translations) -> list[str]:
+def _split_rooms(lifecycle: RequestLifecycle, schedule: Schedule, say: Translations) -> list[str]:
     """Return each room with its dates if the rooms differ between meetings, and otherwise nothing."""
-    is_shown = schedule.is_split and story.result != RELEASED
+    is_shown = schedule.is_split and lifecycle.result != RELEASED
     return placements_in_words(schedule.placements, schedule.unplaced, say) if is_shown else []
 
 
-def _headline(story: RequestLifecycle, schedule: Schedule, say: Translations) -> str:
-    key = f"request.headlines.{story.result}"
-    if story.result == CONFIRMED and schedule.unplaced is not None:
-        key = "placements.headline_unplaced" if story.rooms else "placements.headline_no_room"
-    elif story.result == CONFIRMED and schedule.is_split:
+def _headline(lifecycle: RequestLifecycle, schedule: Schedule, say: Translations) -> str:
+    key = f"request.headlines.{lifecycle.result}"
+    if lifecycle.result == CONFIRMED and schedule.unplaced is not None:
+        key = "placements.headline_unplaced" if lifecycle.rooms else "placements.headline_no_room"
+    elif lifecycle.result == CONFIRMED and schedule.is_split:
         key = "placements.headline"
-    return say(key, program=story.called, count=len(story.rooms))
+    return say(key, program=lifecycle.called, count=len(lifecycle.rooms))
 
 
 def _too_small(
-    history: RequestHistory, story: RequestLifecycle, schedule: Schedule, say: Translations
+    history: RequestHistory, lifecycle: RequestLifecycle, schedule: Schedule, say: Translations
 ) -> Iterator[str]:
     """Yield a sentence for each current room that has fewer seats than the enrollment."""
-    students, used = (story.fit or ANY).seats, {room for room, when in schedule.placements if when.times}
-    for room in history.terms[story.term].catalog.rooms if story.result == CONFIRMED else ():
+    students, used = (lifecycle.fit or ANY).seats, {room for room, when in schedule.placements if when.times}
+    for room in history.terms[lifecycle.term].catalog.rooms if lifecycle.result == CONFIRMED else ():
         if room.id in used and 0 < room.seats < students:
             yield say("placements.over_capacity", room=room.id, seats=room.seats, students=students)
 
 
-def _by_building(follower: LogFollower, story: RequestLifecycle) -> Iterator[RoomsInBuilding]:
+def _by_building(follower: LogFollower, lifecycle: RequestLifecycle) -> Iterator[RoomsInBuilding]:
     """Yield a request's current or final rooms, grouped by building."""
-    catalog = follower.chronicle.terms[story.term].catalog
-    mobile, rooms = set(story.mobile), [room for room in catalog.rooms if room.id in story.rooms]
+    catalog = follower.chronicle.terms[lifecycle.term].catalog
+    mobile, rooms = set(lifecycle.mobile), [room for room in catalog.rooms if room.id in lifecycle.rooms]
     for building, group in groupby(rooms, key=lambda room: room.building):
-        here = [room.id for room in group]
-        names = [room.removeprefix(f"{building}-") for room in here if room not in mobile]
-        mobiles = [room.removeprefix(f"{building}-") for room in here if room in mobile]
-        yield RoomsInBuilding(building, shortened(names), shortened(mobiles), len(here))
+        room_ids = [room.id for room in group]
+        names = [room.removeprefix(f"{building}-") for room in room_ids if room not in mobile]
+        mobiles = [room.removeprefix(f"{building}-") for room in room_ids if room in mobile]
+        yield RoomsInBuilding(building, shortened(names), shortened(mobiles), len(room_ids))
 
 
-def _arrows(story: RequestLifecycle, say: Translations) -> Iterator[SequenceArrow]:
+def _arrows(lifecycle: RequestLifecycle, say: Translations) -> Iterator[SequenceArrow]:
     """Yield the protocol messages of a request for its sequence diagram."""
     texts = say.table("messages")
     yield SequenceArrow(1, 2, texts["request"])
     yield SequenceArrow(2, 3, texts["request"], "SOL")
-    if story.result == DENIED:
+    if lifecycle.result == DENIED:
         yield SequenceArrow(3, 2, texts["denied"], "RES", 0)
         yield SequenceArrow(2, 1, texts["denied"])
         return
     yield SequenceArrow(3, 2, texts["proposal"], "PROP", 0)
-    if story.answered is None:
+    if lifecycle.answered is None:
         return
-    ms = (story.answered.ts_us - story.decided.ts_us) / 1_000
-    answer = story.result if story.result in (REJECTED, EXPIRED) else CONFIRMED
+    ms = (lifecycle.answered.ts_us - lifecycle.decided.ts_us) / 1_000
+    answer = lifecycle.result if lifecycle.result in (REJECTED, EXPIRED) else CONFIRMED
     if answer != EXPIRED:
         yield SequenceArrow(2, 3, texts[answer], "ACK")
     yield SequenceArrow(3, 2, texts[f"result_{answer}"], "RES", ms)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 from urllib.parse import urlencode
 
@@ -28,7 +28,7 @@ from ops.web.rooms.views.room_map import (
     RoomMapBuilder,
     address_of,
     asked_plan,
-    drawn,
+    map_buildings,
     summary,
 )
 from ops.web.rooms.views.time_input import times_typed
@@ -36,7 +36,7 @@ from ops.web.server import download, long_page, page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, meetings, slots
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, meetings, slots
 from projections.rooms.queries.explanations import reason_of
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.request_schedules import Booking, revisions_of
@@ -55,16 +55,16 @@ _OPTIONAL_COLUMNS: Final = (
 class RoomDetail(NamedTuple):
     """The detail panel of the selected room.
 
-    - `story`: the request that has the room
+    - `lifecycle`: the request that has the room
     - `reason`: why that request got the room, or why the room is closed
     - `history`: requests that have had the room, newest first, each with whether it served as a lab
     - `sharing`: the requests that have it by the hour on the days in the search, with their hours and dates
     - `groups`, `minutes`: the number of requests that have it by the hour, and the minutes per week that they occupy
-    - `dates`, `closed`: the dates on which `story` has the room and on which it is closed, if these are limited
+    - `dates`, `closed`: the dates on which `lifecycle` has the room and on which it is closed, if these are limited
     """
 
     cell: RoomCell
-    story: RequestLifecycle | None
+    lifecycle: RequestLifecycle | None
     reason: str | None
     history: Sequence[tuple[RequestLifecycle, bool]]
     sharing: Sequence[tuple[RequestLifecycle, str, str]] = ()
@@ -79,80 +79,100 @@ class RoomDetail(NamedTuple):
         return duration_in_words(self.minutes)
 
 
-def routes(follower: LogFollower, plans: RoomMapBuilder) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the room map, its table view and its downloads."""
 
     async def rooms(request: Request) -> Response:
-        plan, say = asked_plan(request, plans), texts_in(request)
+        room_map, say = asked_plan(request, map_builder), texts_in(request)
         search = _search(request)
-        chosen = request.query_params.get("aula") or (search.words if _room_in(plan, search.words) else None)
-        detail = _detail(request, follower, plans, plan, chosen) if chosen else None
-        closed = PlacementQuery(follower.chronicle, plan.term).closures() if detail and plan.has_begun else ()
-        buildings = drawn(plan, say, search)
-        fitting = _matching_rooms(plan, buildings)
+        selected_room = request.query_params.get("aula") or (search.words if _room_in(room_map, search.words) else None)
+        detail = _detail(request, follower, map_builder, room_map, selected_room) if selected_room else None
+        closed = PlacementQuery(follower.chronicle, room_map.term).closures() if detail and room_map.has_begun else ()
+        buildings = map_buildings(room_map, say, search)
+        matching = _matching_rooms(room_map, buildings)
         when_query = f"{urlencode({'cuando': search.when})}&" if search.when else ""
         return page(
-            request, "rooms/campus.html", plan=plan, buildings=buildings, search=search,
-            summary=summary(fitting, say), counts=fitting.counts(), terms=plans.terms(),
-            unclear=times_typed(search.when, plan.calendar, say).problem, term=address_of(plan, plans),
-            closures=closures_in_words(plan.closures(), say), map_version=plans.map_version(plan.term),
+            request,
+            "rooms/campus.html",
+            room_map=room_map,
+            buildings=buildings,
+            search=search,
+            summary=summary(matching, say),
+            counts=matching.counts(),
+            terms=map_builder.terms(),
+            unclear=times_typed(search.when, room_map.calendar, say).problem,
+            term=address_of(room_map, map_builder),
+            closures=closures_in_words(room_map.closures(), say),
+            map_version=map_builder.map_version(room_map.term),
             unbroken=unbroken,
-            address=f"{address_of(plan, plans)}{when_query}", found=_search_query(plan, plans, search), detail=detail,
-            is_sample=plans.has_sample_rooms(plan.term) and operator_of(person_of(request)) is not None,
-            corrections=corrections_of(person_of(request), detail.cell, closed) if detail and not plan.is_over else (),
-        )  # fmt: skip
+            address=f"{address_of(room_map, map_builder)}{when_query}",
+            search_query=_search_query(room_map, map_builder, search),
+            detail=detail,
+            is_sample=map_builder.has_sample_rooms(room_map.term) and operator_of(person_of(request)) is not None,
+            corrections=corrections_of(person_of(request), detail.cell, closed)
+            if detail and not room_map.is_over
+            else (),
+        )
 
     @long_page
     def table(request: Request) -> Response:
-        plan, say, search = asked_plan(request, plans), texts_in(request), _search(request)
-        fitting = _matching_rooms(plan, drawn(plan, say, search))
-        heads, rows = _table(follower, plan, plans.bookings(plan), say, search)
+        room_map, say, search = asked_plan(request, map_builder), texts_in(request), _search(request)
+        matching = _matching_rooms(room_map, map_buildings(room_map, say, search))
+        heads, rows = _table(follower, room_map, map_builder.bookings(room_map), say, search)
         return page(
-            request, "rooms/table.html", plan=plan, summary=summary(fitting, say), heads=heads, rows=rows,
-            found=_search_query(plan, plans, search), search=search,
+            request, "rooms/table.html", room_map=room_map, summary=summary(matching, say), heads=heads, rows=rows,
+            search_query=_search_query(room_map, map_builder, search), search=search,
         )  # fmt: skip
 
     @download
     def exported(request: Request) -> Response:
-        plan, say = asked_plan(request, plans), texts_in(request)
-        heads, rows = _table(follower, plan, plans.bookings(plan), say, _search(request))
-        return file_of(plan.term, request.url.path, heads, rows)
+        room_map, say = asked_plan(request, map_builder), texts_in(request)
+        heads, rows = _table(follower, room_map, map_builder.bookings(room_map), say, _search(request))
+        return file_of(room_map.term, request.url.path, heads, rows)
 
     return [
         Route("/aulas", rooms), Route("/aulas/tabla", table), *(Route(f"/aulas.{kind}", exported) for kind in EXPORTS),
     ]  # fmt: skip
 
 
-def _matching_rooms(plan: RoomMap, buildings: Sequence[MapBuilding]) -> RoomMap:
+def _matching_rooms(room_map: RoomMap, buildings: Sequence[MapBuilding]) -> RoomMap:
     """Restrict the room map to the rooms that match the search's text and capacity."""
-    return plan._replace(cells=[cell for building in buildings for cell in building.fitting])
+    return room_map._replace(cells=[cell for building in buildings for cell in building.fitting])
 
 
 def _search(request: Request) -> RoomFilter:
     params = request.query_params
-    least = params.get("puestos", "")
-    seats = int(least) if least.isascii() and least.isdecimal() and len(least) < 6 else 0
+    seats_text = params.get("puestos", "")
+    seats = int(seats_text) if seats_text.isascii() and seats_text.isdecimal() and len(seats_text) < 6 else 0
     return RoomFilter(params.get("q", "").strip(), seats, params.get("estado", ""), params.get("cuando", "").strip())
 
 
 def _table(
-    follower: LogFollower, plan: RoomMap, bookings: Mapping[str, Sequence[Booking]], say: Translations,
+    follower: LogFollower, room_map: RoomMap, bookings: Mapping[str, Sequence[Booking]], say: Translations,
     search: RoomFilter,
 ) -> tuple[Sequence[str], Sequence[Sequence[object]]]:  # fmt: skip
     """Return the header and rows of the table of matching rooms, with one row per room and occupant.
 
     Which optional columns appear does not depend on the search's text.
     """
-    found = {one.cell.room.id for building in drawn(plan, say, search) for one in building.rooms if one.is_found}
+    matching_ids = {
+        labeled.cell.room.id
+        for building in map_buildings(room_map, say, search)
+        for labeled in building.rooms
+        if labeled.is_found
+    }
     rows = [
         _room_cells(cell, say) | (_booking_cells(follower, booking, say) if booking else {})
-        for cell in plan.cells
-        for booking in [one for one in bookings.get(cell.room.id, ()) if one.overlaps(plan.hours)] or (None,)
+        for cell in room_map.cells
+        for booking in [candidate for candidate in bookings.get(cell.room.id, ()) if candidate.overlaps(room_map.hours)]
+        or (None,)
     ]
     keys = list(_COLUMNS)
     for columns in _OPTIONAL_COLUMNS:
         keys += columns if any(row.get(columns[-1]) for row in rows) else ()
-    return list(map(say, keys)), [[row.get(key, "") for key in keys] for row in rows if row["rooms.room"] in found]
+    return list(map(say, keys)), [
+        [row.get(key, "") for key in keys] for row in rows if row["rooms.room"] in matching_ids
+    ]
 
 
 def _room_cells(cell: RoomCell, say: Translations) -> dict[str, object]:
@@ -166,49 +186,74 @@ def _room_cells(cell: RoomCell, say: Translations) -> dict[str, object]:
 
 
 def _booking_cells(follower: LogFollower, booking: Booking, say: Translations) -> dict[str, object]:
-    story, when = follower.requests.story(booking.request), booking.when
-    assert story is not None, "every booking belongs to a request"
+    lifecycle, when = follower.requests.story(booking.request), booking.when
+    assert lifecycle is not None, "every booking belongs to a request"
     hours, dates = _hours_and_dates(when, say)
     return {
-        "request.program": story.program, "request.faculty": story.faculty, "week.group": story.group,
+        "request.program": lifecycle.program, "request.faculty": lifecycle.faculty, "week.group": lifecycle.group,
         "rooms.hours": hours,
-        "placements.also": "; ".join(story.fit.also if story.fit else ()), "placements.dates": dates,
+        "placements.also": "; ".join(lifecycle.fit.also if lifecycle.fit else ()), "placements.dates": dates,
     }  # fmt: skip
 
 
-def _search_query(plan: RoomMap, plans: RoomMapBuilder, search: RoomFilter) -> str:
+def _search_query(room_map: RoomMap, map_builder: RoomMapBuilder, search: RoomFilter) -> str:
     """Return a query string that selects the map's term and repeats the search."""
     params = {"q": search.words, "puestos": search.seats, "estado": search.state, "cuando": search.when}
-    return address_of(plan, plans) + urlencode({name: value for name, value in params.items() if value})
+    return address_of(room_map, map_builder) + urlencode({name: value for name, value in params.items() if value})
 
 
-def _room_in(plan: RoomMap, name: str) -> RoomCell | None:
-    return next((cell for cell in plan.cells if plain(cell.room.id) == plain(name)), None)
+def _room_in(room_map: RoomMap, name: str) -> RoomCell | None:
+    return next((cell for cell in room_map.cells if plain(cell.room.id) == plain(name)), None)
 
 
-def _detail(request: Request, follower: LogFollower, plans: RoomMapBuilder, plan: RoomMap, name: str) -> RoomDetail:
-    cell, say = _room_in(plan, name), texts_in(request)
+def _detail(
+    request: Request, follower: LogFollower, map_builder: RoomMapBuilder, room_map: RoomMap, name: str
+) -> RoomDetail:
+    cell, say = _room_in(room_map, name), texts_in(request)
     if cell is None:
         raise HTTPException(404, say("rooms.no_room", room=name))
-    story = None if cell.request is None else follower.requests.story(cell.request)
-    reason = _closure_reason(follower, plan, cell) if story is None else _allocation_reason(follower, story, cell, say)
-    bookings = () if plan.is_over else plans.bookings(plan, (cell.room.id,)).get(cell.room.id, ())
-    sharing = [(follower.requests.story(one.request), one.when) for one in bookings if _is_partial(one.when)]
-    usual = [when for _, when in sharing if not _is_occasional(when)] or [when for _, when in sharing]
-    days = {start // SLOTS_A_DAY for start, _ in meetings(plan.hours)}
-    now = {other.number for other, _ in sharing if other}
-    tenures = reversed(follower.campus.history(cell.room.id))
-    former = [
-        (follower.requests.story(tenure.request), tenure.mobile) for tenure in tenures if tenure.request not in now
-    ]
+    lifecycle = None if cell.request is None else follower.requests.story(cell.request)
+    reason = (
+        _closure_reason(follower, room_map, cell)
+        if lifecycle is None
+        else _allocation_reason(follower, lifecycle, cell, say)
+    )
+    bookings = () if room_map.is_over else map_builder.bookings(room_map, (cell.room.id,)).get(cell.room.id, ())
+    by_hour = [booking for booking in bookings if _is_partial(booking.when)]
+    groups, minutes = _weekly_use([booking.when for booking in by_hour])
     return RoomDetail(
-        cell, story, reason, [(earlier, mobile) for earlier, mobile in former if earlier is not None],
-        [(other, *_hours_and_dates(when, say)) for other, when in sharing
-         if other and (not days or any(start // SLOTS_A_DAY in days for start, _, _ in when.stored.spans))],
-        len(usual), SLOT_MINUTES * len({slot for when in usual for slot in slots(weekly_hours(when))}),
-        next((limits_in_words(one.when, say) for one in bookings if one.request == cell.request), ""),
-        closure_in_words(cell.closure, say) if cell.closure else "",
+        cell, lifecycle, reason,
+        history=_occupants(follower, cell.room.id, except_requests={booking.request for booking in by_hour}),
+        sharing=list(_on_searched_days(follower, by_hour, room_map.hours, say)), groups=groups, minutes=minutes,
+        dates=next((limits_in_words(booking.when, say) for booking in bookings if booking.request == cell.request), ""),
+        closed=closure_in_words(cell.closure, say) if cell.closure else "",
     )  # fmt: skip
+
+
+def _weekly_use(times: Sequence[DatedTimes]) -> tuple[int, int]:
+    """Return the number of bookings in a usual week, and the minutes that they occupy."""
+    regular = [when for when in times if not _is_occasional(when)] or times
+    return len(regular), SLOT_MINUTES * len({slot for when in regular for slot in slots(weekly_hours(when))})
+
+
+def _occupants(follower: LogFollower, room: str, except_requests: set[int]) -> list[tuple[RequestLifecycle, bool]]:
+    """Return the requests that have had a room, newest first, each with whether it served as a lab."""
+    occupants = []
+    for tenure in reversed(follower.campus.history(room)):
+        if tenure.request not in except_requests and (lifecycle := follower.requests.story(tenure.request)):
+            occupants.append((lifecycle, tenure.mobile))
+    return occupants
+
+
+def _on_searched_days(
+    follower: LogFollower, bookings: Sequence[Booking], searched: Hours, say: Translations
+) -> Iterator[tuple[RequestLifecycle, str, str]]:
+    """Yield the request, hours and dates of each booking on the weekdays of a search, or of all without one."""
+    days = {start // SLOTS_A_DAY for start, _ in meetings(searched)}
+    for booking in bookings:
+        is_on_day = not days or any(start // SLOTS_A_DAY in days for start, _, _ in booking.when.stored.spans)
+        if is_on_day and (lifecycle := follower.requests.story(booking.request)):
+            yield lifecycle, *_hours_and_dates(booking.when, say)
 
 
 def _hours_and_dates(when: DatedTimes, say: Translations) -> tuple[str, str]:
@@ -228,18 +273,18 @@ def _is_partial(when: DatedTimes) -> bool:
     return bool(when.hours) or not when.is_whole
 
 
-def _allocation_reason(follower: LogFollower, story: RequestLifecycle, cell: RoomCell, say: Translations) -> str:
+def _allocation_reason(follower: LogFollower, lifecycle: RequestLifecycle, cell: RoomCell, say: Translations) -> str:
     """Explain why a request has a room: by the latest correction that moved it there, or by the original decision."""
     history = follower.chronicle
-    for revision in reversed(revisions_of(history, story.number)):
+    for revision in reversed(revisions_of(history, lifecycle.number)):
         for move in revision.moves:
             if move.to == cell.room.id:
                 return move_with_reason(move, translated_reason(revision.reason, say), say)
-    calendar = history.terms[story.term].calendar_at(history.seq)
-    return in_words(reason_of(history, story.number), say.language, calendar=calendar)
+    calendar = history.terms[lifecycle.term].calendar_at(history.seq)
+    return in_words(reason_of(history, lifecycle.number), say.language, calendar=calendar)
 
 
-def _closure_reason(follower: LogFollower, plan: RoomMap, cell: RoomCell) -> str | None:
-    closing = follower.campus.closing(plan.term, cell.room.id) if plan.has_begun else None
+def _closure_reason(follower: LogFollower, room_map: RoomMap, cell: RoomCell) -> str | None:
+    closing = follower.campus.closing(room_map.term, cell.room.id) if room_map.has_begun else None
     note = None if closing is None else follower.chronicle.note(closing)
     return None if note is None else dict(note.body).get("reason")

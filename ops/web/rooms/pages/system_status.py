@@ -34,15 +34,15 @@ class ProcessRow(NamedTuple):
     has_log: bool = False
 
 
-def routes(follower: LogFollower, pulse: ClusterStatusCache) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Sequence[BaseRoute]:
     """Return the route of the system page."""
 
     async def system(request: Request) -> Response:
-        observed, say = await pulse.observed(), texts_in(request)
-        rows = list(_rows(observed, say))
+        cluster_status, say = await status_cache.observed(), texts_in(request)
+        rows = list(_rows(cluster_status, say))
         return page(
             request, "rooms/system.html", rows=rows, silent=[row for row in rows if not row.is_alive],
-            summary=_summary(observed.answers["servers"], follower, say),
+            summary=_summary(cluster_status.answers["servers"], follower, say),
         )  # fmt: skip
 
     return [Route("/sistema", system)]
@@ -60,8 +60,8 @@ def _summary(servers: Sequence[Mapping[str, Any]], follower: LogFollower, say: T
     return Markup(" ").join((serves, say.html("system.copies", count=len(active[0]["in_sync"]))))
 
 
-def _rows(observed: ClusterStatus, say: Translations) -> Iterator[ProcessRow]:
-    answers, seen_us = observed
+def _rows(cluster_status: ClusterStatus, say: Translations) -> Iterator[ProcessRow]:
+    answers, seen_us = cluster_status
     servers = answers["servers"]
     head_seq = max((server["seq"] or 0 for server in servers if server["active"]), default=None)
     copies = next((in_sync(answers, server) for server in servers if server["active"]), set())
@@ -86,15 +86,17 @@ def _faculties(
 ) -> Iterator[ProcessRow]:
     """Yield one row per group of faculties that follow the same server, and one per unresponsive faculty."""
 
-    def followed(faculty: Mapping[str, Any]) -> tuple[str, int]:
+    def followed_server(faculty: Mapping[str, Any]) -> tuple[str, int]:
         return faculty["follows"] or "", faculty["epoch"] or 0
 
-    alive = sorted((faculty for faculty in faculties if faculty["alive"]), key=followed)
-    for (server, epoch), group in groupby(alive, key=followed):
+    alive = sorted((faculty for faculty in faculties if faculty["alive"]), key=followed_server)
+    for (server, epoch), group in groupby(alive, key=followed_server):
         labels = [label(faculty) for faculty in group]
         role = say("system.follow", server=server) if server else say("system.follow_nobody")
-        seen = min(seen_us[name] for name in labels)
-        yield ProcessRow(say("system.faculties", count=len(labels)), True, role, epoch or None, None, None, seen)
+        last_seen_us = min(seen_us[name] for name in labels)
+        yield ProcessRow(
+            say("system.faculties", count=len(labels)), True, role, epoch or None, None, None, last_seen_us
+        )
     for faculty in faculties:
         if not faculty["alive"]:
             yield ProcessRow(

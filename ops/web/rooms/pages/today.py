@@ -38,15 +38,15 @@ _STATE: Final = ("periodo", "fecha", "ver", "pagina", "edificios")
 """The query parameters that the page's own links preserve."""
 
 
-def routes(config: ClusterConfig, follower: LogFollower, plans: RoomMapBuilder) -> Sequence[BaseRoute]:
+def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the start page and of the list of rooms behind each number of its grid."""
     history, cache = follower.chronicle, OverviewCache(follower.chronicle, config)
 
-    def selected(request: Request, now: datetime) -> tuple[Overview, DayAvailability]:
+    def select_day(request: Request, now: datetime) -> tuple[Overview, DayAvailability]:
         """Return the overview of the requested term, and the availability on the requested date."""
         params, say = request.query_params, texts_in(request)
-        term = params.get("periodo") or current_term(history, now.date(), plans.usual)
-        if term not in plans.terms():
+        term = params.get("periodo") or current_term(history, now.date(), map_builder.usual)
+        if term not in map_builder.terms():
             raise HTTPException(404, say("rooms.no_term", term=term))
         overview = cache.get(term, now.date(), request.app.state.site.hub.place)
         if not params.get("fecha"):
@@ -61,26 +61,36 @@ def routes(config: ClusterConfig, follower: LogFollower, plans: RoomMapBuilder) 
 
     async def start(request: Request) -> Response:
         now, say, person = local(time.time_ns() // 1_000), texts_in(request), person_of(request)
-        overview, day = selected(request, now)
-        own, params = own_faculties(person), request.query_params
+        overview, day = select_day(request, now)
+        faculty_ids, params = own_faculties(person), request.query_params
         number = max(_number(params.get("pagina", "")) or 1, 1)
         is_running = overview.has_requests and not overview.is_closed and overview.day.day == overview.today
         return page(
-            request, "rooms/today.html", overview=overview, grid=day, term_line=term_in_words(overview, say),
-            in_words=partial(_date_title, say), hour=now.hour if is_running else None,
-            groups=list(decision_groups(overview, person, own, params.get("ver", ""), number, say)),
-            own=[name for one, name in history.faculties.items() if one in own], page_number=number,
-            page_rows=PAGE_ROWS, link=partial(_link, request), terms=plans.terms(),
-            before=_neighbor(overview, day.day, -1), after=_neighbor(overview, day.day, 1),
+            request,
+            "rooms/today.html",
+            overview=overview,
+            grid=day,
+            term_line=term_in_words(overview, say),
+            in_words=partial(_date_title, say),
+            hour=now.hour if is_running else None,
+            groups=list(decision_groups(overview, person, faculty_ids, params.get("ver", ""), number, say)),
+            faculty_names=[name for faculty_id, name in history.faculties.items() if faculty_id in faculty_ids],
+            page_number=number,
+            page_rows=PAGE_ROWS,
+            link=partial(_link, request),
+            terms=map_builder.terms(),
+            before=_neighbor(overview, day.day, -1),
+            after=_neighbor(overview, day.day, 1),
             buildings=day.buildings if params.get("edificios") else day.buildings[:BUILDINGS_SHOWN],
-            is_operator=operator_of(person) is not None, is_sample=plans.has_sample_rooms(overview.term),
-        )  # fmt: skip
+            is_operator=operator_of(person) is not None,
+            is_sample=map_builder.has_sample_rooms(overview.term),
+        )
 
     async def free(request: Request) -> Response:
         say, params = texts_in(request), request.query_params
-        overview, day = selected(request, local(time.time_ns() // 1_000))
+        overview, day = select_day(request, local(time.time_ns() // 1_000))
         hour, name = _number(params.get("hora", "")), params.get("edificio") or None
-        row = next((one for one in (day.total, *day.buildings) if one.building == name), None)
+        row = next((candidate for candidate in (day.total, *day.buildings) if candidate.building == name), None)
         if row is None or hour is None or hour not in row.free:
             raise HTTPException(404)
         return page(
@@ -118,5 +128,8 @@ def _neighbor(overview: Overview, day: date, days: int) -> date | None:
 
 def _free_until(row: HourlyRooms, hour: int) -> list[tuple[Room, int | None]]:
     """Return the rooms that are free at an hour, each with the next hour in which it is not, if there is one."""
-    later = {other: {room.id for room in rooms} for other, rooms in row.free.items() if other > hour}
-    return [(room, next((other for other in later if room.id not in later[other]), None)) for room in row.free[hour]]
+    free_later = {other: {room.id for room in rooms} for other, rooms in row.free.items() if other > hour}
+    return [
+        (room, next((other for other in free_later if room.id not in free_later[other]), None))
+        for room in row.free[hour]
+    ]

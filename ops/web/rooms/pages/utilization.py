@@ -33,36 +33,45 @@ BY: Final = {"edificio": BUILDING, "facultad": FACULTY, "aula": ROOM}
 USED: Final = ("hours", "used", "percent", "seats", "unknown")
 
 
-def routes(follower: LogFollower, plans: RoomMapBuilder) -> Sequence[BaseRoute]:
+def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the utilization page and its downloads."""
 
-    def uses(plan: RoomMap, typed: TimeInput) -> UtilizationQuery | None:
+    def utilization_of(room_map: RoomMap, opening_hours: TimeInput) -> UtilizationQuery | None:
         """Return the room utilization calculator for the term, or None if the term has not been opened yet."""
-        return UtilizationQuery(follower.chronicle, plan.term, typed.hours) if plan.has_begun else None
+        return UtilizationQuery(follower.chronicle, room_map.term, opening_hours.hours) if room_map.has_begun else None
 
     @long_page
     def shares(request: Request) -> Response:
-        plan, say, typed = asked_plan(request, plans), texts_in(request), _when(request)
-        found, by = uses(plan, typed), request.query_params.get("por", "")
+        room_map, say, opening_hours = asked_plan(request, map_builder), texts_in(request), _when(request)
+        utilization, by = utilization_of(room_map, opening_hours), request.query_params.get("por", "")
         by = by if by in BY else next(iter(BY))
         return page(
-            request, "rooms/shares.html", plan=plan, rows=_shares(found) if found else (), heads=_heads(say),
-            address=address_of(plan, plans), by=by, all_by=BY, typed=typed,
-            when=urlencode({"cuando": typed.text}), whole=figures(found.whole()) if found else None,
-            use=list(_use(found, BY[by])) if found else (), use_heads=_use_heads(say, BY[by]),
-        )  # fmt: skip
+            request,
+            "rooms/shares.html",
+            room_map=room_map,
+            rows=_shares(utilization) if utilization else (),
+            heads=_heads(say),
+            address=address_of(room_map, map_builder),
+            by=by,
+            all_by=BY,
+            opening_hours=opening_hours,
+            when=urlencode({"cuando": opening_hours.text}),
+            whole=figures(utilization.whole()) if utilization else None,
+            use=list(_use(utilization, BY[by])) if utilization else (),
+            use_heads=_use_heads(say, BY[by]),
+        )
 
     @download
     def exported(request: Request) -> Response:
-        plan, say, typed = asked_plan(request, plans), texts_in(request), _when(request)
-        if typed.problem:
-            raise HTTPException(400, typed.problem)
-        found, by = uses(plan, typed), BY.get(request.query_params.get("por", ""))
+        room_map, say, opening_hours = asked_plan(request, map_builder), texts_in(request), _when(request)
+        if opening_hours.problem:
+            raise HTTPException(400, opening_hours.problem)
+        utilization, by = utilization_of(room_map, opening_hours), BY.get(request.query_params.get("por", ""))
         if by is None:
-            name = f"{say('shares.title')} {plan.term}"
-            return file_of(name, request.url.path, _heads(say), _shares(found) if found else ())
-        name = f"{say('shares.use')} {plan.term}"
-        return file_of(name, request.url.path, _use_heads(say, by), _use(found, by) if found else ())
+            name = f"{say('shares.title')} {room_map.term}"
+            return file_of(name, request.url.path, _heads(say), _shares(utilization) if utilization else ())
+        name = f"{say('shares.use')} {room_map.term}"
+        return file_of(name, request.url.path, _use_heads(say, by), _use(utilization, by) if utilization else ())
 
     return [Route(PATH, shares), *(Route(f"{PATH}.{kind}", exported) for kind in EXPORTS)]
 
@@ -77,9 +86,11 @@ def _heads(say: Translations) -> Sequence[str]:
     return [say("request.faculty"), say("terms.rooms"), *(say(f"shares.{kind}") for kind in KINDS)]
 
 
-def _shares(uses: UtilizationQuery) -> Sequence[Sequence[str | int]]:
+def _shares(utilization_of: UtilizationQuery) -> Sequence[Sequence[str | int]]:
     """Count each faculty's rooms, in total and by room type, with the largest total first."""
-    rooms = {(stay.faculty, stay.room.id, _kind(stay)) for stay in uses.stays if stay.faculty is not None}
+    rooms = {
+        (usage.faculty, usage.room.id, _kind(usage)) for usage in utilization_of.stays if usage.faculty is not None
+    }
     counts: defaultdict[str, Counter[str]] = defaultdict(Counter)
     for faculty, _, kind in rooms:
         counts[faculty][kind] += 1
@@ -87,10 +98,10 @@ def _shares(uses: UtilizationQuery) -> Sequence[Sequence[str | int]]:
     return [(faculty, count.total(), *(count[kind] for kind in KINDS)) for faculty, count in most_first]
 
 
-def _kind(stay: RoomUsage) -> str:
-    if stay.shared:
+def _kind(usage: RoomUsage) -> str:
+    if usage.shared:
         return SHARED
-    return MOBILE if stay.mobile else stay.room.kind
+    return MOBILE if usage.mobile else usage.room.kind
 
 
 def _use_heads(say: Translations, by: str) -> Sequence[str]:
@@ -99,10 +110,10 @@ def _use_heads(say: Translations, by: str) -> Sequence[str]:
             *(say(f"shares.{name}") for name in USED)]  # fmt: skip
 
 
-def _use(uses: UtilizationQuery, by: str) -> Iterator[Sequence[str | float | None]]:
+def _use(utilization_of: UtilizationQuery, by: str) -> Iterator[Sequence[str | float | None]]:
     if by == ROOM:
-        for room, use in uses.by_room().items():
+        for room, use in utilization_of.by_room().items():
             yield room.id, room.building, room.seats or None, *figures(use)
         return
-    for name, use in (uses.by_building() if by == BUILDING else uses.by_faculty()).items():
+    for name, use in (utilization_of.by_building() if by == BUILDING else utilization_of.by_faculty()).items():
         yield name, use.rooms, *figures(use)

@@ -100,8 +100,8 @@ def _translate(code: str, values: ReasonValues, say: Translations) -> str:
         case ReasonCode.ROOM_MUST_STAY, {"room": room, "program": program}:
             return say("details.must_stay", room=room, program=program)
         case ReasonCode.UNKNOWN_LABEL, {"label": label, "labels": [*labels]}:
-            shown = [*labels, "…"] if values.get("more") else labels
-            return say("details.no_label", label=label, labels=", ".join(shown))
+            visible_labels = [*labels, "…"] if values.get("more") else labels
+            return say("details.no_label", label=label, labels=", ".join(visible_labels))
         case ReasonCode.TOO_FEW_SEATS, {"seats": seats, "largest": largest}:
             return say("details.too_small", seats=seats, most=largest)
         case ReasonCode.WEEK_ONE_FIXED, {"week_one": week_one, "section": section, "date": day}:
@@ -114,17 +114,17 @@ def _translate(code: str, values: ReasonValues, say: Translations) -> str:
     return ""
 
 
-def refused_at(here: str, answer: Res | None, say: Translations) -> Response:
-    """Redirect to the form at `here` with the refusal in the query string. `answer` is None if no reply has arrived."""
+def refused_at(form_url: str, answer: Res | None, say: Translations) -> Response:
+    """Redirect to a form with the refusal in the query string. `answer` is None if no reply has arrived."""
     query = {"rechazo": ""}
     if answer is not None:
         query = {"rechazo": answer.code or answer.status, "detalle": in_words(answer.reason, say)}
-    return RedirectResponse(f"{here}{'&' if '?' in here else '?'}{urlencode(query)}", 303)
+    return RedirectResponse(f"{form_url}{'&' if '?' in form_url else '?'}{urlencode(query)}", 303)
 
 
-def told(remarks: Iterable[Diagnostic], say: Translations) -> Sequence[str]:
+def told(diagnostics: Iterable[Diagnostic], say: Translations) -> Sequence[str]:
     """Return a translated message for each note or error found in an imported file."""
-    return [_translate_diagnostic(remark, say) for remark in remarks]
+    return [_translate_diagnostic(diagnostic, say) for diagnostic in diagnostics]
 
 
 def refused(invalid: InvalidImportFile, say: Translations) -> str:
@@ -134,9 +134,9 @@ def refused(invalid: InvalidImportFile, say: Translations) -> str:
 
 def held(columns: Iterable[Column], say: Translations) -> Sequence[tuple[str, str]]:
     """Return the title of each imported column and the translated name of the field that it holds."""
-    known = say.table("lists.holds")
+    field_names = say.table("lists.holds")
     return [
-        (column.title or str(number), column.label or known.get(column.field, say("lists.passed")))
+        (column.title or str(number), column.label or field_names.get(column.field, say("lists.passed")))
         for number, column in enumerate(columns, 1)
         if column.field != IGNORED
     ]
@@ -160,36 +160,42 @@ def mismatches_in_words(sending: BulkSubmission, history: RequestHistory, say: T
     """Describe each result of an import that differs from the preview, and why."""
     return [
         say(
-            "wishes.other", line=one.request.line, program=section_name(one.request.program, one.request.fit),
-            got=_rooms(one.actual, say), shown=_rooms(one.previewed, say), why=cause_of(history, one).in_words(say),
+            "wishes.other",
+            line=mismatch.request.line,
+            program=section_name(mismatch.request.program, mismatch.request.fit),
+            got=_rooms(mismatch.actual, say),
+            shown=_rooms(mismatch.previewed, say),
+            why=cause_of(history, mismatch).in_words(say),
         )
-        for one in sending.mismatches
-    ]  # fmt: skip
+        for mismatch in sending.mismatches
+    ]
 
 
 def _rooms(result: Result | Res, say: Translations) -> str:
     return shortened(rooms_now(result)) or say("wishes.nothing")
 
 
-def _translate_diagnostic(remark: Diagnostic, say: Translations) -> str:
-    known = say.table("lists.holds")
-    a, b, c = [*(known.get(value, value) for value in remark.about), "", "", ""][:3]
-    sentence = say(f"lists.remarks.{remark.code}", a=a, b=b, c=c)
-    if remark.lines:
-        lines = ", ".join(map(str, remark.lines[:SHOWN_LINES])) + ("…" if len(remark.lines) > SHOWN_LINES else "")
-        sentence = say("lists.lines", count=len(remark.lines), lines=lines, sentence=sentence)
-    return sentence if remark.sheet is None else say("lists.sheet", sheet=remark.sheet, sentence=sentence)
+def _translate_diagnostic(diagnostic: Diagnostic, say: Translations) -> str:
+    field_names = say.table("lists.holds")
+    a, b, c = [*(field_names.get(value, value) for value in diagnostic.about), "", "", ""][:3]
+    sentence = say(f"lists.remarks.{diagnostic.code}", a=a, b=b, c=c)
+    if diagnostic.lines:
+        lines = ", ".join(map(str, diagnostic.lines[:SHOWN_LINES])) + (
+            "…" if len(diagnostic.lines) > SHOWN_LINES else ""
+        )
+        sentence = say("lists.lines", count=len(diagnostic.lines), lines=lines, sentence=sentence)
+    return sentence if diagnostic.sheet is None else say("lists.sheet", sheet=diagnostic.sheet, sentence=sentence)
 
 
 def what(event: LogEvent, follower: LogFollower, say: Translations) -> str:
     """Describe an event in one sentence. Events of other applications are described only by their type."""
-    story = None if event.request is None else follower.requests.story(event.request)
-    if story is not None:
-        given = rooms_in_words(say, len(story.classrooms) + len(story.mobile), len(story.labs))
-        asked = rooms_in_words(say, story.asked_classrooms, story.asked_labs)
-        when = meetings_in_words(schedule_of(follower.chronicle, story.number, event.seq).when, say)
-        program = f"{story.called} ({when})" if when else story.called
-        return say(f"log.what.{event.type}", program=program, faculty=story.faculty, given=given, asked=asked)
+    lifecycle = None if event.request is None else follower.requests.story(event.request)
+    if lifecycle is not None:
+        granted = rooms_in_words(say, len(lifecycle.classrooms) + len(lifecycle.mobile), len(lifecycle.labs))
+        requested = rooms_in_words(say, lifecycle.asked_classrooms, lifecycle.asked_labs)
+        when = meetings_in_words(schedule_of(follower.chronicle, lifecycle.number, event.seq).when, say)
+        program = f"{lifecycle.called} ({when})" if when else lifecycle.called
+        return say(f"log.what.{event.type}", program=program, faculty=lifecycle.faculty, given=granted, asked=requested)
     fields = {name: value for name, value in event.body.items() if value is not None}
     if event.type == "EpochStarted":
         return say(f"log.epochs.{fields['cause']}", server=fields["primary"])

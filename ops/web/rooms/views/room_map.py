@@ -114,7 +114,7 @@ class RoomMapBuilder:
         self._configured = (config.term, *(config.terms or ()))
         self._catalog = configured_catalog(config)
         self._calendars = configured_calendars(config)
-        self._shown: set[str] = set()
+        self._displayed_terms: set[str] = set()
         # The last argument of each is the newest event, after which the result may differ.
         self._plan = lru_cache(_CACHED_MAX)(self._build)
         self._extent = lru_cache(_CACHED_MAX)(lambda term, _newest: opening_of(follower.chronicle, term))
@@ -122,10 +122,10 @@ class RoomMapBuilder:
     @property
     def usual(self) -> str:
         """The default term: the configured term or, if that is closed, the newest open term."""
-        known, configured = self._follower.chronicle.terms, self._configured[0]
-        if configured not in known or known[configured].closed_seq is None:
+        opened, configured = self._follower.chronicle.terms, self._configured[0]
+        if configured not in opened or opened[configured].closed_seq is None:
             return configured
-        return next((name for name, term in reversed(known.items()) if term.closed_seq is None), configured)
+        return next((name for name, term in reversed(opened.items()) if term.closed_seq is None), configured)
 
     def terms(self) -> Sequence[str]:
         """Return the names of all terms, newest last."""
@@ -139,7 +139,7 @@ class RoomMapBuilder:
         """Return a term's room map, now or as of event `seq`, for all week or for `hours`. Raises KeyError."""
         if term not in self._follower.chronicle.terms and term not in self._configured:
             raise KeyError(term)
-        self._shown.add(term)
+        self._displayed_terms.add(term)
         return self._plan(term, seq, hours, self._follower.chronicle.seq)
 
     def extent(self, term: str) -> TimetableExtent | None:
@@ -154,18 +154,22 @@ class RoomMapBuilder:
         cells = [RoomCell(room, FREE, False, None, None) for room in self._catalog.single]
         return RoomMap(term, cells, has_begun=False, hours=hours, calendar=self.calendar(term))
 
-    def bookings(self, plan: RoomMap, rooms: Collection[str] | None = None) -> Mapping[str, Sequence[Booking]]:
+    def bookings(self, room_map: RoomMap, rooms: Collection[str] | None = None) -> Mapping[str, Sequence[Booking]]:
         """Return all bookings of each occupied room, or of those among `rooms`, in weekly order."""
-        return bookings_of(self._follower.chronicle, plan.term, rooms) if plan.has_begun else {}
+        return bookings_of(self._follower.chronicle, room_map.term, rooms) if room_map.has_begun else {}
 
     def has_sample_rooms(self, term: str) -> bool:
         """Return whether the term still uses the sample rooms, so that pages can prompt an operator to replace them."""
-        found = self._follower.chronicle.terms.get(term)
-        return self._catalog.is_sample if found is None else found.closed_seq is None and found.catalog.is_sample
+        term_history = self._follower.chronicle.terms.get(term)
+        return (
+            self._catalog.is_sample
+            if term_history is None
+            else term_history.closed_seq is None and term_history.catalog.is_sample
+        )
 
     def is_shown(self, term: str) -> bool:
         """Return whether any page has requested the map of this term."""
-        return term in self._shown
+        return term in self._displayed_terms
 
     def news(self, term: str) -> Mapping[str, object]:
         """Return a live update with the state of all rooms in an opened term. Raises KeyError.
@@ -174,8 +178,8 @@ class RoomMapBuilder:
         """
         rooms = self._rooms(term)
         runs = []
-        for (state, request, is_mobile), alike in groupby(rooms, key=itemgetter(*_LOOK)):
-            runs.append([len(list(alike)), state, is_mobile, ", ".join(self._owner(request) or ())])
+        for (state, request, is_mobile), run in groupby(rooms, key=itemgetter(*_LOOK)):
+            runs.append([len(list(run)), state, is_mobile, ", ".join(self._owner(request) or ())])
         counts = Counter((room.state, room.room.kind) for room in rooms)
         summaries = {language: _headline(counts, texts_of(language)) for language in LANGUAGES}
         return {"about": f"campus/{term}", "runs": runs, "summary": summaries, "version": self.map_version(term)}
@@ -186,10 +190,12 @@ class RoomMapBuilder:
         A live update carries only the rooms' states, so an open map must be reloaded when any of these change.
         """
         history = self._follower.chronicle
-        if (found := history.terms.get(term)) is None:
+        if (term_history := history.terms.get(term)) is None:
             return 0
-        closures = [(one.room, one.when.times, one.seq) for one in limited_closures(history, term).values()]
-        return crc32(repr((found.relisted_seqs, found.dated_seqs, closures)).encode())
+        closures = [
+            (closure.room, closure.when.times, closure.seq) for closure in limited_closures(history, term).values()
+        ]
+        return crc32(repr((term_history.relisted_seqs, term_history.dated_seqs, closures)).encode())
 
     def _rooms(self, term: str, seq: int | None = None, hours: Hours = ()) -> Sequence[RoomState]:
         """Return the room states as of event `seq`; by default the current states, or the final ones if closed."""
@@ -270,82 +276,84 @@ class MapBuilding(NamedTuple):
         return sum(cell.state == FREE for cell in self.fitting)
 
 
-def drawn(plan: RoomMap, say: Translations, search: RoomFilter = EVERY_ROOM) -> Sequence[MapBuilding]:
+def map_buildings(room_map: RoomMap, say: Translations, search: RoomFilter = EVERY_ROOM) -> Sequence[MapBuilding]:
     """Group a room map's rooms by building and apply the search, ready for the template rooms/macros.html.
 
     campus.js applies the same search rules while the user types.
     """
     buildings = []
-    for name, cells in groupby(plan.cells, key=lambda cell: cell.room.building):
-        rooms, fitting = [], []
+    for name, cells in groupby(room_map.cells, key=lambda cell: cell.room.building):
+        rooms, matching = [], []
         for cell in cells:
             title, has = _title(cell, say)
             if fits := search.fits(cell, title):
-                fitting.append(cell)
+                matching.append(cell)
             rooms.append(LabeledRoom(cell, title, fits and search.wants(cell), has))
-        buildings.append(MapBuilding(name, rooms, fitting))
+        buildings.append(MapBuilding(name, rooms, matching))
     return buildings
 
 
 @lru_cache(maxsize=2 * len(LANGUAGES) * ROOMS_MAX)
 def _title(cell: RoomCell, say: Translations) -> tuple[str, str]:
     """Return a room's tooltip, and the part of it that describes capacity, features and closures."""
-    kept = [say("rooms.kept", faculties=", ".join(map(str, cell.room.kept_for)))] if cell.room.kept_for else []
+    reservation = [say("rooms.kept", faculties=", ".join(map(str, cell.room.kept_for)))] if cell.room.kept_for else []
     closed = [say("placements.closed_then", when=closure_in_words(cell.closure, say))] if cell.closure else []
-    has = ", ".join((say("reason.seats", count=cell.room.seats), *cell.room.labels, *kept, *closed))
+    has = ", ".join((say("reason.seats", count=cell.room.seats), *cell.room.labels, *reservation, *closed))
     looks = say.table("rooms.kinds")[cell.room.kind], say.table("rooms.states")[cell.shown_state]
     return ", ".join((cell.room.id, *looks, *(cell.owner or ()), has)), has
 
 
-def summary(plan: RoomMap, say: Translations) -> Markup:
+def summary(room_map: RoomMap, say: Translations) -> Markup:
     """Return the headline that counts the free rooms, mentioning the searched times if there are any."""
-    counts = Counter((cell.state, cell.room.kind) for cell in plan.cells)
-    if not plan.hours:
+    counts = Counter((cell.state, cell.room.kind) for cell in room_map.cells)
+    if not room_map.hours:
         return _headline(counts, say)
     free = _headline({key: count for key, count in counts.items() if key[0] != SHARED}, say)
-    key = "rooms.in_weeks" if weeks_in(plan.hours) else "rooms.then"
-    return say.html(key, when=requested_in_words(plan.hours, plan.calendar, say), summary=free)
+    key = "rooms.in_weeks" if weeks_in(room_map.hours) else "rooms.then"
+    return say.html(key, when=requested_in_words(room_map.hours, room_map.calendar, say), summary=free)
 
 
 def _headline(counts: Mapping[tuple[str, str], int], say: Translations) -> Markup:
     """Build the room map's headline from the room counts by state and room type."""
     classrooms, labs = counts.get((FREE, CLASSROOM), 0), counts.get((FREE, LAB), 0)
-    held = counts.get((HELD, CLASSROOM), 0) + counts.get((HELD, LAB), 0)
+    held_count = counts.get((HELD, CLASSROOM), 0) + counts.get((HELD, LAB), 0)
     rooms = rooms_in_words(say, classrooms, labs, is_whole=classrooms + labs > 1)
     sentences = [say.html("rooms.summary", count=classrooms + labs, rooms=rooms)]
-    if held:
-        sentences.append(say.html("rooms.held", count=held))
+    if held_count:
+        sentences.append(say.html("rooms.held", count=held_count))
     if shared := counts.get((SHARED, CLASSROOM), 0) + counts.get((SHARED, LAB), 0):
-        if not classrooms + labs + held:
+        if not classrooms + labs + held_count:
             return say.html("rooms.only_shared", count=shared)
         sentences.append(say.html("rooms.shared", count=shared))
     return Markup(" ").join(sentences)
 
 
-def asked_plan(request: Request, plans: RoomMapBuilder) -> RoomMap:
+def asked_plan(request: Request, map_builder: RoomMapBuilder) -> RoomMap:
     """Return the room map for the term and meeting times in the query string. An unknown term raises a 404."""
     params, say = request.query_params, texts_in(request)
-    term = params.get("periodo", plans.usual)
+    term = params.get("periodo", map_builder.usual)
     try:
-        return plans.plan(term, hours=times_typed(params.get("cuando", ""), plans.calendar(term), say).times)
+        return map_builder.plan(
+            term, hours=times_typed(params.get("cuando", ""), map_builder.calendar(term), say).times
+        )
     except KeyError:
         raise HTTPException(404, say("rooms.no_term", term=term)) from None
 
 
-def address_of(plan: RoomMap, plans: RoomMapBuilder) -> str:
+def address_of(room_map: RoomMap, map_builder: RoomMapBuilder) -> str:
     """Return a query string prefix that selects the map's term, ready for more parameters."""
-    return "?" if plan.term == plans.usual else f"?{urlencode({'periodo': plan.term})}&"
+    return "?" if room_map.term == map_builder.usual else f"?{urlencode({'periodo': room_map.term})}&"
 
 
-def publish(hub: LiveUpdateHub, plans: RoomMapBuilder, change: HistoryUpdate) -> None:
+def publish(hub: LiveUpdateHub, map_builder: RoomMapBuilder, change: HistoryUpdate) -> None:
     """Publish the live updates for a change of the read model.
 
     `campus/TERM` carries the state of all rooms if a page has drawn the term's map. Otherwise, like `request/NUMBER`
     and `log/`, it only signals that something changed.
     """
     for term in change.terms:
-        if plans.is_shown(term):
-            hub.publish_lazily(f"campus/{term}", partial(plans.news, term))
+        if map_builder.is_shown(term):
+            hub.publish_lazily(f"campus/{term}", partial(map_builder.news, term))
         else:
             hub.publish({"about": f"campus/{term}"})
     for number in change.requests:

@@ -17,7 +17,7 @@ from projections.rooms.queries.timetable import Meeting, TimetableExtent
 USUAL: Final = TimetableExtent(8 * 60, 18 * 60, 5)
 """The grid always covers these hours and days, so that users can request an empty room from it."""
 
-ASKED_MINUTES: Final = 60
+LINK_MINUTES_MIN: Final = 60
 """The shortest free period that gets a link for requesting the room."""
 
 
@@ -35,9 +35,9 @@ class GridBlock(NamedTuple):
     closed: str = ""
 
     @property
-    def lasts(self) -> str:
+    def height_classes(self) -> str:
         """The CSS classes that set the block's height."""
-        return lasting(self.end - self.start)
+        return duration_classes(self.end - self.start)
 
     @property
     def times(self) -> str:
@@ -56,7 +56,7 @@ class GridBlock(NamedTuple):
     @property
     def is_long(self) -> bool:
         """Whether a free period is long enough to show a link for requesting the room."""
-        return self.end - self.start >= ASKED_MINUTES
+        return self.end - self.start >= LINK_MINUTES_MIN
 
 
 class GridColumn(NamedTuple):
@@ -77,7 +77,7 @@ class GridColumn(NamedTuple):
         return len(self.blocks) == 1 and self.blocks[0].is_free
 
 
-def lasting(minutes: int) -> str:
+def duration_classes(minutes: int) -> str:
     """Return the CSS classes for a duration, such as `h1 m50`. The content security policy forbids inline styles."""
     return f"h{minutes // 60} m{minutes % 60}"
 
@@ -93,18 +93,18 @@ def blocks_of(meetings: Iterable[Meeting], start: int, end: int) -> Iterator[Gri
 
     `meetings` must be sorted; an all-week one fills the column.
     """
-    at = start
+    minute = start
     for overlapping in _overlapping_groups(meetings):
         first, last = max(overlapping[0].start, start), min(max(meeting.end for meeting in overlapping), end)
-        if first > at:
-            yield GridBlock(at, first)
+        if first > minute:
+            yield GridBlock(minute, first)
         if len(overlapping) == 1:
             yield GridBlock(first, last, overlapping[0])
         else:
             yield GridBlock(first, last, lanes=[list(blocks_of(lane, first, last)) for lane in _lanes(overlapping)])
-        at = last
-    if at < end:
-        yield GridBlock(at, end)
+        minute = last
+    if minute < end:
+        yield GridBlock(minute, end)
 
 
 def meetings_in(blocks: Iterable[GridBlock]) -> Iterator[Meeting]:
@@ -122,17 +122,20 @@ def with_closure(
     midnight = day * SLOTS_A_DAY
     spans = [span for span in closure.when.times.spans if span[0] // SLOTS_A_DAY == day] if closure else []
     for block in blocks:
-        at = block.start
+        minute = block.start
         for start, end, weeks in spans if block.is_free else ():
-            first, last = max(SLOT_MINUTES * (start - midnight), at), min(SLOT_MINUTES * (end - midnight), block.end)
+            first, last = (
+                max(SLOT_MINUTES * (start - midnight), minute),
+                min(SLOT_MINUTES * (end - midnight), block.end),
+            )
             if closure and first < last:
-                if at < first:
-                    yield GridBlock(at, first)
+                if minute < first:
+                    yield GridBlock(minute, first)
                 when = DatedTimes(Times(((start, end, weeks),)), (start, end, ALL_WEEKS), closure.when.calendar)
                 yield GridBlock(first, last, closed=dates_in_words(when, say) or say("placements.whole_term"))
-                at = last
-        if at < block.end:
-            yield block._replace(start=at)
+                minute = last
+        if minute < block.end:
+            yield block._replace(start=minute)
 
 
 def _overlapping_groups(meetings: Iterable[Meeting]) -> Iterator[Sequence[Meeting]]:

@@ -14,7 +14,7 @@ from ops.chat.bootstrap import ChatLocation
 from ops.text.translations import texts_of
 from ops.web.chat import program_schedule as module
 from ops.web.chat.program_schedule import ProgramScheduleCache, ScheduleDay
-from ops.web.chat.room_announcer import TOLD, RoomAnnouncer
+from ops.web.chat.room_announcer import ANNOUNCED_TYPES, RoomAnnouncer
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from projections.rooms.commands import Change, CloseTerm, Correct, Release
@@ -110,7 +110,7 @@ def test_a_group_reads_of_each_change_in_the_readers_language(
     def told(language: str = "en") -> Mapping[str, str]:
         """What the groups read last."""
         follow(driver, follower)
-        [event] = follower.log.events(types=TOLD, limit=1)
+        [event] = follower.log.events(types=ANNOUNCED_TYPES, limit=1)
         return announcer._messages(event, texts_of(language))
 
     for group, hours in (("01", "MO 08:00-09:50"), ("02", "TU 08:00-09:50"), ("03", "WE 08:00-09:50")):
@@ -136,9 +136,13 @@ def test_a_group_reads_of_each_change_in_the_readers_language(
 
     asyncio.run(announcer._warm_translations())  # as after a start
     for earlier, in_english in (
-        ("Sistemas 01, 02, 03: A4 en lugar de A1\nMotivo: flood",
-         "Sistemas 01, 02, 03: A4 instead of A1\nReason: flood"),
-        ("En el periodo 2026-1:\nSistemas 01 tiene A1, Lu 8:00–9:50",
-         "In term 2026-1:\nSistemas 01 has A1, Mon 8:00–9:50"),
+        (
+            "Sistemas 01, 02, 03: A4 en lugar de A1\nMotivo: flood",
+            "Sistemas 01, 02, 03: A4 instead of A1\nReason: flood",
+        ),
+        (
+            "En el periodo 2026-1:\nSistemas 01 tiene A1, Lu 8:00–9:50",
+            "In term 2026-1:\nSistemas 01 has A1, Mon 8:00–9:50",
+        ),
     ):
         assert announcer.in_language(earlier, "en") == in_english
