@@ -9,6 +9,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 from nodes.imports.ambiguous_columns import building_columns, room_columns
@@ -19,7 +20,7 @@ from nodes.imports.sections import ImportedSection, names_room
 from nodes.imports.table_detection import DetectedTable
 from projections.rooms.domain.catalog import SEATS_MAX, Catalog
 from projections.rooms.domain.name_matching import spelling
-from projections.rooms.domain.requirements import ANY, FURTHER_NAMES_MAX
+from projections.rooms.domain.requirements import ANY, FURTHER_NAMES_MAX, Requirements
 
 _TITLE: Final = re.compile(r"\b(?:(?:x|cross) ?li?st|xl\b|(?:taught|meets|combined) with|(?:junto|dictad[oa]) con)")
 _MARKS: Final = frozenset(("y", "yes", "x", "si", "true"))
@@ -40,7 +41,8 @@ def section_groups(
     clues, capacities = _CrossListingClues(table, sections), _capacities(catalog)
     by_times = defaultdict[object, list[int]](list)
     for index, (_, _, classrooms, labs, requirements) in enumerate(section.parsed for section in sections):
-        by_times[classrooms, labs, (requirements or ANY).times].append(index)
+        # Exact dates are left out, so that a file yields the same groups and ids as in earlier releases.
+        by_times[classrooms, labs, (requirements or ANY).hours, (requirements or ANY).weeks].append(index)
     groups = []
     for indexes in by_times.values():
         for linked in _connected(clues.links(indexes)):
@@ -150,10 +152,21 @@ def _combined(sections: Sequence[ImportedSection], capacity: int) -> ParsedReque
         *(requirements.seats for requirements in all_requirements),
     )
     return sections[0].parsed._replace(
-        fit=all_requirements[0]._replace(
+        fit=_with_all_dates(all_requirements)._replace(
             seats=seats,
             needs=tuple(dict.fromkeys(need for requirements in all_requirements for need in requirements.needs)),
             wishes=(),
             also=tuple(dict.fromkeys(map(_name, sections)))[1:],
         )
+    )
+
+
+def _with_all_dates(all_requirements: Sequence[Requirements]) -> Requirements:
+    """Return the first section's requirements, extended to the dates of all sections."""
+    first_days, last_days, date_lists = zip(*map(attrgetter("first", "last", "dates"), all_requirements), strict=True)
+    return all_requirements[0]._replace(
+        first=min(first_days),
+        last=max(last_days) if all(last_days) else "",
+        dates=date_lists[0] if len(set(date_lists)) == 1 else (),
+        skips_breaks=all(requirements.skips_breaks for requirements in all_requirements),
     )

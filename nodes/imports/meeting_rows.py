@@ -381,6 +381,17 @@ class RowWeeksParser:
             raise TimeParseError("many_weeks", str(WEEK_TEXTS_MAX))
         return weeks
 
+    def days(self, row: Row, hours: Hours) -> tuple[date, date] | tuple[None, None]:
+        """Return the first and last day of a valid row, or None twice if its dates do not limit its meetings."""
+        dates = self._dates.dates(row) if self._dates else {}
+        if self._dates is None or not dates:
+            return None, None
+        first, last = min(dates), max(dates)
+        spanned_weeks = week_set(range(self._week(first, ""), self._week(last, "") + 1))
+        # A lone date beside several weekdays names their week.
+        names_week = len(self._dates.cells(row)) == 1 and hours[0] // SLOTS_A_DAY != hours[-2] // SLOTS_A_DAY
+        return (None, None) if names_week or self.weeks(row) & ~spanned_weeks else (first, last)
+
     def _week(self, day: date, cell: str) -> int:
         """Return the number of the term week that contains a date, or raise `TimeParseError`."""
         number = 1 + (day.toordinal() - self._start) // _DAYS_A_WEEK

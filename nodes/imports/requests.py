@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
+from functools import cache, partial
 from typing import Final, NamedTuple
 from uuid import UUID, uuid5
 
@@ -28,10 +29,12 @@ from nodes.imports.request_row_selection import with_records, without_totals
 from nodes.imports.request_rows import DATES, SECTIONS, WEEKDAYS, ParsedRequestRow, RequestRowParser
 from nodes.imports.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
 from nodes.imports.result_columns import TITLES, split_result_columns, with_preferred_rooms
+from nodes.imports.section_dates import RowSchedule, with_exact_dates
 from nodes.imports.sections import ImportedSection, SkippedRow, find_section_table, read_sections
 from nodes.imports.table_detection import DetectedTable, find_table
 from projections.rooms.domain.catalog import Catalog
-from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.requested_dates import counting_calendar
+from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.changed_rows import ImportedRequest, names_of
 
@@ -220,7 +223,31 @@ def _parse_sections(
     sections, left_out = read_sections(table, times_parser, weeks_parser, row_parser, apart=apart)
     if not sections:
         _require_days(table, left_out)
-    return sections, left_out
+    term_start = str(first_day or "") if calendar is None else ""
+    calendar = counting_calendar(Requirements(term_start=term_start), calendar)
+    exact_dates = cache(partial(with_exact_dates, calendar=calendar))  # many sections have the same times
+    dated_sections = []
+    for section in sections:
+        requirements = section.parsed.fit or ANY
+        schedules = tuple(_row_schedule(row, times_parser, weeks_parser) for row in section.rows)
+        times = Requirements(hours=requirements.hours, weeks=requirements.weeks)
+        if term_start and any(map(times_parser.dates, section.rows)):
+            times = times._replace(term_start=term_start)
+        times, is_exact = exact_dates(times, schedules)
+        if not is_exact:
+            row_parser.notes.add("widened_dates", rows=section.rows[:1])
+        if times.is_extended:
+            requirements = times._replace(
+                seats=requirements.seats, needs=requirements.needs, wishes=requirements.wishes, group=requirements.group
+            )
+            section = section._replace(parsed=section.parsed._replace(fit=requirements))
+        dated_sections.append(section)
+    return dated_sections, left_out
+
+
+def _row_schedule(row: Row, times_parser: RowTimesParser, weeks_parser: RowWeeksParser) -> RowSchedule:
+    hours = times_parser.hours(row)
+    return RowSchedule(hours, weeks_parser.weeks(row), *weeks_parser.days(row, hours))
 
 
 def _note_repeated(records: Sequence[_Record], notes: Diagnostics) -> None:
@@ -291,11 +318,12 @@ class TransactionIds:
         self._occurrences: Counter[str] = Counter()
 
     def id_of(self, parsed_row: ParsedRequestRow) -> str:
-        requirements: tuple[object, ...] | None = parsed_row.fit
-        if parsed_row.fit is not None and not parsed_row.fit.hours:
-            requirements = parsed_row.fit[
-                :3
-            ]  # keep the ids from older versions, which did not read meeting times or sections
+        # Ids must not change between releases. Dates and later fields are therefore left out, and so is the section
+        # of a row without meeting times.
+        requirements: tuple[object, ...] | None = None
+        if parsed_row.fit is not None:
+            length = 7 if parsed_row.fit.also else 6
+            requirements = parsed_row.fit[: length if parsed_row.fit.hours else 3]
         content = json.dumps([self._term, *parsed_row[:-1], requirements], ensure_ascii=False)
         self._occurrences[content] += 1
         return str(uuid5(_ID_NAMESPACE, f"{self._occurrences[content]} {content}"))

@@ -20,10 +20,10 @@ from ops.rooms.correction_submission import (
     submit,
 )
 from ops.rooms.operator_requests import OPERATOR
-from ops.rooms.options.booking_times import date_times_typed
+from ops.rooms.options.booking_times import dates_typed
 from ops.rooms.options.correction_scope import ScopeOptions
 from ops.rooms.options.meeting_times import hours_typed, weeks_typed
-from ops.rooms.services.amendments import amendment_command, move_to_date, series_bounds_command
+from ops.rooms.services.amendments import amendment_command, move_to_dates, series_bounds_command
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.terminal.abbreviations import full_id
 from ops.terminal.exit_codes import REFUSED, CommandExit
@@ -31,7 +31,6 @@ from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_op
 from ops.terminal.output import printable
 from projections.rooms.commands import Amendment, CorrectPlacements
 from projections.rooms.domain.effects import Booking
-from projections.rooms.domain.meeting_times import weeks_in, without_weeks
 from projections.rooms.domain.requirements import NamedTexts
 from projections.rooms.history.store import CONFIRMED, RequestHistory
 from projections.rooms.queries.effects import current_booking
@@ -116,8 +115,9 @@ def _command(
     is_one_day = scope.first is not None and scope.first == scope.last
     if when is not None and is_one_day and _TIMES_ONLY.fullmatch(when):
         when = f"{scope.first} {when}"
-    if when is not None and (times := date_times_typed(when, weeks, lambda: booking.calendar)):
-        amendment = move_to_date(booking, amendment, without_weeks(times), weeks_in(times), scope)
+    dates, _ = dates_typed(when or "", weeks, lambda: booking.calendar)
+    if dates:
+        amendment = move_to_dates(booking, amendment, dates, scope)
     else:
         hours = hours_typed(when, weeks or booking.requirements.weeks, is_quiet=is_one_day)
         amendment = amendment._replace(hours=hours or None, weeks=weeks or None)

@@ -24,6 +24,7 @@ from ops.text.import_plans import (
     FullSlotText,
     cause_in_words,
     could_moves_help,
+    first_day_in_words,
     full_slots_in_words,
     gain_of_ignoring_order,
     other_times_in_words,
@@ -33,7 +34,7 @@ from ops.text.import_plans import (
 )
 from ops.text.translations import texts_of
 from projections.rooms.commands import ACCEPTED, DENIED
-from projections.rooms.domain.meeting_times import hours_in_short
+from projections.rooms.domain.meeting_times import hours_in_short, in_weeks, weeks_in
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.preview import ImportedRequest, ListPreview
 
@@ -70,6 +71,8 @@ def print_plan(preview: ListPreview) -> None:
     """Print what needs a decision: the outcome, the moves, the full time slots and the sections without a room."""
     say = texts_of(LANGUAGE)
     echo(printable(" ".join((outcome_in_words(preview, say), *quality_in_words(preview, say)))))
+    if first_day := first_day_in_words(preview, say):
+        echo(f"{first_day} --whole-term includes the days that are over.")
     if gain := gain_of_ignoring_order(preview):
         echo(f"--ignore-order would assign {gain} more, but some earlier rows would lose their rooms.")
     if could_moves_help(preview):
@@ -108,7 +111,7 @@ def _print_unassigned(preview: ListPreview) -> None:
     for row, shortage in rows:
         requirements = row.wish.fit or ANY
         times = requirements.times
-        when = requested_in_words(times, preview.calendar, say) if requirements.weeks else hours_in_short(times)
+        when = requested_in_words(times, preview.calendar, say) if weeks_in(times) else hours_in_short(times)
         seats = [count(requirements.seats, "seat")] if requirements.seats else []
         description = ", ".join((*seats, *requirements.needs, when))
         echo(printable(f"  line {row.wish.line}: {section_name(row.wish.program, requirements)} ({description})"))
@@ -135,7 +138,7 @@ def print_moves(preview: ListPreview) -> None:
     rows = [
         {
             "section": section_name(program, requirements),
-            "hours": hours_in_short(requirements.times),
+            "hours": hours_in_short(in_weeks(requirements.hours, requirements.weeks)),
             "from": move.room,
             "to": move.to,
         }

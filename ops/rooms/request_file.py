@@ -39,9 +39,10 @@ from ops.rooms.services.bulk_submit import (
     rooms_now,
 )
 from ops.rooms.services.import_limits import exceeded_limit
+from ops.rooms.services.new_requests import booked_times, default_start
 from ops.rooms.services.preview_mismatches import MismatchCause, PreviewMismatch, cause_of
 from ops.rooms.services.replanning import prepare_replan
-from ops.rooms.services.submit import FOR_WHOLE_WEEK, NOT_LOOKED_AT, ignored_note
+from ops.rooms.services.submit import FOR_WHOLE_WEEK
 from ops.rooms.services.term_for_import import term_details
 from ops.terminal.confirmation import confirmed
 from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
@@ -54,9 +55,8 @@ from ops.text.import_plans import import_notes, section_name
 from ops.text.room_ranges import room_list
 from ops.text.translations import texts_of
 from projections.rooms.commands import ACCEPTED
-from projections.rooms.domain.meeting_times import hours_in_short, week_texts
-from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.meeting_times import hours_in_short, week_texts, weeks_in
+from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ListPreview, PreviewRow
@@ -68,6 +68,8 @@ COLUMNS: Final = (
 
 _SAME_FOR_ALL: Final = ("classrooms", "labs", "current")
 """Columns omitted from the preview of a section file in which every row requests exactly one classroom."""
+
+_LISTED_DATES_MAX: Final = 3
 
 _SAY: Final = texts_of(LANGUAGE)
 
@@ -81,7 +83,8 @@ def request_all(
     """
     if options.in_order and (options.ignore_order or options.move):
         raise click.UsageError("--in-order cannot be combined with --ignore-order or --move")
-    target, yes = ImportTarget(cluster.configuration(), cluster, term), options.yes
+    config, yes = cluster.configuration(), options.yes
+    target = ImportTarget(config, cluster, term, default_start(whole_term=options.whole_term))
     new_faculties = FacultiesToAdd(cluster, target.config, options.add_faculties, options.confirmed_faculties, yes=yes)
     read = partial(
         read_requests, term=target.term, faculty_id=faculty_id, columns=options.columns, sheets=options.sheets,
@@ -115,6 +118,7 @@ def _first_preview(parsed_file: RequestImport, target: ImportTarget, options: Fi
     if not parsed_file.requests or parsed_file.problems:
         return None
     plan_options = ImportOptions(options.again, options.replaces, options.in_order, options.ignore_order, options.move)
+    plan_options = plan_options._replace(since=target.since)
     preview = _dry_run(parsed_file.requests, target, plan_options)
     if preview is None or options.replaces is not None or not any(row.former for row in preview.rows):
         return preview
@@ -263,8 +267,9 @@ def _exit_status(submission: BulkSubmission) -> int:
     results = [(request, submission.results.get(request.transaction_id)) for request in submission.requests]
     if submission.takes_whole_week:
         echo(FOR_WHOLE_WEEK, err=True)
-    elif any(res and res.status == ACCEPTED and ignored_note(request.fit, res.fit) for request, res in results):
-        echo(NOT_LOOKED_AT, err=True)
+    else:
+        for note in dict.fromkeys(submission.ignored_notes.values()):
+            echo(note, err=True)
     if unanswered_count := len(submission.unresolved):
         click.echo(
             f"{count(unanswered_count, 'request')} without an answer: run the same command again; no row is booked "
@@ -298,7 +303,9 @@ def _print_preview(
 
 def _print_requests(parsed_file: RequestImport, preview: ListPreview | None, faculties: Mapping[int, str]) -> None:
     """Print the table of requests, without the sections that the plan has already listed as lacking a room."""
-    rows = [_row(request, faculties, preview and preview.calendar) for request in parsed_file.requests]
+    rows = [_row(request, faculties) for request in parsed_file.requests]
+    for row, request in zip(rows, parsed_file.requests if preview is None else preview.wishes, strict=True):
+        row["dates"] = _dates(request.fit or ANY, preview and preview.calendar) or None
     if preview is not None:
         rows = [
             {**row, "current": preview_row.had, "room": _previewed_result(preview_row)}
@@ -318,25 +325,23 @@ def _skipped_row(row: SkippedRow) -> Mapping[str, Any]:
     return {"line": row.row.line, "program": row.program, "group": row.group, "hours": row.typed, "why": reasons}
 
 
-def _row(request: ImportedRequest, faculties: Mapping[int, str], calendar: TermCalendar | None) -> Mapping[str, Any]:
+def _row(request: ImportedRequest, faculties: Mapping[int, str]) -> dict[str, Any]:
     requirements = request.fit or ANY
     seats, needs, preferences, hours, group, weeks, *_ = requirements
-    dates = calendar.occurrences(Times.of(requirements.times)) if calendar and weeks.bit_count() == 1 else ()
     return {
-        "line": request.line,
-        "faculty": faculties[request.faculty_id],
-        "program": request.program,
-        "group": group or None,
-        "classrooms": request.classrooms,
-        "labs": request.labs,
-        "seats": seats or None,
-        "hours": hours_in_short(hours) or None,
-        "weeks": ", ".join(week_texts(weeks)) or None,
-        "needs": ", ".join(needs) or None,
-        "wishes": ", ".join(preferences) or None,
-        "dates": ", ".join(dict.fromkeys(str(meeting.day) for meeting in dates)) or None,
+        "line": request.line, "faculty": faculties[request.faculty_id], "program": request.program,
+        "group": group or None, "classrooms": request.classrooms, "labs": request.labs, "seats": seats or None,
+        "hours": hours_in_short(hours) or None, "weeks": ", ".join(week_texts(weeks)) or None,
+        "needs": ", ".join(needs) or None, "wishes": ", ".join(preferences) or None,
         "also": ", ".join(requirements.also) or None,
-    }
+    }  # fmt: skip
+
+
+def _dates(requirements: Requirements, calendar: TermCalendar | None) -> str:
+    """Return the dates of an event, or the first and last meeting of a series that is limited to some weeks."""
+    times = booked_times(requirements, calendar) if weeks_in(requirements.times) else None
+    days = list(dict.fromkeys(str(meeting.day) for meeting in times.occurrences())) if times else []
+    return ", ".join(days) if len(days) <= _LISTED_DATES_MAX else f"{days[0]}..{days[-1]}"
 
 
 def _previewed_result(preview_row: PreviewRow) -> str:

@@ -31,7 +31,7 @@ def former_in_words(row: PreviewRow, calendar: TermCalendar | None, say: Transla
 def difference_in_words(row: PreviewRow, calendar: TermCalendar | None, say: Translations) -> str:
     """Like `former_in_words`, followed by the enrollment and times to which the row changes them."""
     requirements, changes = row.wish.fit or ANY, []
-    if any(allocation.hours != requirements.times for allocation in row.former):
+    if row.has_other_times:
         changes.append(say("changes.times", times=requested_in_words(requirements.times, calendar, say)))
     if len(row.former) == 1 and row.former[0].seats != requirements.seats:
         changes.append(say("changes.enrollment", before=row.former[0].seats, after=requirements.seats))

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
 from nodes.imports.requests import RequestImport
-from ops.text.dates import requested_in_words
+from ops.text.dates import date_in_words, requested_in_words
 from ops.text.meeting_times import days_in_words, listed
 from ops.text.translations import Translations
 from projections.rooms.commands import ACCEPTED, DENIED
@@ -36,6 +36,11 @@ def outcome_in_words(preview: ListPreview, say: Translations) -> str:
     if preview.assigned == total:
         return say("plan.all_assigned", count=total)
     return say("plan.assigned", count=preview.assigned, total=total)
+
+
+def first_day_in_words(preview: ListPreview, say: Translations) -> str:
+    """Say from which day an import applies, or return "" if it applies to the whole term."""
+    return "" if preview.first_day is None else say("plan.from_today", day=date_in_words(preview.first_day, say))
 
 
 def quality_in_words(preview: ListPreview, say: Translations) -> Iterator[str]:
@@ -78,6 +83,8 @@ def import_notes(parsed_file: RequestImport, preview_rows: Sequence[PreviewRow])
         notes.extend(Diagnostic("gone", (label,), (row.wish.line,)) for label in row.gone)
         if row.has_other_features:
             notes.extend([Diagnostic("other_features", (), (row.wish.line,))])
+        if row.has_other_times and row.is_known:
+            notes.extend([Diagnostic("rounded_dates", (), (row.wish.line,))])
     return notes.all()
 
 

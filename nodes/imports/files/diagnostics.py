@@ -56,6 +56,8 @@ SENTENCES: Final[Mapping[str, str]] = {
     "dates": "column {0} is ignored unless the first day of the term is given (--from)",
     "week_counts": "column {0} is ignored: single numbers are taken as numbers of weeks; write 3-3 for week 3 alone",
     "other_features": "features and preferences of an existing request cannot be changed; it keeps its room",
+    "rounded_dates": "booked by whole weeks, unlike the row; an operator can correct this with --replace",
+    "widened_dates": "the section's rows have different dates, so it is booked for all their weeks; use --apart",
     "gone": "no room of this term has the label {0}: preference ignored",
     "type": "type {0}: {1}",
     "left_out": "type {0}: left out",
@@ -110,7 +112,7 @@ SENTENCES: Final[Mapping[str, str]] = {
 
 WARNINGS: Final = frozenset((
     "similar_sheets", "merged_courses", "hidden", "hidden_rooms", "no_known_faculty", "no_times", "early_meeting",
-    "long_meeting", "other_weekday",
+    "long_meeting", "other_weekday", "widened_dates",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
 

@@ -1,48 +1,92 @@
-"""Parse a `--when` option that takes weekly meeting times or a single date."""
+"""Parse a `--when` option that takes weekly meeting times or dates."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import re
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from datetime import date
 
 import click
 
 from ops.rooms.options.meeting_times import hours_typed
+from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
-from projections.rooms.domain.meeting_times import Hours, Weeks, hours_in_short, in_weeks
+from ops.terminal.wrapping import echo
+from projections.rooms.domain.meeting_times import DAYS, Hours, Weeks, clock, in_weeks
+from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.requirements import DatedSpan, Requirements, dated_span_text
 from projections.rooms.domain.term_calendar import TermCalendar
 
 
 def times_typed(when: str | None, weeks: Weeks, cluster: ClusterOptions, term: str | None) -> Hours:
     """Parse `--when` into the format of `Requirements.times`, and print its interpretation to stderr.
 
-    A date is looked up in the term's calendar, which needs a log on this machine. Raise UsageError or CommandExit.
+    Dates are looked up in the term's calendar, which needs a log on this machine. Raise UsageError or CommandExit.
     """
-
-    def calendar() -> TermCalendar | None:
-        from ops.rooms.options.term_dates import read_calendar
-
-        return read_calendar(cluster, term)
-
-    return () if when is None else date_times_typed(when, weeks, calendar) or in_weeks(hours_typed(when, weeks), weeks)
-
-
-def date_times_typed(when: str, weeks: Weeks, calendar: Callable[[], TermCalendar | None]) -> Hours:
-    """Like `times_typed`, but return () unless `when` names a date. Only then is `calendar` called."""
-    from nodes.imports.single_date import UnbookableDate, names_date, parse_single_date
-    from nodes.imports.time_parser import TimeParseError
-
-    if not names_date(when):
+    if when is None:
         return ()
-    if weeks:
+    if not _names_dates(when, weeks):
+        return in_weeks(hours_typed(when, weeks), weeks)
+    from ops.rooms.options.term_dates import read_calendar
+
+    calendar = read_calendar(cluster, term)
+    return resolve_dates(Requirements(dates=_parse_dates(when, calendar, needs_calendar=True)), calendar).times
+
+
+def dates_typed(
+    when: str, weeks: Weeks, calendar: Callable[[], TermCalendar | None]
+) -> tuple[tuple[DatedSpan, ...], TermCalendar | None]:
+    """Parse the dates in `--when`, and return them with the term's calendar. Return no dates for weekly times.
+
+    If `calendar` raises CommandExit, because this machine has no log, the dates must include their years.
+    """
+    if not _names_dates(when, weeks):
+        return (), None
+    try:
+        term_calendar = calendar()
+    except CommandExit as error:
+        if not re.search(r"\d{4}", when):
+            raise CommandExit(f"{error}; or give each date with its year, as in 2026-10-14", error.exit_code) from None
+        return _parse_dates(when, None, needs_calendar=False), None
+    return _parse_dates(when, term_calendar, needs_calendar=True), term_calendar
+
+
+def _names_dates(when: str, weeks: Weeks) -> bool:
+    from nodes.imports.single_date import names_date
+
+    has_dates = names_date(when)
+    if has_dates and weeks:
         raise click.UsageError("--weeks cannot be combined with a date in --when")
+    return has_dates
+
+
+def _parse_dates(when: str, calendar: TermCalendar | None, *, needs_calendar: bool) -> tuple[DatedSpan, ...]:
+    from nodes.imports.single_date import UnbookableDate, parse_dates
+
+    with _usage_errors(when):
+        if calendar is None and needs_calendar:
+            raise UnbookableDate("undated_term")
+        dates = parse_dates(when, calendar)
+    day = date.fromisoformat(dates[0][0])
+    if str(day) == dates[-1][0]:
+        times = ", ".join(f"{DAYS[day.weekday()]} {clock(start)}-{clock(end)}" for _, start, end in dates)
+        click.echo(f"one date     {day}, {times}", err=True)
+    else:
+        echo(f"{len(dates)} meetings: {', '.join(map(dated_span_text, dates))}", err=True)
+    return dates
+
+
+@contextmanager
+def _usage_errors(when: str) -> Iterator[None]:
+    from nodes.imports.single_date import UnbookableDate
+    from nodes.imports.time_parser import TimeParseError
     from ops.text.translations import texts_of
 
     try:
-        day, hours, weeks = parse_single_date(when, calendar())
-    except TimeParseError as unclear:
-        raise click.UsageError(f"--when {when}: {unclear}") from None
+        yield
+    except TimeParseError as error:
+        raise click.UsageError(f"--when {when}: {error}") from None
     except UnbookableDate as error:
         problem = texts_of("en")(f"single_date.{error.code}", **error.values)
         raise click.UsageError(f"--when {when}: {problem}") from None
-    click.echo(f"one date     {day}, {hours_in_short(hours)}", err=True)
-    return in_weeks(hours, weeks)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import date, datetime
 from typing import NamedTuple
 from uuid import uuid4
@@ -12,14 +13,15 @@ import click
 
 from nodes.rooms.clients.program_client import draw_request
 from nodes.rooms.wire.schema import ProgramRequest
-from ops.rooms.options.booking_times import times_typed
-from ops.rooms.options.meeting_times import weeks_typed
-from ops.rooms.services.new_requests import valid_details
+from ops.rooms.options.booking_times import dates_typed
+from ops.rooms.options.meeting_times import hours_typed, weeks_typed
+from ops.rooms.services.new_requests import valid_details, with_days
+from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions, require_name
 from ops.terminal.output import printable
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
-from projections.rooms.domain.meeting_times import weeks_in, without_weeks
 from projections.rooms.domain.requirements import NamedTexts, Requirements
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 
 
 class DayOptions(NamedTuple):
@@ -34,8 +36,6 @@ class DayOptions(NamedTuple):
         """Combine the options. Raise UsageError if they contradict each other."""
         if on and (first or last):
             raise click.UsageError("--on cannot be combined with --from or --until")
-        if whole_term and (first or on):
-            raise click.UsageError("--whole-term cannot be combined with --from or --on")
         first, last = first or on, last or on
         if first and last and last < first:
             raise click.UsageError(f"--until {last.date()} is before --from {first.date()}")
@@ -78,21 +78,23 @@ class RequestOptions(NamedTuple):
     @property
     def has_requirements(self) -> bool:
         has_times = self.when is not None or self.weeks is not None
-        return has_times or bool(self.seats or self.needs or self.wishes or self.group)
+        return has_times or bool(self.seats or self.needs or self.wishes or self.group or self.details)
 
-    def reject_for_file(self) -> None:
+    def reject_for_file(self, days: DayOptions) -> None:
         """Raise UsageError if any of these options was combined with --file."""
         has_identity = self.program is not None or self.transaction_id is not None
-        if has_identity or self.is_random or self.partial or self.has_requirements:
+        if has_identity or self.is_random or self.partial or self.has_requirements or days.last:
             raise click.UsageError("--file cannot be combined with PROGRAM or the options of a single request")
 
-    def build_request(self, cluster: ClusterOptions, term: str | None) -> ProgramRequest:
+    def build_request(self, cluster: ClusterOptions, term: str | None, days: DayOptions) -> ProgramRequest:
         """Return the request that the options describe. Raise UsageError if they are invalid."""
         assert self.program is not None, "the command requires PROGRAM"
         if self.is_random == (self.classrooms is not None) or (self.classrooms is None) != (self.labs is None):
             raise click.UsageError("give either CLASSROOMS and LABS or --random")
         if self.classrooms == self.labs == 0:
             raise click.UsageError("CLASSROOMS and LABS must not both be 0")
+        if days.whole_term and days.first:
+            raise click.UsageError("--whole-term cannot be combined with --from or --on")
         names = {
             "PROGRAM": self.program, "--term": term, "--transaction-id": self.transaction_id, "--group": self.group,
         }  # fmt: skip
@@ -104,12 +106,12 @@ class RequestOptions(NamedTuple):
             request = draw_request(random.Random(), self.program, term)
         return request._replace(
             partial=self.partial,
-            fit=self._requirements(cluster, term) if self.has_requirements else None,
+            fit=self._requirements(cluster, term, days) if self.has_requirements or days != DayOptions() else None,
             transaction_id=self.transaction_id or str(uuid4()),
             checks=not self.is_new and self.transaction_id is None,
         )
 
-    def _requirements(self, cluster: ClusterOptions, term: str | None) -> Requirements:
+    def _validate_requirements(self, days: DayOptions) -> None:
         for name, labels in (("--need", self.needs), ("--prefer", self.wishes)):
             if len(labels) > LABELS_ASKED_MAX:
                 raise click.UsageError(f"{name} may be given at most {LABELS_ASKED_MAX} times")
@@ -117,9 +119,40 @@ class RequestOptions(NamedTuple):
                 require_name(name, label)
         if self.weeks is not None and self.when is None:
             raise click.UsageError("--weeks requires --when")
-        times = times_typed(self.when, weeks_typed(self.weeks), cluster, term)
-        hours, weeks = without_weeks(times), weeks_in(times)
-        return Requirements(self.seats or 0, self.needs, self.wishes, hours, self.group or "", weeks)
+        if (days.first or days.last) and self.when is None:
+            raise click.UsageError("--from, --until and --on require --when")
+
+    def _requirements(self, cluster: ClusterOptions, term: str | None, days: DayOptions) -> Requirements:
+        self._validate_requirements(days)
+        when, weeks = self.when or "", weeks_typed(self.weeks)
+        if days.first and days.first == days.last and _starts_with_time(when):
+            when, days = f"{days.first} {when}", DayOptions()
+        dates, calendar = dates_typed(when, weeks, lambda: _calendar(cluster, term)) if when else ((), None)
+        hours = () if dates else hours_typed(self.when, weeks, is_quiet=bool(days.first or days.last))
+        requirements = Requirements(
+            seats=self.seats or 0, needs=self.needs, wishes=self.wishes, hours=hours, group=self.group or "",
+            weeks=weeks, dates=dates, details=details_typed(self.details),
+        )  # fmt: skip
+        if days.first or days.last:
+            with suppress(CommandExit):  # without a log on this machine, only the primary checks the days
+                calendar = _calendar(cluster, term)
+        cluster.configuration()  # sets the time zone, on which today's date depends
+        try:
+            return with_days(requirements, calendar, days.first, days.last, whole_term=days.whole_term)
+        except InvalidDates as error:
+            raise click.UsageError(str(error)) from None
+
+
+def _starts_with_time(when: str) -> bool:
+    from nodes.imports.time_parser import starts_with_time  # slow to import
+
+    return starts_with_time(when)
+
+
+def _calendar(cluster: ClusterOptions, term: str | None) -> TermCalendar | None:
+    from ops.rooms.options.term_dates import read_calendar  # reading a log is slow to import
+
+    return read_calendar(cluster, term)
 
 
 class FileOptions(NamedTuple):
@@ -131,6 +164,7 @@ class FileOptions(NamedTuple):
     apart: bool
     cross_listed: bool
     first: datetime | None
+    whole_term: bool
     replaces: bool | None
     in_order: bool
     ignore_order: bool
@@ -144,8 +178,8 @@ class FileOptions(NamedTuple):
         if self.cross_listed:
             raise click.UsageError("--cross-listed requires --file")
         has_values = self.columns is not None or self.replaces is not None
-        if has_values or self.sheets or self.again or self.apart or self.first or self.yes:
-            options = "--columns, --sheet, --all-sheets, --again, --apart, --from, --replace, --add and --yes"
+        if has_values or self.sheets or self.again or self.apart or self.yes:
+            options = "--columns, --sheet, --all-sheets, --again, --apart, --replace, --add and --yes"
             raise click.UsageError(f"{options} require --file")
         if self.in_order or self.ignore_order or self.move:
             raise click.UsageError("--in-order, --ignore-order and --move require --file")

@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.corrections import SectionKey, nearest_day
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, Release
-from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.effects import Booking
-from projections.rooms.domain.meeting_times import Hours, Weeks, in_weeks
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.placements import whole_meetings
+from projections.rooms.domain.requested_dates import dated_spans, weekly_summary
+from projections.rooms.domain.requirements import DatedSpan
 
 
 def amendment_command(
@@ -35,17 +35,17 @@ def mark_series(amendment: Amendment) -> Amendment:
     return amendment._replace(skips_breaks=True) if is_series else amendment
 
 
-def move_to_date(
-    booking: Booking, amendment: Amendment, hours: Hours, week: Weeks, scope: CorrectionScope
+def move_to_dates(
+    booking: Booking, amendment: Amendment, dates: tuple[DatedSpan, ...], scope: CorrectionScope
 ) -> Amendment:
-    """Make an amendment replace the meetings in `scope` with those at `hours` in a single week."""
+    """Make an amendment replace the meetings in `scope` with those on `dates`, which are sorted and within the term."""
     requirements, calendar = booking.requirements, booking.calendar
     assert calendar is not None, "a date was found in the term's calendar"
     is_whole = not (scope.first or scope.last) and _scope_times(booking, scope) == ALWAYS
-    if is_whole and not requirements.is_extended:  # the form that older servers understand too
-        return amendment._replace(hours=hours, weeks=week)
-    occurrences = DatedTimes(Times.of(in_weeks(hours, week)), in_weeks(hours, week), calendar).occurrences()
-    return amendment._replace(dates=tuple((str(day), start, end) for day, start, end in occurrences))
+    if is_whole and not requirements.is_extended and dates[0][0] == dates[-1][0]:
+        hours, weeks = weekly_summary(dated_spans(dates, calendar))  # the form that older servers understand too
+        return amendment._replace(hours=hours, weeks=weeks)
+    return amendment._replace(dates=dates)
 
 
 def series_bounds_command(base: CorrectPlacements, booking: Booking, scope: CorrectionScope) -> CorrectPlacements:

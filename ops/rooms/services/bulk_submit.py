@@ -25,12 +25,13 @@ from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire import res_of
 from nodes.rooms.wire.messages import NOT_RETRIED, TermChangeReply
-from nodes.rooms.wire.schema import UNKNOWN, CorrectRequest, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res
+from nodes.rooms.wire.older_releases import ignored_fields
+from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, SocketSecurity, context
 from ops.rooms.services.preview_mismatches import PreviewMismatch
 from ops.rooms.services.server_requests import ask_primary, is_unanswered
-from ops.rooms.services.submit import ask_faculty, lacks_hours
+from ops.rooms.services.submit import PAST_CHANGED, ask_faculty, ignored_note, lacks_hours
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.text.requests import MOVED_FOR_LIST, ROW_CHANGED
@@ -45,6 +46,7 @@ from projections.rooms.planning.preview import (
     ImportPreview,
     ListPreview,
     PreviewMove,
+    as_sent,
 )
 
 AT_ONCE_MAX: Final = 50
@@ -58,11 +60,12 @@ PLANNING_LIMIT_S: Final = 10
 
 
 class ImportTarget(NamedTuple):
-    """The cluster and academic term to which imported requests are sent."""
+    """The cluster and academic term to which imported requests are sent, and their `since` if they have no preview."""
 
     config: ClusterConfig
     cluster: ClusterOptions
     asked_term: str | None
+    since: str = ""
 
     @property
     def term(self) -> str:
@@ -115,6 +118,8 @@ class BulkSubmission:
         """True if a result lacked the requested meeting times, because an older faculty or server ignored them."""
         self.mismatches: list[PreviewMismatch] = []
         """The results of the latest call of `send` that differ from the preview."""
+        self.ignored_notes: dict[str, str] = {}
+        """What an older faculty or server ignored, by transaction id."""
         self.results: dict[str, Res] = {}
         self.moved: list[PreviewMove] = []
         self.amended: set[str] = set()
@@ -129,6 +134,7 @@ class BulkSubmission:
         self._steps: Sequence[Sequence[ImportedRequest]]
         self.follow(preview or ListPreview((), ImportOptions(), ()))
         if preview is None:
+            self._since = target.since
             self._requests, self._steps = {request.transaction_id: request for request in requests}, [requests]
 
     def follow(self, preview: ListPreview) -> None:
@@ -136,6 +142,7 @@ class BulkSubmission:
         requests, self.preview = preview.wishes, preview
         self._requests = {request.transaction_id: request for request in requests}
         self._steps = [[requests[index] for index in step] for step in (preview.first, preview.planned, preview.last)]
+        self._since, self._first_day = preview.since, str(preview.first_day or "")
         self._planned_rooms = preview.planned_rooms
         self.previewed_results = {row.wish.transaction_id: row.result for row in preview.rows}
         self._moves, self._moves_id = preview.moves, str(uuid4())
@@ -211,6 +218,8 @@ class BulkSubmission:
         answer, _ = ask_primary(self._target.config, request, principal, sockets)
         if is_unanswered(answer):
             raise CommandExit(f"no primary answered {principal}: run the same command again", UNREACHABLE)
+        if "since" in ignored_fields(request, answer):
+            self.ignored_notes[request.transaction_id] = PAST_CHANGED
         self._changed_seq = max(self._changed_seq, answer.receipt.seq if answer.receipt else 0)
         return answer
 
@@ -220,6 +229,7 @@ class BulkSubmission:
             for correction_id, batch in list(self._amendments.items()):
                 principal, term = self._principal_for(batch[0].faculty_id), self._target.term
                 command = CorrectPlacements(correction_id, term, str(principal), ROW_CHANGED, amendments=batch)
+                command = command._replace(since=self._first_day)
                 answer = self._ask_primary(correction_request(command), principal, sockets)
                 if isinstance(answer, Res):
                     self.moves_refused = answer.reason or answer.status
@@ -246,7 +256,7 @@ class BulkSubmission:
         return not self._replacements
 
     def _release(self, transaction_id: str, faculty_id: int) -> None:
-        request = ReleaseRequest(transaction_id, faculty_id, ROW_CHANGED)
+        request = ReleaseRequest(transaction_id, faculty_id, ROW_CHANGED, since=self._first_day)
         with context() as sockets:
             answer = self._ask_primary(request, self._principal_for(faculty_id), sockets)
         if not isinstance(answer, Res) or answer.code != RELEASED:
@@ -260,9 +270,11 @@ class BulkSubmission:
     def _move(self, stops_on_signals: bool) -> None:
         """Apply all moves in one correction, and refresh the results that they outdate."""
         changes = tuple(move.change for move in self._moves)
-        correction = CorrectRequest(self._moves_id, self._target.term, MOVED_FOR_LIST, changes=changes)
+        correction = CorrectPlacements(
+            self._moves_id, self._target.term, str(self._mover), MOVED_FOR_LIST, changes=changes, since=self._first_day
+        )
         with context() as sockets:
-            answer = self._ask_primary(correction, self._mover, sockets)
+            answer = self._ask_primary(correction_request(correction), self._mover, sockets)
         if isinstance(answer, Res):
             self.moves_refused = answer.reason or answer.status
             return
@@ -306,8 +318,10 @@ class BulkSubmission:
 
     def _request(self, request: ImportedRequest) -> ProgramRequest:
         request = self._originals.get(request.transaction_id, request)
-        correction = request.program, request.classrooms, request.labs, self._target.term, request.transaction_id
-        return ProgramRequest(*correction, fit=request.fit, planned=self._planned_rooms.get(request.transaction_id))
+        return ProgramRequest(
+            request.program, request.classrooms, request.labs, self._target.term, request.transaction_id,
+            fit=as_sent(request.fit, self._since), planned=self._planned_rooms.get(request.transaction_id),
+        )  # fmt: skip
 
     def _at_once_max(self, request: concurrent_requests.RequestToSend) -> int:
         """Return how many requests may be in flight.
@@ -333,6 +347,9 @@ class BulkSubmission:
                 self.takes_whole_week = True
             else:
                 self._supports_hours.add(faculty_id)
+        is_new = res.transaction_id not in self._originals
+        if res.status == ACCEPTED and is_new and (note := ignored_note(self._request(request), res)):
+            self.ignored_notes[res.transaction_id] = note
         is_amended = res.transaction_id in self.amended
         if (
             previewed_result

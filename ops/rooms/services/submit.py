@@ -7,9 +7,11 @@ from typing import Final
 from nodes.rooms import principals
 from nodes.rooms.clients.interrupts import only_while_waiting
 from nodes.rooms.clients.program_client import AdaptiveTimeout, NoAnswer, ask
+from nodes.rooms.wire.older_releases import ignored_fields
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport.encoding import Encoding
 from nodes.transport.sockets import Context, SocketSecurity
+from projections.rooms.commands import Proposal
 from projections.rooms.domain.requirements import ANY, Requirements
 
 ANSWER_SLACK_US: Final = 2_000_000
@@ -17,6 +19,15 @@ ANSWER_SLACK_US: Final = 2_000_000
 
 FOR_WHOLE_WEEK: Final = "note: an older faculty or server handled this request: the rooms are taken for the whole week"
 NOT_LOOKED_AT: Final = "note: an older faculty or server handled this request: it ignored seats and labels"
+PAST_CHANGED: Final = "note: an older server handled a change: it applied it to the days that are over too"
+
+_IGNORED_EFFECTS: Final = {
+    "since": "if the term has begun, the days that are over were booked too",
+    "skips_breaks": "it also meets during breaks",
+    "details": "its details were not stored",
+    "term_start": "the first day of the term was not recorded",
+}
+"""What it means for a request that an older process ignored one of its fields."""
 
 
 def ask_faculty(
@@ -44,8 +55,12 @@ def lacks_hours(requested: Requirements | None, granted: Requirements | None) ->
     return bool((requested or ANY).hours and not (granted or ANY).hours)
 
 
-def ignored_note(requested: Requirements | None, granted: Requirements | None) -> str | None:
-    """Return a warning if an older version ignored some of the request's requirements, otherwise None."""
-    if lacks_hours(requested, granted):
+def ignored_note(request: ProgramRequest, reply: Res | Proposal) -> str | None:
+    """Return a warning if an older version ignored some of a successful request's requirements, otherwise None."""
+    if lacks_hours(request.fit, reply.fit):
         return FOR_WHOLE_WEEK
-    return NOT_LOOKED_AT if requested is not None and granted is None else None
+    names = ignored_fields(request, reply)
+    if not {"seats", "needs", "wishes", "group"}.isdisjoint(names):
+        return NOT_LOOKED_AT
+    effects = "; ".join(_IGNORED_EFFECTS[name] for name in names if name in _IGNORED_EFFECTS)
+    return f"note: an older faculty or server handled this request: {effects}" if effects else None

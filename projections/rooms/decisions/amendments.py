@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from datetime import timedelta
-from itertools import chain, pairwise
+from itertools import pairwise
 from typing import Any, Final
 
 from projections.rooms.commands import Amendment
@@ -16,6 +16,7 @@ from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.requested_dates import (
     counting_calendar,
     dated_spans,
+    listed_dates,
     outside,
     regular_meetings,
     resolve_dates,
@@ -73,12 +74,6 @@ def _without_dates(requirements: Requirements) -> Requirements:
     return requirements._replace(skips_breaks=False, schedule=(), since="", first="", last="", dates=(), cancelled=())
 
 
-def _dated(calendar: TermCalendar, spans: Iterable[Span], is_series: bool) -> tuple[DatedSpan, ...]:
-    """List the meetings that take place by date."""
-    times = (occupied(calendar, Times((span,)), is_series) for span in spans)
-    return tuple(sorted((str(day), start, end) for day, start, end in chain(*map(calendar.occurrences, times))))
-
-
 def _with_replaced_meetings(
     old: Requirements, dates: Sequence[DatedSpan], scope: DateScope, term_calendar: TermCalendar | None
 ) -> Requirements:
@@ -92,11 +87,11 @@ def _with_replaced_meetings(
         if not dates:
             raise InvalidDates("this would cancel every meeting; release the allocation instead")
         return resolve_dates(_without_dates(old)._replace(dates=tuple(dates)), term_calendar)
-    removed = _dated(calendar, within(old_spans, scope.times), is_series)
+    removed = listed_dates(calendar, within(old_spans, scope.times), is_series)
     if not removed and (scope.last is not None or not dates):
         raise InvalidDates("there is no meeting on these dates")
     spans = (*remaining, *dated_spans(dates, calendar))
-    if len(set(_dated(calendar, spans, False))) < len(_dated(calendar, spans, False)):
+    if len(set(listed_dates(calendar, spans, False))) < len(listed_dates(calendar, spans, False)):
         raise InvalidDates("the request already meets at one of the new times")
     if not is_series:
         return _as_listed_dates(old, spans, calendar)
@@ -108,14 +103,14 @@ def _with_replaced_meetings(
         last = str(scope.first - timedelta(days=1))
         new = new._replace(last=min(old.last or last, last))
     else:
-        regular_days = {day for day, *_ in set(_dated(calendar, remaining, True)) - set(old.dates)}
+        regular_days = {day for day, *_ in set(listed_dates(calendar, remaining, True)) - set(old.dates)}
         new = new._replace(cancelled=tuple(sorted({*old.cancelled, *(day for day, _, _ in removed)} - regular_days)))
     return with_schedule(new, spans, True)
 
 
 def _as_listed_dates(old: Requirements, spans: Sequence[Span], calendar: TermCalendar) -> Requirements:
     """Return a booking for specific dates with these meetings."""
-    dates = _dated(calendar, spans, False)
+    dates = listed_dates(calendar, spans, False)
     if len(dates) > DATES_MAX:  # an older series that names weeks, and so meets in breaks
         return with_schedule(old, spans, False)
     hours, weeks = weekly_summary(spans)
@@ -174,8 +169,8 @@ def _with_hours_on_some_dates(
         days = scope.times & series_days(old._replace(cancelled=()), calendar)
     else:
         days = scope.times & whole_days((parse_date(day) for day, _, _ in old.dates), calendar)
-    dates = _dated(calendar, within(spans_of(amendment.hours), days), is_series)
-    old_days = {day for day, _, _ in _dated(calendar, within(spans_of(old.times), scope.times), is_series)}
+    dates = listed_dates(calendar, within(spans_of(amendment.hours), days), is_series)
+    old_days = {day for day, _, _ in listed_dates(calendar, within(spans_of(old.times), scope.times), is_series)}
     if not dates or (scope.last is None and old_days - {day for day, _, _ in dates}):
         raise InvalidDates("the new hours fall on other weekdays than these dates; give the new dates instead")
     return _with_replaced_meetings(old, dates, scope, calendar)

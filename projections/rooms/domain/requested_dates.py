@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import date, timedelta
 from functools import reduce
-from itertools import combinations, groupby
+from itertools import chain, combinations, groupby
 from operator import or_
 
 from projections.rooms.domain.limits import SCHEDULE_MAX, WEEKS_MAX
@@ -172,6 +172,12 @@ def dated_spans(dates: Iterable[DatedSpan], calendar: TermCalendar) -> tuple[Spa
     return tuple(span_on(day_in_term(day, calendar), start, end, calendar) for day, start, end in dates)
 
 
+def listed_dates(calendar: TermCalendar, spans: Iterable[Span], is_series: bool) -> tuple[DatedSpan, ...]:
+    """List the meetings that take place by date."""
+    times = (occupied(calendar, Times((span,)), is_series) for span in spans)
+    return tuple(sorted((str(day), start, end) for day, start, end in chain(*map(calendar.occurrences, times))))
+
+
 def span_on(day: date, start: int, end: int, calendar: TermCalendar) -> Span:
     """Return the meeting on one date, from `start` to `end` in minutes since midnight."""
     midnight = day.weekday() * SLOTS_A_DAY
@@ -189,6 +195,11 @@ def weekly_summary(spans: Sequence[Span]) -> tuple[Hours, Weeks]:
     if not are_weeks(weeks):
         weeks = (1 << weeks.bit_length()) - (weeks & -weeks)
     return hours, weeks
+
+
+def has_several_meetings(requirements: Requirements) -> bool:
+    """Return whether a request names weeks in which it meets more than once, so that senders set `skips_breaks`."""
+    return requirements.weeks.bit_count() * len(requirements.hours) // 2 > 1
 
 
 def skips_breaks(requirements: Requirements, spans: tuple[Span, ...], calendar: TermCalendar | None) -> bool:
@@ -260,7 +271,7 @@ def _rounds_to_weeks(requirements: Requirements, term_calendar: TermCalendar | N
     if calendar is None:
         return False
     if requirements.dates:
-        return not requirements.schedule
+        return True  # their hours and weeks are compared in any case
     first, last = stated_range(requirements.first, requirements.last, calendar)
     spanned = week_set(range(calendar.week_of(first or calendar.first), calendar.week_of(last or calendar.last) + 1))
     return not (requirements.weeks or reduce(or_, calendar.class_days)) & ~spanned

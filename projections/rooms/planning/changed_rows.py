@@ -15,6 +15,7 @@ from projections.rooms.domain.limits import EXAM_WEEKS_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import Hours, do_meet, meetings
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
+from projections.rooms.planning.row_dates import has_same_times, was_rounded
 from projections.rooms.policies.best_fit import suited
 from projections.rooms.state.outcomes import CONFIRMED, TransactionOutcome
 from projections.rooms.state.term import Term
@@ -61,6 +62,9 @@ class ExistingRequest(NamedTuple):
     outcome: TransactionOutcome
     names: frozenset[str]
 
+    def has_times_of(self, row: Requirements, term: Term, since: str) -> bool:
+        return has_same_times(row, self.outcome.fit, self.original.fit or ANY, term.calendar, since)
+
     def superseded(self, catalog: Catalog) -> SupersededAllocation:
         original, outcome = self.original, self.outcome
         rooms = catalog.names(outcome.positions)
@@ -92,14 +96,23 @@ def names_of(program: str, fit: Requirements | None) -> frozenset[str]:
 
 
 def match_rows(
-    rows: Sequence[ImportedRequest], state: WriteModel, term: Term, *, again: bool = False, replaces: bool = False
+    rows: Sequence[ImportedRequest],
+    state: WriteModel,
+    term: Term,
+    *,
+    again: bool = False,
+    replaces: bool = False,
+    since: str = "",
+    corrects_rounding: bool = False,
 ) -> Mapping[int, RowMatch]:
     """Return the matches of the rows with meeting times, by index. Rows without existing requests are omitted.
 
     A row that was denied before counts as changed only with `again` or `replaces`, since it is not sent otherwise.
+    Meetings before `since` are not compared. A request whose dates an earlier release rounded to weeks counts as
+    changed only with `corrects_rounding`.
     """
     timed_rows = {index: row for index, row in enumerate(rows) if (row.fit or ANY).hours}
-    matcher = _Matcher(timed_rows, state, term) if timed_rows else None
+    matcher = _Matcher(timed_rows, state, term, since, corrects_rounding) if timed_rows else None
     return {} if matcher is None else matcher.matches(retries=again or replaces, replaces=replaces)
 
 
@@ -110,10 +123,6 @@ def _existing_requests(state: WriteModel, term: Term) -> Iterator[ExistingReques
             requirements = state.requested(key, outcome)
             original = ImportedRequest(0, transaction_id_of(key[1]), key[0], program, *counts, requirements)
             yield ExistingRequest(original, outcome, names_of(program, outcome.fit))
-
-
-def _values(requirements: Requirements) -> tuple[object, ...]:
-    return requirements.seats, requirements.hours, requirements.weeks
 
 
 def _is_same_activity(row: Requirements, existing_request: Requirements) -> bool:
@@ -129,8 +138,9 @@ def _is_same_activity(row: Requirements, existing_request: Requirements) -> bool
 
 
 class _Matcher:
-    def __init__(self, rows: _Rows, state: WriteModel, term: Term) -> None:
+    def __init__(self, rows: _Rows, state: WriteModel, term: Term, since: str, corrects_rounding: bool) -> None:
         self._rows, self._state, self._term = rows, state, term
+        self._since, self._corrects_rounding = since, corrects_rounding
         self._listed = {name for row in rows.values() for name in names_of(row.program, row.fit)}
         self._unmatched = {
             existing_request.original.key: existing_request for existing_request in _existing_requests(state, term)
@@ -197,11 +207,17 @@ class _Matcher:
             is_match = existing_request.original.key == row.key if by_id else is_certain
             if (
                 is_match
-                and _values(requirements) == _values(existing_request.outcome.fit)
+                and requirements.seats == existing_request.outcome.fit.seats
+                and self._has_times(requirements, existing_request)
                 and self._can_amend(row, existing_request)
             ):
                 return existing_request
         return None
+
+    def _has_times(self, row: Requirements, existing_request: ExistingRequest) -> bool:
+        if not self._corrects_rounding and was_rounded(row, existing_request.outcome.fit):
+            return True
+        return existing_request.has_times_of(row, self._term, self._since)
 
     def _is_new(self, row: ImportedRequest, retries: bool) -> bool:
         key = row.faculty_id, request_id_of(row.transaction_id)
@@ -223,7 +239,8 @@ class _Matcher:
             self._term.catalog,
             requirements._replace(seats=0) if requirements.seats == outcome.fit.seats else requirements,
         )
-        return requirements.times == outcome.hours and all(suitable >> room & 1 for room in outcome.positions)
+        keeps_rooms = self._has_times(requirements, existing_request)
+        return keeps_rooms and all(suitable >> room & 1 for room in outcome.positions)
 
     def _former(self, pending: _Rows) -> Mapping[int, Sequence[ExistingRequest]]:
         """Distribute the unmatched requests of each section among its changed rows, in file order.
@@ -251,7 +268,7 @@ class _Matcher:
                 same_time_rows = [
                     index
                     for index in rows
-                    if requirements_by_row[index].times == existing_request.outcome.hours and index not in former_by_row
+                    if self._has_times(requirements_by_row[index], existing_request) and index not in former_by_row
                 ]
                 if same_time_rows:
                     former_by_row[same_time_rows[0]].append(existing_request)

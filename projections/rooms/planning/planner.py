@@ -31,20 +31,23 @@ def plan_rooms(
     *,
     ignore_order: bool = False,
     move: bool = False,
+    since: str = "",
     out_of_time: Callable[[], bool] = lambda: False,
     progress: Progress = lambda _phase, _assigned_count: None,
 ) -> Plan:
     """Assign rooms to as many of the sections as possible.
 
-    `term` is a term of `state`, or `Term(name, 0, catalog)` if it is not open yet. Every section must have a
-    meeting within the term. Apply the plan's moves first; the sections with a room can then be sent in any order.
+    `term` is a term of `state`, or `Term(name, 0, catalog)` if it is not open yet. Every section must have
+    resolved dates (`resolve_dates`) and a meeting within the term.
+    Apply the plan's moves first; the sections with a room can then be sent in any order.
 
     - By default, every section that would get a room if the list were decided in order on this state gets one, and
       earlier sections are added first. `ignore_order` lifts that constraint.
     - With `move`, existing allocations may change rooms so that more sections fit. None of them loses its room.
+      In a running term, only their meetings from the day `since` on move.
     - Once `out_of_time` returns true, the best plan so far is returned. Otherwise the result is deterministic.
     """
-    allocations, reporter = allocations_of(state, term), _ProgressReporter(out_of_time, progress)
+    allocations, reporter = allocations_of(state, term, since), _ProgressReporter(out_of_time, progress)
     planner = _Planner(term, sections, allocations if move else (), ignore_order, reporter)
     assignment, assigned_ignoring_order = planner.search()
     problem, assigned = assignment.problem, _assigned_count(assignment)
@@ -53,7 +56,7 @@ def plan_rooms(
     ids = [None if room == NO_ROOM else term.catalog.ids[problem.positions[room]] for room in assignment.rooms]
     moves = [
         Move(section.faculty_id, transaction_id, term.catalog.ids[room], to, section.program_id, section.fit)
-        for (section, transaction_id, room), to in zip(allocations, ids[len(sections) :], strict=False)
+        for (section, transaction_id, room, *_), to in zip(allocations, ids[len(sections) :], strict=False)
         if to is not None and to != term.catalog.ids[room]
     ]
     required = (0 if ignore_order else planner.served_in_order) | sum(1 << section for section in problem.homes)
@@ -200,7 +203,9 @@ def _explain_unassigned(
         position = rooms.best_fit(shifted_section) if rooms.available(shifted_section) else None
         return None if position is None else term.catalog.ids[position]
 
-    other_times = cache(lambda section: teaching_hours.other_times(section.fit, partial(free_room, section)))
+    other_times = cache(
+        lambda section: teaching_hours.other_times(section.fit, partial(free_room, section), term.calendar)
+    )
     unassigned = {}
     for index, section in enumerate(problem.sections):
         if assignment.rooms[index] != NO_ROOM:

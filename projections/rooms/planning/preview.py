@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from datetime import date
 from functools import partial
 from typing import NamedTuple, TypeAlias
 from uuid import NAMESPACE_OID, UUID, uuid5
@@ -24,11 +26,14 @@ from projections.rooms.commands import (
     Reserve,
     Result,
 )
+from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.limits import ID_MAX, LABELS_ASKED_MAX
 from projections.rooms.domain.name_matching import SimilarNameIndex, spelling
-from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.domain.term_calendar import TermCalendar, requested_times
+from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.requirements import ANY, WHOLE_TERM, Requirements
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.events import faculty_actor
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
@@ -36,6 +41,7 @@ from projections.rooms.planning.changed_rows import ExistingRequest, RowMatch, m
 from projections.rooms.planning.changed_rows import ImportedRequest as ImportedRequest
 from projections.rooms.planning.changed_rows import SupersededAllocation as SupersededAllocation
 from projections.rooms.planning.planner import Plan, Progress, Section, Unassigned, plan_rooms
+from projections.rooms.planning.row_dates import with_new_times, without_past
 from projections.rooms.policies.best_fit import index_of
 from projections.rooms.policies.planned import planned_room
 from projections.rooms.state.outcomes import CONFIRMED, TransactionOutcome
@@ -44,6 +50,7 @@ from projections.rooms.state.term import Term, TransactionKey
 _Planner: TypeAlias = Callable[..., Plan]
 
 
+@added_fields("has_other_times")
 class PreviewRow(NamedTuple):
     """The previewed result of one imported request.
 
@@ -59,6 +66,7 @@ class PreviewRow(NamedTuple):
     is_refused: Whether the row's change cannot be made. Nothing is sent for it, and its section keeps `former`.
     too_small: The rooms that it keeps although its enrollment exceeds their capacity.
     has_other_features: Whether the row's features or preferences differ from those that its request keeps.
+    has_other_times: Whether its meetings differ from those of `former`, or else from those that its request keeps.
     """
 
     wish: ImportedRequest
@@ -75,6 +83,7 @@ class PreviewRow(NamedTuple):
     is_refused: bool = False
     too_small: Sequence[str] = ()
     has_other_features: bool = False
+    has_other_times: bool = False
 
     @property
     def request(self) -> ImportedRequest:
@@ -94,6 +103,7 @@ class PreviewRow(NamedTuple):
         return self.result.status == ACCEPTED and self.result.now != () and not self.is_released
 
 
+@added_fields("since")
 class ImportOptions(NamedTuple):
     """The user's choices for an import.
 
@@ -104,6 +114,7 @@ class ImportOptions(NamedTuple):
     ignore_order: Let the plan leave out a section that file order would serve, if more sections then fit.
     move: Let the plan move existing allocations to other rooms.
     by_faculty: Amend each faculty's requests in separate corrections, for a user without an operator's key.
+    since: The day from which the import applies in a running term, as in `Requirements`.
     """
 
     again: bool = False
@@ -112,6 +123,7 @@ class ImportOptions(NamedTuple):
     ignore_order: bool = False
     move: bool = False
     by_faculty: bool = False
+    since: str = ""
 
 
 class PreviewMove(NamedTuple):
@@ -155,6 +167,16 @@ class ListPreview(NamedTuple):
     calendar: TermCalendar | None = None
 
     @property
+    def first_day(self) -> date | None:
+        """The day from which the import applies, or None if it applies to the whole term."""
+        return date_scope(self.calendar, self.options.since).first
+
+    @property
+    def since(self) -> str:
+        """The `since` to send with the requests."""
+        return _since_in_effect(self.options.since, self.calendar)
+
+    @property
     def wishes(self) -> Sequence[ImportedRequest]:
         """The requests, in file order."""
         return [row.wish for row in self.rows]
@@ -195,7 +217,7 @@ class ImportPreview:
     def __init__(self, machine: RoomsMachine, seq: int, now_us: int, faculties: Mapping[int, str]) -> None:
         self._machine, self._seq, self._now_us, self._faculties = machine, seq, now_us, faculties
         self._program_ids: dict[tuple[int, str], int] = {}
-        self._next_program_id = ID_MAX
+        self._next_program_id, self._since = ID_MAX, ""
         self._names: defaultdict[int, SimilarNameIndex] = defaultdict(SimilarNameIndex)
         for (faculty_id, program_id), name in machine.inventory.programs.items():
             self._program_ids[faculty_id, name] = program_id
@@ -261,6 +283,7 @@ class ImportPreview:
         planned_before: Mapping[str, str] | None = None,
     ) -> ListPreview:
         """Decide the requests in the order in which they will be sent."""
+        self._since = _since_in_effect(options.since, self._term(term).calendar)
         rows = self._prepare_rows(requests, term, options)
         if planned_before:
             rows = [row._replace(planned=planned_before.get(row.wish.transaction_id)) for row in rows]
@@ -282,7 +305,7 @@ class ImportPreview:
         section_indexes = []
         for index in () if options.in_order else new_indexes:
             request = rows[index].wish
-            if _is_section(request) and requested_times(preview.calendar, (request.fit or ANY).times):
+            if _is_section(request) and _has_meetings(request.fit or ANY, preview.calendar):
                 section_indexes.append(index)
         if not section_indexes:
             self._reserve_rows(rows, sent_indexes, term)
@@ -343,7 +366,12 @@ class ImportPreview:
         """Return a row without a result for each request, with the existing requests of its section."""
         requests, open_term = [self._with_latest_id(request) for request in requests], self._term(term)
         state = self._machine.inventory
-        matches = match_rows(requests, state, open_term, again=options.again, replaces=bool(options.replaces))
+        # Scripts that send the same list every night must not come to need an operator's key or a choice.
+        corrects_rounding = bool(options.replaces) and not options.by_faculty
+        matches = match_rows(
+            requests, state, open_term, again=options.again, replaces=bool(options.replaces), since=options.since,
+            corrects_rounding=corrects_rounding,
+        )  # fmt: skip
         used_keys = {match.unchanged.original.key for match in matches.values() if match.unchanged}
         rows = []
         for index, request in enumerate(requests):
@@ -353,19 +381,31 @@ class ImportPreview:
             superseded_allocations = tuple(allocation.superseded(open_term.catalog) for allocation in match.former)
             row = PreviewRow(request, Result("", ""), False, 0, similar_names, former=superseded_allocations)
             existing_request = match.unchanged or (match.amendable if options.replaces is not False else None)
-            if existing_request is not None and (
-                existing_request is match.unchanged or existing_request.original.key not in used_keys
-            ):
+            compared_requests = [existing_request] if existing_request else match.former
+            if not all(other.has_times_of(request.fit or ANY, open_term, self._since) for other in compared_requests):
+                row = row._replace(has_other_times=True)
+            is_amended = existing_request is not match.unchanged
+            if existing_request is not None and not (is_amended and existing_request.original.key in used_keys):
                 used_keys.add(existing_request.original.key)
-                rows.append(
-                    self._served_by(
-                        row, existing_request, open_term, is_amended=existing_request is not match.unchanged
-                    )
-                )
+                row = self._served_by(row, existing_request, open_term, is_amended=is_amended)
+                rows.append(_with_dates(row, row.wish.fit, open_term.calendar))
             else:
                 is_new = bool(superseded_allocations) or request.key in used_keys
-                rows.append(self._as_request(row, open_term, again=options.again, is_new=is_new))
+                is_replacement = bool(superseded_allocations) and options.replaces is not False
+                row = self._as_request(row, open_term, again=options.again, is_new=is_new)
+                rows.append(row if row.is_known else self._as_booked(row, open_term, is_replacement=is_replacement))
         return rows
+
+    def _as_booked(self, row: PreviewRow, term: Term, *, is_replacement: bool) -> PreviewRow:
+        """Give a new request the meetings that the primary will book, for the planner and for display."""
+        requirements = row.wish.fit
+        if requirements is None or not requirements.hours:
+            return row
+        if is_replacement:
+            requirements = without_past(requirements, term.calendar, self._since)
+        if date_scope(term.calendar, self._since).is_default:
+            requirements = requirements._replace(since=self._since)
+        return _with_dates(row, requirements, term.calendar)
 
     def _served_by(
         self, row: PreviewRow, existing_request: ExistingRequest, term: Term, *, is_amended: bool
@@ -416,14 +456,13 @@ class ImportPreview:
 
     def _amend(self, rows: list[PreviewRow], term: str, by_faculty: bool) -> Sequence[Sequence[Amendment]]:
         """Apply the rows' amendments and return them in batches. Mark the rows whose amendments are refused."""
-        groups = defaultdict[int | None, dict[int, RowAmendment]](dict)
+        groups, calendar = defaultdict[int | None, dict[int, RowAmendment]](dict), self._term(term).calendar
         for index, row in enumerate(rows):
             if row.is_amended and (outcome := self._outcome(row.wish)) is not None:
                 requirements = row.wish.fit or ANY
-                times = (
-                    (None, None) if requirements.times == outcome.hours else (requirements.hours, requirements.weeks)
-                )
-                amendment = Amendment(row.wish.faculty_id, row.wish.transaction_id, requirements.seats, *times)
+                amendment = Amendment(row.wish.faculty_id, row.wish.transaction_id, requirements.seats)
+                if row.has_other_times:
+                    amendment = with_new_times(amendment, requirements, outcome.fit, calendar, self._since)
                 amended_requirements = outcome.fit._replace(
                     seats=requirements.seats, hours=requirements.hours, weeks=requirements.weeks
                 )
@@ -468,7 +507,11 @@ class ImportPreview:
                 )
                 for allocation in allocations_to_release:
                     release = Release(
-                        allocation.transaction_id, allocation.faculty_id, faculty_actor(allocation.faculty_id), ""
+                        allocation.transaction_id,
+                        allocation.faculty_id,
+                        faculty_actor(allocation.faculty_id),
+                        "",
+                        since=self._since,
                     )
                     self._evolve(self._machine.decide(release, self._now_us))
                 del pending_rows[index]
@@ -487,7 +530,9 @@ class ImportPreview:
     ) -> Result | None:
         """Apply a correction, or return its refusal."""
         name = f"preview-{self._seq}", term, "operator:preview", "preview"
-        correction = Correct(*name, changes=changes) if changes else CorrectPlacements(*name, amendments=amendments)
+        correction: Correct | CorrectPlacements = Correct(*name, changes=changes)
+        if amendments or self._since:
+            correction = CorrectPlacements(*name, changes=changes, amendments=amendments, since=self._since)
         decision = self._machine.decide(correction, self._now_us)
         self._evolve(decision)
         return decision.answer if isinstance(decision.answer, Result) else None
@@ -512,7 +557,7 @@ class ImportPreview:
             )
             for request in (preview.rows[index].wish for index in preview.sections)
         ]
-        plan = planner(state, open_term, sections, move=preview.options.move)
+        plan = planner(state, open_term, sections, move=preview.options.move, since=self._since)
         moves = [
             PreviewMove(Change(*move[:4]), state.programs[move.faculty_id, move.program_id], move.fit)
             for move in plan.moves
@@ -520,7 +565,7 @@ class ImportPreview:
         if moves:
             changes = tuple(move.change for move in moves)
             if (refusal := self._correct(term, changes=changes)) is not None:
-                plan, moves = planner(state, open_term, sections, move=False), []
+                plan, moves = planner(state, open_term, sections, move=False, since=self._since), []
                 preview = preview._replace(moves_refused=refusal.reason)
         may_move = any(allocation.hours for allocation in state.allocations(open_term))
         return preview._replace(plan=plan, moves=moves, may_move=may_move)
@@ -542,6 +587,7 @@ class ImportPreview:
             term = Term(name, 0, self._machine.settings.catalog)
             if (calendar := self._machine.settings.calendar_of(name)) is not None:
                 term.set_calendar(calendar, ())
+                term.neighbors = self._machine.inventory.overlapping_terms(name, calendar)
         return term
 
     def _outcome(self, request: ImportedRequest) -> TransactionOutcome | None:
@@ -569,7 +615,7 @@ class ImportPreview:
             term=term,
             classrooms=request.classrooms,
             labs=request.labs,
-            fit=request.fit,
+            fit=as_sent(request.fit, self._since),
             planned=planned_room_id,
         )
         return self._machine.decide(reserve, self._now_us)
@@ -612,6 +658,32 @@ def _mark_refused(row: PreviewRow, refusal: Result) -> PreviewRow:
         refusal = refusal._replace(status=DENIED, code=NOT_ENOUGH_ROOMS)
     result = refusal._replace(transaction_id=row.wish.transaction_id)
     return row._replace(result=result, is_amended=False, is_refused=True)
+
+
+def _since_in_effect(since: str, calendar: TermCalendar | None) -> str:
+    """Return "" unless the term is running, so that messages keep the form that older servers understand."""
+    return since if since == WHOLE_TERM or date_scope(calendar, since).is_default else ""
+
+
+def as_sent(requirements: Requirements | None, since: str) -> Requirements | None:
+    """Return a row's requirements as they are sent. The primary derives their schedule again."""
+    if not since:
+        return requirements
+    return (requirements or ANY)._replace(since=since, schedule=(), cancelled=(), earlier_seats=())
+
+
+def _with_dates(row: PreviewRow, requirements: Requirements | None, calendar: TermCalendar | None) -> PreviewRow:
+    """Return a row with these requirements, and with the schedule that their dates mean."""
+    with suppress(InvalidDates):  # the request's result reports them
+        requirements = requirements and resolve_dates(requirements, calendar)
+    return row if requirements is row.wish.fit else row._replace(wish=row.wish._replace(fit=requirements))
+
+
+def _has_meetings(requirements: Requirements, calendar: TermCalendar | None) -> bool:
+    try:
+        return bool(requested_times(calendar, resolve_dates(requirements, calendar).times))
+    except InvalidDates:
+        return False
 
 
 def _is_section(request: ImportedRequest) -> bool:

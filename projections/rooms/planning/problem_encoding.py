@@ -42,6 +42,7 @@ class PlanningProblem:
     def __init__(self, rooms: TermRooms, new: Sequence[Section], movable: Sequence[MovableAllocation]) -> None:
         self._encode_rooms(rooms.catalog)
         self._encode_sections(rooms, new, movable)
+        self.calendar = rooms.calendar
         self._encode_conflicts(rooms.calendar)
 
     def _encode_rooms(self, catalog: Catalog) -> None:

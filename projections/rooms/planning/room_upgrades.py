@@ -91,7 +91,7 @@ class _Exchanges:
         courses = defaultdict[tuple[int, int], _Course](_Course)
         self._course_of = [courses[section.faculty_id, section.program_id] for section in problem.sections]
         self.courses = list(courses.values())
-        for (faculty_id, program_id, *_), _, position in fixed:
+        for (faculty_id, program_id, *_), _, position, *_ in fixed:
             courses[faculty_id, program_id].count(problem.building[problem.numbers[position]], 1)
         for section, room in enumerate(assignment.rooms):
             if room != NO_ROOM:

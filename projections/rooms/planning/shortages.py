@@ -7,8 +7,9 @@ from functools import cache, reduce
 from operator import and_
 
 from projections.rooms.domain.catalog import Catalog, positions_in
-from projections.rooms.domain.meeting_times import in_weeks, meetings, weeks_in
+from projections.rooms.domain.meeting_times import in_weeks, spans_of
 from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.planning.lower_bound import HallSet, hall_sets
 from projections.rooms.planning.partial_assignment import Assignment
 from projections.rooms.planning.plan_types import FullSlot
@@ -39,20 +40,24 @@ def _to_full_slot(problem: PlanningProblem, catalog: Catalog, hall_set: HallSet)
     """Describe a Hall set, with the whole period during which all its sections meet."""
     members, moment = list(positions_in(hall_set.sections)), problem.slot_times[hall_set.slot]
     member_requirements = [problem.sections[member].fit for member in members]
+    member_times = [requested_times(problem.calendar, requirements.times) for requirements in member_requirements]
+    common_weeks = reduce(and_, (times.weeks_during(moment, moment + 1) for times in member_times))
     overlapping_meetings = [
         (start, end)
         for requirements in member_requirements
-        for start, end in meetings(requirements.times)
-        if start <= moment < end
+        for start, end, weeks in spans_of(requirements.times)
+        if start <= moment < end and weeks & common_weeks
     ]
-    week_masks = [weeks for requirements in member_requirements if (weeks := weeks_in(requirements.times))]
+    is_limited = any(
+        requirements.weeks or requirements.first or requirements.last for requirements in member_requirements
+    )
     period = max(start for start, _ in overlapping_meetings), min(end for _, end in overlapping_meetings)
     common_needs = set.intersection(
         *({spelling(need) for need in requirements.needs} for requirements in member_requirements)
     )
     new_sections = [member for member in members if member not in problem.homes]
     return FullSlot(
-        hours=in_weeks(period, reduce(and_, week_masks) if week_masks else 0),
+        hours=in_weeks(period, common_weeks if is_limited else 0),
         rooms=catalog.names(tuple(sorted(problem.positions[room] for room in positions_in(hall_set.rooms)))),
         sections=new_sections,
         allocated=len(members) - len(new_sections),

@@ -9,35 +9,73 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from projections.rooms.decisions.corrections import FreeRooms
-from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.meeting_times import Hours, is_weekly, spans_of
+from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requested_dates import seats_during, within
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.domain.transaction_ids import transaction_id_of
+from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.plan_types import Section
 from projections.rooms.policies.best_fit import available, best_fit, index_of, preference_levels, suited
-from projections.rooms.state.term import Term
+from projections.rooms.state.outcomes import TransactionOutcome
+from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
 
 
+@added_fields("all_meetings", "placed_at")
 class MovableAllocation(NamedTuple):
-    """A confirmed allocation of one room with meeting times, which is the only kind that a plan may move."""
+    """A confirmed allocation of one room with meeting times, which is the only kind that a plan may move.
+
+    If `section` has only the meetings from today on, `all_meetings` has the request's. `placed_at` is set if the
+    allocation had other rooms before, and says when it has this one.
+    """
 
     section: Section
     transaction_id: str
     room: int
+    all_meetings: Hours = ()
+    placed_at: Times | None = None
 
 
-def allocations_of(state: WriteModel, term: Term) -> Sequence[MovableAllocation]:
-    """Return the term's confirmed allocations that have one room for all their meetings."""
-    return [
-        MovableAllocation(
-            Section(faculty_id, outcome.program_id, outcome.fit, is_lab=not outcome.rooms.classrooms),
-            transaction_id_of(request_id),
-            outcome.positions[0],
-        )
-        for (faculty_id, request_id), outcome in state.confirmed(term)
-        if outcome.hours and len(outcome.positions) == 1 and (faculty_id, request_id) not in term.split
-        and requested_times(term.calendar, outcome.hours)
-    ]  # fmt: skip
+def allocations_of(state: WriteModel, term: Term, since: str = "") -> Sequence[MovableAllocation]:
+    """Return the term's confirmed allocations that have one room for all their meetings from `since` on.
+
+    In a running term, each is limited to those meetings, because a move leaves the earlier ones where they are.
+    """
+    allocations, scope = [], date_scope(term.calendar, since)
+    for key, outcome in state.confirmed(term):
+        if scope.is_default:
+            allocation = _from_today(term, key, outcome, scope.times)
+        elif outcome.hours and len(outcome.positions) == 1 and key not in term.split:
+            section = Section(key[0], outcome.program_id, outcome.fit, is_lab=not outcome.rooms.classrooms)
+            allocation = MovableAllocation(section, transaction_id_of(key[1]), outcome.positions[0])
+        else:
+            continue
+        if allocation is not None and requested_times(term.calendar, allocation.section.fit.times):
+            allocations.append(allocation)
+    return allocations
+
+
+def _from_today(term: Term, key: TransactionKey, outcome: TransactionOutcome, days: Times) -> MovableAllocation | None:
+    spans = within(spans_of(outcome.hours), days)
+    if not outcome.fit.hours or not spans:
+        return None
+    requirements = outcome.fit._replace(schedule=spans, skips_breaks=is_weekly(outcome.hours))
+    times = requested_times(term.calendar, requirements.times)
+    if requirements.earlier_seats:
+        requirements = requirements._replace(seats=seats_during(requirements, times, term.calendar))
+    if key in term.split:
+        placements = [placement for placement in term.split[key].placements if placement[1].overlaps(times)]
+        if outcome.asked_classrooms + outcome.asked_labs != 1 or len(placements) != 1 or times - placements[0][1]:
+            return None
+        room, placed_at, is_lab = placements[0]
+    elif len(outcome.positions) == 1:
+        room, placed_at, is_lab = outcome.positions[0], None, not outcome.rooms.classrooms
+    else:
+        return None
+    section = Section(key[0], outcome.program_id, requirements, is_lab)
+    return MovableAllocation(section, transaction_id_of(key[1]), room, outcome.hours, placed_at)
 
 
 class TermRooms:
@@ -48,8 +86,18 @@ class TermRooms:
         self._index = index_of(term.catalog)
         self._occupancy = FreeRooms(term)
         self._free_at: dict[Hours, int] = {}
-        for section, transaction_id, room in vacated:
-            self._occupancy.leave((section.faculty_id, transaction_id), self.catalog.bits[room], section.fit.times)
+        for allocation in vacated:
+            self._vacate(allocation)
+
+    def _vacate(self, allocation: MovableAllocation) -> None:
+        section, rooms = allocation.section, self.catalog.bits[allocation.room]
+        hours = allocation.all_meetings or section.fit.times
+        if allocation.placed_at is None:
+            self._occupancy.leave((section.faculty_id, allocation.transaction_id), rooms, hours)
+        else:
+            self._occupancy.leave_during(rooms, allocation.placed_at, hours)
+        if past_times := (allocation.placed_at or Times.of(hours)) - Times.of(section.fit.times):
+            self._occupancy.take_during(rooms, past_times, hours)
 
     def suitable(self, section: Section) -> int:
         """Return the rooms that the server would give to the section if they were free."""

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from datetime import timedelta
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY, Hours, do_meet, meetings
+from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, is_weekly, parse_date
 
 SUGGESTIONS_MAX: Final = 3
 
@@ -36,15 +39,27 @@ class TeachingHours:
             self._windows[day] = min(window_start, start_slot), max(window_end, start_slot + end - start)
             self._usual_starts.add(start_slot)
 
-    def other_times(self, fit: Requirements, free_room: Callable[[Requirements], str | None]) -> Sequence[OtherTime]:
-        """Return the nearest times, no two of which overlap, for which `free_room` names a room."""
+    def other_times(
+        self,
+        fit: Requirements,
+        free_room: Callable[[Requirements], str | None],
+        calendar: TermCalendar | None = None,
+    ) -> Sequence[OtherTime]:
+        """Return the nearest times, no two of which overlap, for which `free_room` names a room.
+
+        A request with dates needs the term's `calendar`.
+        """
         suggestions: list[OtherTime] = []
+        suggested_hours: list[Hours] = []
         for hours in self._shifted_hours(fit.hours):
-            shifted_requirements = fit._replace(hours=hours)
-            if (
-                not any(do_meet(hours, other.hours) for other in suggestions)
-                and (room := free_room(shifted_requirements)) is not None
-            ):
+            if any(do_meet(hours, other_hours) for other_hours in suggested_hours):
+                continue
+            try:
+                shifted_requirements = _shifted(fit, hours, calendar)
+            except InvalidDates:
+                continue
+            if (room := free_room(shifted_requirements)) is not None:
+                suggested_hours.append(hours)
                 suggestions.append(OtherTime(shifted_requirements.times, room))
                 if len(suggestions) == SUGGESTIONS_MAX:
                     break
@@ -74,3 +89,16 @@ class TeachingHours:
         day, start_slot = divmod(start, SLOTS_A_DAY)
         window_start, window_end = self._windows.get(day + days, (0, 0))
         return window_start <= start_slot + slot_shift and start_slot + slot_shift + end - start <= window_end
+
+
+def _shifted(requirements: Requirements, hours: Hours, calendar: TermCalendar | None) -> Requirements:
+    """Return a request with all its meetings shifted to `hours`. Raises InvalidDates."""
+    if not requirements.is_extended:
+        return requirements._replace(hours=hours)
+    days = hours[0] // SLOTS_A_DAY - requirements.hours[0] // SLOTS_A_DAY
+    minutes = (hours[0] - requirements.hours[0] - days * SLOTS_A_DAY) * SLOT_MINUTES
+    dates = tuple(
+        (str(parse_date(day) + timedelta(days)), start + minutes, end + minutes)
+        for day, start, end in (() if is_weekly(requirements.times) else requirements.dates)
+    )
+    return resolve_dates(requirements._replace(hours=hours, dates=dates), calendar)

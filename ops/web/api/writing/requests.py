@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import datetime
+from datetime import date, datetime
 from functools import partial
 from typing import Annotated, Literal, cast
 
@@ -11,19 +11,28 @@ from msgspec import Meta
 
 from es.name_validation import composed
 from nodes.rooms import principals
+from nodes.rooms.catalog_file import configured_calendars
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from ops.rooms.services.bulk_submit import rooms_now
+from ops.rooms.services.new_requests import booked_times, with_days
 from ops.rooms.services.server_requests import hold_request, known_program_id
 from ops.rooms.services.submit import ignored_note
+from ops.rooms.services.term_dates import calendar_of
 from ops.terminal.time_zone import utc
+from ops.text.effects import summary_of
+from ops.text.translations import texts_of
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError, bad_field, not_found
 from ops.web.api.writing.fields import (
+    DateList,
+    Details,
     FacultyId,
     HourList,
     Seats,
     WeekList,
+    parse_dates,
+    parse_details,
     parse_hours,
     parse_weeks,
     valid_name,
@@ -32,8 +41,10 @@ from ops.web.api.writing.fields import (
 from ops.web.api.writing.replies import Receipt, definite, not_readable, reason_of, receipt_of, wait_until_readable
 from ops.web.rooms.actions.commands import wait_for_number
 from projections.rooms.commands import ACCEPTED, CONFLICT, RELEASED, Answer, Proposal
+from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import HOLD_MS_MAX, LABELS_ASKED_MAX, ROOMS_PER_REQUEST_MAX
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import Requirements, dated_span_text
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 from projections.rooms.history import store
 
 _Count = Annotated[int, Meta(ge=0, le=ROOMS_PER_REQUEST_MAX)]
@@ -57,6 +68,14 @@ class RoomRequest(Input):
     wishes: Annotated[_Labels, Meta(description="Preferred features, buildings or rooms.")] = ()
     hours: HourList | None = None
     weeks: WeekList | None = None
+    first: Annotated[date | None, Meta(description="The series' first day; by default, today.")] = msgspec.field(
+        default=None, name="from"
+    )
+    until: Annotated[date | None, Meta(description="The series' last day.")] = None
+    on: Annotated[date | None, Meta(description="Book the `hours` of this date only.")] = None
+    whole_term: Annotated[bool, Meta(description="In a running term, include the days that are over.")] = False
+    dates: DateList | None = None
+    details: Details = msgspec.field(default_factory=dict)
     group: Annotated[Name | None, Meta(description="The section.")] = None
     hold: Annotated[bool, Meta(description="Only hold the rooms, for five minutes or until you answer.")] = False
 
@@ -73,6 +92,10 @@ class RequestResult(msgspec.Struct):
     rooms: Annotated[list[str], Meta(description="The request's current rooms.")]
     receipt: Receipt | None
     until: Annotated[Annotated[datetime, Meta(tz=True)] | None, Meta(description="The end of a hold.")]
+    dates: Annotated[str | None, Meta(description="The booked meetings in words, if the term has dates.")] = None
+    meetings: Annotated[
+        list[str] | None, Meta(description="Each booked meeting, such as `2026-10-14 10:00-12:00`.")
+    ] = None
 
 
 async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) -> RequestResult:
@@ -85,9 +108,10 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
     transaction_id = valid_name("id", parameters.id)
     if not body.classrooms and not body.labs:
         raise bad_field("classrooms", "request at least one classroom or lab")
+    program, term = valid_name("program", body.program), api.term(body.term)
     request = ProgramRequest(
-        valid_name("program", body.program), body.classrooms, body.labs, api.term(body.term), transaction_id,
-        body.partial, _requirements(body),
+        program, body.classrooms, body.labs, term, transaction_id,
+        partial=body.partial, fit=_requirements(body, _calendar(api, term)),
     )  # fmt: skip
     if body.hold:
         return await _hold(call, faculty_id, request)
@@ -96,7 +120,7 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
     record = partial(call.record, "asked for rooms", faculty=faculty_id, transaction=transaction_id)
     res = definite(await api.commands.ask(faculty_id, request, record))
     if res.status == ACCEPTED:
-        res = res._replace(reason=ignored_note(request.fit, res.fit))
+        res = res._replace(reason=ignored_note(request, res))
     return await _result(api, faculty_id, res)
 
 
@@ -119,15 +143,41 @@ def path_faculty(api: ApiContext, parameters: RequestPath) -> int:
     return parameters.f
 
 
-def _requirements(body: RoomRequest) -> Requirements | None:
+def _calendar(api: ApiContext, term: str) -> TermCalendar | None:
+    return calendar_of(api.history, term, configured_calendars(api.config))
+
+
+def _requirements(body: RoomRequest, calendar: TermCalendar | None) -> Requirements:
     if body.weeks and not body.hours:
         raise bad_field("weeks", "weeks need hours")
+    if body.on and (body.first or body.until):
+        raise bad_field("on", "cannot be combined with from or until")
+    if body.whole_term and (body.first or body.on):
+        raise bad_field("whole_term", "cannot be combined with from or on")
     requirements = Requirements(
-        body.seats, valid_names("needs", body.needs), valid_names("wishes", body.wishes),
-        parse_hours("hours", body.hours) or (), valid_name("group", body.group) if body.group else "",
-        parse_weeks("weeks", body.weeks) or 0,
-    )  # fmt: skip
-    return None if requirements == ANY else requirements
+        seats=body.seats,
+        needs=valid_names("needs", body.needs),
+        wishes=valid_names("wishes", body.wishes),
+        hours=parse_hours("hours", body.hours) or (),
+        group=valid_name("group", body.group) if body.group else "",
+        weeks=parse_weeks("weeks", body.weeks) or 0,
+        dates=parse_dates("dates", body.dates or ()),
+        details=parse_details("details", body.details),
+    )
+    first, last = body.first or body.on, body.until or body.on
+    try:
+        return with_days(requirements, calendar, first, last, whole_term=body.whole_term)
+    except InvalidDates as error:
+        is_last_wrong = not first or bool(last and calendar and first in calendar and last not in calendar)
+        field = "dates" if body.dates else "on" if body.on else "until" if is_last_wrong else "from"
+        raise bad_field(field, str(error)) from None
+
+
+def _with_dates(result: RequestResult, times: DatedTimes | None) -> RequestResult:
+    if times is not None:
+        result.dates = summary_of(times, texts_of("en"))
+        result.meetings = [dated_span_text((str(day), start, end)) for day, start, end in times.occurrences()]
+    return result
 
 
 def _awaits_answer(api: ApiContext, faculty_id: int, transaction_id: str) -> bool:
@@ -153,7 +203,11 @@ async def _hold(call: Call, faculty_id: int, request: ProgramRequest) -> Request
     if await wait_for_number(api.follower, faculty_id, reply.transaction_id, held=True) is None:
         raise not_readable()
     rooms, until = [*reply.classrooms, *reply.mobile, *reply.labs], utc(reply.deadline_us)
-    return RequestResult(reply.transaction_id, "HELD", None, ignored_note(request.fit, reply.fit), rooms, None, until)
+    result = RequestResult(
+        reply.transaction_id, "HELD", code=None, reason=ignored_note(request, reply), rooms=rooms, receipt=None,
+        until=until,
+    )  # fmt: skip
+    return _with_dates(result, booked_times(reply.fit, _calendar(api, reserve.term)))
 
 
 async def _result(api: ApiContext, faculty_id: int, res: Res) -> RequestResult:
@@ -165,6 +219,13 @@ async def _result(api: ApiContext, faculty_id: int, res: Res) -> RequestResult:
     ]
     if res.status == ACCEPTED and lifecycles and lifecycles[-1].result == store.RELEASED:
         # The servers repeat the first result, which names rooms that others may have by now.
-        return RequestResult(res.transaction_id, "CANCELED", RELEASED, "the rooms were released", [], None, None)
-    status, rooms = cast(_Status, res.status), list(rooms_now(res))
-    return RequestResult(res.transaction_id, status, res.code, reason_of(res), rooms, receipt_of(res.receipt), None)
+        return RequestResult(
+            res.transaction_id, "CANCELED", RELEASED, "the rooms were released", rooms=[], receipt=None, until=None
+        )
+    result = RequestResult(
+        res.transaction_id, cast(_Status, res.status), code=res.code, reason=reason_of(res),
+        rooms=list(rooms_now(res)), receipt=receipt_of(res.receipt), until=None,
+    )  # fmt: skip
+    if res.status != ACCEPTED or not lifecycles:
+        return result
+    return _with_dates(result, booked_times(lifecycles[-1].fit, _calendar(api, lifecycles[-1].term)))

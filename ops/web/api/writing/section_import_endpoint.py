@@ -33,6 +33,7 @@ RESULT_KEPT_S: Final = 60.0
 class ImportParameters(Input):
     term: Name
     keep: Annotated[bool, Meta(description="Keep the requests of changed rows, and add new ones.")] = False
+    whole_term: Annotated[bool, Meta(description="In a running term, include the days that are over.")] = False
     plan: Annotated[bool, Meta(description="Only preview the results.")] = False
 
 
@@ -53,7 +54,15 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
     if term in api.history.terms and api.history.terms[term].closed_seq is not None:
         raise ApiError(409, f"the term {term} is closed", code=TERM_CLOSED, field="term")
     key = sha256(msgspec.json.encode((call.token.hash, parameters, body))).digest()
-    job = SectionImport(call, term, body.sections, faculty_ids, parameters.keep, parameters.plan)
+    job = SectionImport(
+        call,
+        term,
+        body.sections,
+        faculty_ids,
+        keeps=parameters.keep,
+        is_preview=parameters.plan,
+        whole_term=parameters.whole_term,
+    )
     return await api.service(RunningImports).result(key, job)
 
 

@@ -21,7 +21,7 @@ from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, forbidden, unavailable
 from ops.web.api.writing.replies import refusal, wait_until_readable
 from ops.web.api.writing.section_list_parser import Section, parse_list
-from ops.web.api.writing.section_results import ImportResult, import_result, missing_sections
+from ops.web.api.writing.section_results import ImportResult, add_dates, import_result, missing_sections
 from ops.web.rooms.actions.commands import operator_of
 from ops.web.rooms.actions.imports import ImportJob, may_replace
 from projections.rooms.commands import ACK_TIMEOUT, LIMIT_REACHED, UNAVAILABLE
@@ -38,6 +38,7 @@ class SectionImport(NamedTuple):
     faculty_ids: Collection[int]
     keeps: bool
     is_preview: bool
+    whole_term: bool = False
 
     async def run(self) -> ImportResult:
         """Return every row's final result. Raises ApiError; after a 503, running it again continues the import."""
@@ -46,16 +47,18 @@ class SectionImport(NamedTuple):
         parsed_list = await run_in_threadpool(parse_list, self.rows, self.term, faculties, details)
         previews: list[ListPreview] = []
         results: Mapping[str, Res] = {}
+        ignored_notes: Mapping[str, str] = {}
         if parsed_list.parsed_file.requests:
             by_faculty = operator_of(self.call.person) is None
             options = ImportOptions(again=True, replaces=not self.keeps, by_faculty=by_faculty)
-            job = ImportJob("", self.term, parsed_list.parsed_file, options)
+            job = ImportJob("", self.term, parsed_list.parsed_file, options, whole_term=self.whole_term)
             previews.append(await self._plan(job))
             if (limit := job.exceeded) is not None:
                 detail = f"{limit.requests} of the requests would exceed a limit: {limit.reason}"
                 raise ApiError(409, detail, code=LIMIT_REACHED, field=f"sections[{limit.line - 1}]")
             if not self.is_preview:
-                results = await self._send(job, previews)
+                submission = await self._send(job, previews)
+                results, ignored_notes = _final(submission.results), submission.ignored_notes
         allocated_sections = PlacementQuery(api.history, self.term).sections if self.term in api.history.terms else ()
         unclear_rows, preview_rows = (
             [self.rows[index] for index in parsed_list.unclear],
@@ -64,7 +67,10 @@ class SectionImport(NamedTuple):
         missing = missing_sections(
             allocated_sections, self.faculty_ids, unclear_rows, preview_rows, FacultyResolver(faculties)
         )
-        return import_result(self.rows, parsed_list, previews, results, missing)
+        response = import_result(self.rows, parsed_list, previews, results, missing)
+        if previews:
+            add_dates(response, previews[-1], () if self.is_preview else allocated_sections, ignored_notes)
+        return response
 
     async def _plan(self, job: ImportJob) -> ListPreview:
         await job.refresh(self.call.api.config)
@@ -82,7 +88,7 @@ class SectionImport(NamedTuple):
                 )
         return job.preview
 
-    async def _send(self, job: ImportJob, previews: list[ListPreview]) -> Mapping[str, Res]:
+    async def _send(self, job: ImportJob, previews: list[ListPreview]) -> BulkSubmission:
         """Send the planned requests until all have a final result, and add any further plan to `previews`."""
         api, operator = self.call.api, operator_of(self.call.person)
         self.call.record("sent a list of requests", term=self.term, requests=len(job.requests))
@@ -98,7 +104,7 @@ class SectionImport(NamedTuple):
             if submission.takes_whole_week:
                 raise ApiError(500, FOR_WHOLE_WEEK.removeprefix("note: "), code=FAILED)
             if not submission.is_halted and not submission.unresolved:
-                return _final(submission.results)
+                return submission
             causes = [cause_of(api.history, mismatch) for mismatch in submission.mismatches]
             options = prepare_replan(submission, causes, len(previews), replaces=not self.keeps, is_unattended=True)
             if options is not None:

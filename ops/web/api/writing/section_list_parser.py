@@ -4,16 +4,21 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from datetime import date
 from typing import Annotated, Final, NamedTuple
 
+import msgspec
 from msgspec import Meta
 
 from es.name_validation import without_invisible
 from nodes.imports.files.diagnostics import WARNINGS, Diagnostic, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row, Table
 from nodes.imports.files.workbook import ROWS_MAX
+from nodes.imports.request_rows import DATES
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from ops.web.api.endpoints import INTEGER_MAX, Input
+from ops.web.api.problems import bad_field
+from projections.rooms.domain.term_calendar import TermCalendar
 
 CELL_CHARS_MAX: Final = 1_000
 
@@ -34,6 +39,9 @@ class Section(Input):
     group: Annotated[_Integer | _Cell | None, Meta(description="The section.")] = None
     seats: Annotated[float | _Cell | None, Meta(description="The enrollment.")] = None
     weeks: Annotated[_Cell | None, Meta(description="Weeks of the term, such as `1-7, 9`.")] = None
+    first: Annotated[date | None, Meta(description="The first day.")] = msgspec.field(default=None, name="from")
+    until: Annotated[date | None, Meta(description="The last day.")] = None
+    on: Annotated[date | None, Meta(description="The only date, as for an exam.")] = None
     needs: Annotated[_Cell | None, Meta(description="Required features, separated by commas.")] = None
     wishes: Annotated[_Cell | None, Meta(description="Preferred features, buildings or rooms.")] = None
     cross_list: Annotated[
@@ -98,13 +106,33 @@ def parse_list(rows: Sequence[Section], term: str, faculties: Mapping[int, str],
 def _read(rows: Sequence[Section], term: str, faculties: Mapping[int, str], details: TermDetails) -> RequestImport:
     if not any(map(_has_times, rows)):
         raise InvalidImportFile(Diagnostic("no_hours"))  # a file without times would request rooms for the whole week
-    table = [Row(0, (*_FIELDS, "cross list"))] + [
-        Row(line, [cell_text(getattr(row, field)) for field in (*_FIELDS, "cross_list")])
-        for line, row in enumerate(rows, 1)
-    ]
-    source, columns = DecodedFile([Table(table, len(table))]), ",".join((*_FIELDS, "-"))
-    parsed_file = read_requests(source, term, faculties, columns=columns, details=details)
+    titles, columns = [*_FIELDS, "cross list"], [*_FIELDS, "-"]
+    cells = [[cell_text(getattr(row, field)) for field in (*_FIELDS, "cross_list")] for row in rows]
+    if any(row.first or row.until or row.on for row in rows):
+        titles, columns = [*titles, "first date", "last date"], [*columns, DATES, DATES]
+        for index, row in enumerate(rows):
+            cells[index] += _days(index, row, details.calendar)
+    table = [Row(line, row_cells) for line, row_cells in enumerate([titles, *cells])]
+    source = DecodedFile([Table(table, len(table))])
+    parsed_file = read_requests(source, term, faculties, columns=",".join(columns), details=details)
     return parsed_file.with_combined(parsed_file.combinable)
+
+
+def _days(index: int, row: Section, calendar: TermCalendar | None) -> tuple[str, str]:
+    """Return the cells for a row's first and last day. An open end is the term's. Raises ApiError."""
+    if not (row.first or row.until or row.on):
+        return "", ""
+    field = f"sections[{index}].{'on' if row.on else 'from' if row.first else 'until'}"
+    if calendar is None:
+        raise bad_field(field, "the term has no dates yet; set them first, or send weeks instead")
+    if row.on and (row.first or row.until):
+        raise bad_field(field, "cannot be combined with from or until")
+    if row.weeks:
+        raise bad_field(field, "cannot be combined with weeks")
+    if row.first and row.until and row.until < row.first:
+        raise bad_field(field, f"the last day, {row.until}, is before the first day, {row.first}")
+    last = row.on or row.until or max(calendar.last, row.first or calendar.last)
+    return str(row.on or row.first or min(calendar.first, last)), str(last)
 
 
 def _has_times(row: Section) -> bool:

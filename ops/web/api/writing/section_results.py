@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import cache
 from typing import Annotated, Literal, cast
 
 import msgspec
@@ -15,11 +16,14 @@ from nodes.imports.section_spelling import name_key
 from nodes.rooms.wire import res_of
 from nodes.rooms.wire.schema import Res
 from ops.rooms.services.bulk_submit import rooms_now
+from ops.rooms.services.new_requests import booked_times
 from ops.text.changed_rows import change_in_words
+from ops.text.effects import summary_of
 from ops.text.translations import texts_of
 from ops.web.api.writing.replies import Receipt, reason_of, receipt_of
 from ops.web.api.writing.section_list_parser import ParsedList, Section, cell_text
 from projections.rooms.commands import ACCEPTED
+from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.changed_rows import names_of
 from projections.rooms.planning.preview import ListPreview, PreviewRow
@@ -38,6 +42,7 @@ class SectionResult(msgspec.Struct):
     reason: str | None
     receipt: Receipt | None
     notes: Annotated[list[str], Meta(description="Warnings for people, such as a room that is too small.")]
+    dates: Annotated[str | None, Meta(description="The section's meetings in words, if the term has dates.")] = None
 
 
 class MissingSection(msgspec.Struct):
@@ -76,6 +81,22 @@ def import_result(
     return ImportResult(dict(Counter(entry.status for entry in entries)), missing, entries)
 
 
+def add_dates(
+    response: ImportResult, preview: ListPreview, sections: Sequence[PlacedSection], ignored_notes: Mapping[str, str]
+) -> None:
+    """Add the booked dates of each accepted row: those in `sections`, or else the previewed ones."""
+    requirements_by_id = {row.wish.transaction_id: row.wish.fit or ANY for row in preview.rows}
+    requirements_by_id |= {section.transaction_id: section.fit for section in sections}
+    describe = cache(lambda times: summary_of(times, texts_of("en")))
+    # Notes on corrections have no row of their own.
+    general_notes = {note for key, note in ignored_notes.items() if key not in requirements_by_id}
+    for entry in response.sections:
+        if entry.status == ACCEPTED and entry.transaction_id is not None:
+            times = booked_times(requirements_by_id.get(entry.transaction_id), preview.calendar)
+            entry.dates = None if times is None else describe(times)
+            entry.notes += filter(None, (ignored_notes.get(entry.transaction_id), *general_notes))
+
+
 def _entry(
     row: Section, preview_row: PreviewRow, res: Res, notes: list[str], calendar: TermCalendar | None
 ) -> SectionResult:
@@ -94,6 +115,8 @@ def _notes(preview_row: PreviewRow, calendar: TermCalendar | None) -> Iterator[s
     yield from (str(Diagnostic("gone", (label,))) for label in preview_row.gone)
     if preview_row.has_other_features:
         yield str(Diagnostic("other_features"))
+    if preview_row.has_other_times and preview_row.is_known:
+        yield str(Diagnostic("rounded_dates"))
     if preview_row.too_small:
         yield change_in_words(preview_row, calendar, texts_of("en"))
 

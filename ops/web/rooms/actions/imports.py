@@ -22,6 +22,7 @@ from ops.log.reader import furthest, logs_here, place_of, read_committed
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.rooms.services.bulk_submit import BulkSubmission, preview_import
 from ops.rooms.services.import_limits import ExceededLimit, exceeded_limit
+from ops.rooms.services.new_requests import default_start
 from ops.terminal.exit_codes import CommandExit
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.actions.commands import operator_of
@@ -53,6 +54,7 @@ class PlanningProgress(NamedTuple):
 class ImportJob:
     """An uploaded file of requests and the progress of its import.
 
+    - `whole_term`: whether it also applies to the days of a running term that are over
     - `preview`: the latest finished preview; None if no local log is readable
     - `version`: the number of previews started, with which a form names the preview that the user saw
     - `planning`: set while a preview is being computed
@@ -66,6 +68,7 @@ class ImportJob:
     term: str
     parsed_file: RequestImport
     options: ImportOptions = field(default_factory=lambda: ImportOptions(again=True, replaces=None))
+    whole_term: bool = False
     preview: ListPreview | None = None
     version: int = 0
     planning: PlanningProgress | None = None
@@ -110,6 +113,7 @@ class ImportJob:
         """
         earlier_preview = None if self.submission is None else self.preview
         self.version += 1
+        self.options = self.options._replace(since=default_start(whole_term=self.whole_term))
         self.planning, self.submission, self.error = PlanningProgress(), None, None
         self._previewed.clear()
         await run_in_threadpool(_preview_slots.acquire)

@@ -11,7 +11,7 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.rooms.wire.schema import Res
-from ops.rooms.services.amendments import amendment_command, move_to_date
+from ops.rooms.services.amendments import amendment_command, move_to_dates
 from ops.rooms.services.term_dates import calendar_of
 from ops.text.dates import requested_in_words
 from ops.text.meeting_times import hours_in_words
@@ -78,14 +78,14 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
             return render_form(request, lifecycle, typed, cuando=times.problem)
         current = current_booking(follower.chronicle, lifecycle.faculty_id, lifecycle.transaction_id)
         is_rescheduled = times.text not in ("", _editable_times(requirements, calendar_for(lifecycle), say)) and (
-            times.hours != requirements.hours or times.weeks not in (0, requirements.weeks)
+            times.times != requirements.times if times.dates else times.hours != requirements.hours
         )
         if current is None or not (enrollment or is_rescheduled):
             return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
         booking, scope = current[1], form_scope(typed)
         amendment = Amendment(lifecycle.faculty_id, lifecycle.transaction_id, int(enrollment) if enrollment else None)
         if is_rescheduled and times.weeks:
-            amendment = move_to_date(booking, amendment, times.hours, times.weeks, scope)
+            amendment = move_to_dates(booking, amendment, times.dates, scope)
         elif is_rescheduled:
             amendment = amendment._replace(hours=times.hours)
         reason = say("preview.reasons.times" if is_rescheduled else "preview.reasons.enrollment")

@@ -44,6 +44,7 @@ from ops.text.dates import requested_in_words
 from ops.text.import_plans import (
     cause_in_words,
     could_moves_help,
+    first_day_in_words,
     full_slots_in_words,
     gain_of_ignoring_order,
     import_notes,
@@ -52,7 +53,7 @@ from ops.text.import_plans import (
     quality_in_words,
     section_name,
 )
-from ops.text.meeting_times import hours_in_words, unbroken
+from ops.text.meeting_times import unbroken
 from ops.text.requests import asked_in_words
 from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
@@ -225,6 +226,7 @@ def plan_summary(preview: ListPreview, say: Translations) -> Mapping[str, object
     return {
         "outcome": outcome_in_words(preview, say),
         "quality": " ".join(quality_in_words(preview, say)),
+        "first_day": first_day_in_words(preview, say),
         "gain": gain_of_ignoring_order(preview),
         "could_move": could_moves_help(preview),
         "changes": changes_in_words(preview, say),
@@ -233,7 +235,7 @@ def plan_summary(preview: ListPreview, say: Translations) -> Mapping[str, object
         "moves": [
             (
                 section_name(program, requirements),
-                unbroken(hours_in_words(requirements.times, say)),
+                unbroken(requested_in_words(requirements.times, preview.calendar, say)),
                 change.room,
                 change.to,
             )
@@ -338,7 +340,7 @@ class _ImportPages:
     async def form(self, request: Request, status: int = 200, **values: object) -> Response:
         values = {
             "error": None, "columns": None, "sheets": (), "first_day": None, "term": self._map_builder.usual,
-            "faculty_id": None, "apart": False,
+            "faculty_id": None, "apart": False, "whole_term": False,
         } | values  # fmt: skip
         faculties = own_faculties(self._config, person_of(request))
         return page(
@@ -366,8 +368,10 @@ class _ImportPages:
             return await self.chooser.after_error(request, file, error) or await self.form(
                 request, 400, error=f"{file.name}: {refused(error, say)}", columns=file.columns,
                 sheets=file.sheets, first_day=first_day, term=term, faculty_id=faculty_id, apart=apart,
+                whole_term="todo" in fields,
             )  # fmt: skip
         job = ImportJob(file.name, term, parsed_file, review=self.chooser.review(file, parsed_file))
+        job.whole_term = "todo" in fields
         job.file = ImportFile(file.data, ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart))
         if parsed_file.unknown_faculties:
             job.unknown = await run_in_threadpool(UnknownFaculties, self._config, self._directory, parsed_file, read)
@@ -396,6 +400,7 @@ class _ImportPages:
         parsed_file, unknown_faculties = await run_in_threadpool(job.unknown.read_again)
         review = job.review and job.review._replace(notes=parsed_file.notes)
         new_job = ImportJob(job.name, job.term, parsed_file, review=review, unknown=unknown_faculties, file=job.file)
+        new_job.whole_term = job.whole_term
         return await self._start_preview(request, new_job)
 
     async def preview(self, request: Request) -> Response:
@@ -462,7 +467,7 @@ class _ImportPages:
         job.options = job.options._replace(replaces=bool(job.options.replaces))
         sessions: UserSessions = request.state.people
         sessions.note(person, "sent a list of requests", term=job.term, requests=len(job.requests))
-        target = ImportTarget(self._config, ClusterOptions(self._directory), job.term)
+        target = ImportTarget(self._config, ClusterOptions(self._directory), job.term, job.options.since)
         if job.submission is None:
             job.submission = BulkSubmission(job.requests, target, job.preview, operator=operator_of(person))
         job.error = None

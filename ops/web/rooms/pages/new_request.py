@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from functools import partial
+from hashlib import sha256
 from typing import Any, Final
 from urllib.parse import urlencode
 from uuid import uuid4
@@ -18,6 +19,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.imports.cells import labels_in
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
+from ops.rooms.services.new_requests import with_days
 from ops.rooms.services.server_requests import hold_request, known_program_id
 from ops.rooms.services.submit import lacks_hours
 from ops.text.dates import requested_in_words
@@ -36,8 +38,10 @@ from ops.web.sessions import person_of
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import ROOMS_PER_REQUEST_MAX
-from projections.rooms.domain.meeting_times import Weeks, hour_texts, in_weeks, week_texts, weeks_of
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.meeting_times import Hours, Weeks, hour_texts, week_texts, weeks_in, weeks_of
+from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
 
 PATH: Final = "/pedir"
 WAITING: Final = f"{PATH}/espera"
@@ -47,13 +51,13 @@ FIT: Final = ("puestos", "necesita", "prefiere")
 
 FIELDS: Final = (
     "programa", "facultad", "salones", "laboratorios", "cuando", "semanas", "grupo", *FIT, "menos", "periodo", "id",
-    "entendido", "tambien",
+    "entendido", "tambien", "desde", "hasta",
 )  # fmt: skip
-"""`entendido` holds the parsed meeting times that were shown to the user for confirmation, and `tambien` the
-names of cross-listed sections, separated by tabs, when a denied request is repeated."""
+"""`entendido` holds the parsed meeting times that were shown to the user for confirmation. When a denied request is
+repeated, `tambien` has the names of its cross-listed sections, separated by tabs, and `desde` and `hasta` its days."""
 
-VALUE_CHARS_MAX: Final = 500
-"""The maximum length of a form value; longer input is truncated."""
+VALUE_CHARS_MAX: Final = 3_000
+"""The maximum length of a form value, enough for the longest list of dates; longer input is truncated."""
 
 
 def routes(
@@ -65,8 +69,15 @@ def routes(
         return values["periodo"] if values["periodo"] in map_builder.terms() else map_builder.usual
 
     def when_in(values: Mapping[str, str], say: Translations) -> TimeInput:
-        when = times_typed(values["cuando"], map_builder.calendar(term_in(values)), say)
-        return when._replace(problem=say("single_date.with_weeks")) if when.weeks and values["semanas"] else when
+        calendar = map_builder.calendar(term_in(values))
+        when = times_typed(values["cuando"], calendar, say)
+        if when.dates and values["semanas"]:
+            return when._replace(problem=say("single_date.with_weeks"))
+        try:
+            _booked_times(values, when, calendar)
+        except InvalidDates as error:
+            return when._replace(problem=in_words(str(error), say))
+        return when
 
     async def form(request: Request) -> Response:
         """Show the form. The URL carries the transaction id, so submitting twice creates only one request."""
@@ -84,11 +95,8 @@ def routes(
             if person and person.may_be(principals.program(faculty.id))
         }
         say, when = texts_in(request), when_in(values, texts_in(request))
-        weeks = when.weeks or _weeks(values) or 0
-        refusals, room_map = (
-            say.table("ask.refused"),
-            map_builder.plan(term, hours=when.hours and in_weeks(when.hours, weeks)),
-        )
+        times = when.times if when.problem else _booked_times(values, when, map_builder.calendar(term))
+        refusals, room_map = say.table("ask.refused"), map_builder.plan(term, hours=times)
         errors = _errors(values) if "revisar" in params else dict.fromkeys(FIELDS)
         return page(
             request,
@@ -102,7 +110,7 @@ def routes(
             summary=summary(room_map, say),
             when=when,
             understood=_understood(when),
-            weeks=weeks,
+            is_limited=bool(weeks_in(times)),
             told=requested_in_words(room_map.hours, room_map.calendar, say),
             has_dates=room_map.calendar is not None,
             closures=closures_in_words(room_map.closures(), say),
@@ -123,7 +131,7 @@ def routes(
         if person is None or not person.may_be(principal):
             raise HTTPException(403)
         faculty_id = int(values["facultad"])
-        program_request = _request(values, when, values["periodo"] or None)
+        program_request = _request(values, when, values["periodo"] or None, map_builder.calendar(term_in(values)))
         sessions: UserSessions = request.state.people
         note = partial(sessions.note, person, "asked for rooms", faculty=faculty_id, transaction=values["id"])
         res = await command_sender.ask(faculty_id, program_request, note)
@@ -149,10 +157,8 @@ def routes(
         when = when_in(values, texts_in(request))
         if any(_errors(values).values()) or when.problem or _understood(when) != values["entendido"]:
             return _redirect(PATH, values | {"revisar": "1"})
-        faculty_id, program_request = (
-            int(values["facultad"]),
-            _request(values, when, values["periodo"] or map_builder.usual),
-        )
+        faculty_id, term = int(values["facultad"]), values["periodo"] or map_builder.usual
+        program_request = _request(values, when, term, map_builder.calendar(term_in(values)))
         program_id = known_program_id(follower.chronicle, faculty_id, program_request.program)
         if person is None or not person.may_be(principals.faculty(faculty_id)):
             raise HTTPException(403)
@@ -210,6 +216,8 @@ def _errors(values: Mapping[str, str]) -> Mapping[str, str | None]:
 
 def _understood(when: TimeInput) -> str:
     """Format meeting times for the form field that records how the typed times were understood (`entendido`)."""
+    if when.schedule:
+        return sha256(repr(when.dates).encode()).hexdigest()  # a long list would not fit in a URL twice
     return ", ".join((*hour_texts(when.hours), *week_texts(when.weeks)))
 
 
@@ -222,21 +230,33 @@ def _weeks(values: Mapping[str, str]) -> Weeks | None:
         return None
 
 
-def _request(values: Mapping[str, str], when: TimeInput, term: str | None) -> ProgramRequest:
+def _request(
+    values: Mapping[str, str], when: TimeInput, term: str | None, calendar: TermCalendar | None
+) -> ProgramRequest:
+    requirements = _requested_times(values, when, calendar)._replace(
+        seats=int(values["puestos"] or 0),
+        needs=tuple(labels_in(values["necesita"])),
+        wishes=tuple(labels_in(values["prefiere"])),
+        group=composed(values["grupo"]),
+        also=_further_names(values),
+    )
     return ProgramRequest(
         composed(values["programa"]), int(values["salones"] or 0), int(values["laboratorios"] or 0), term,
-        values["id"], bool(values["menos"]), _requirements(values, when),
+        transaction_id=values["id"], partial=bool(values["menos"]), fit=requirements,
     )  # fmt: skip
 
 
-def _requirements(values: Mapping[str, str], when: TimeInput) -> Requirements | None:
-    """Build the room requirements from the request form, or return None if there are none."""
-    seats, (needs, wishes) = int(values["puestos"] or 0), (tuple(labels_in(values[name])) for name in FIT[1:])
-    weeks = (when.weeks or _weeks(values) or 0) if when.hours else 0
-    requirements = Requirements(
-        seats, needs, wishes, when.hours, composed(values["grupo"]), weeks, _further_names(values)
-    )
-    return None if requirements == ANY else requirements
+def _requested_times(values: Mapping[str, str], when: TimeInput, calendar: TermCalendar | None) -> Requirements:
+    """Return the requirements for the form's times and days. Raises InvalidDates."""
+    if when.dates or not when.hours:
+        return with_days(Requirements(dates=when.dates), calendar)
+    first, last = (parse_date(values[name]) if values[name] else None for name in ("desde", "hasta"))
+    return with_days(Requirements(hours=when.hours, weeks=_weeks(values) or 0), calendar, first, last)
+
+
+def _booked_times(values: Mapping[str, str], when: TimeInput, calendar: TermCalendar | None) -> Hours:
+    """Return the meetings that the primary would book. Raises InvalidDates."""
+    return resolve_dates(_requested_times(values, when, calendar), calendar).times
 
 
 def _further_names(values: Mapping[str, str]) -> tuple[str, ...]:

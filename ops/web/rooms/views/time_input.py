@@ -4,29 +4,34 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from nodes.imports.single_date import UnbookableDate, names_date, parse_single_date
+from nodes.imports.single_date import UnbookableDate, names_date, parse_dates
 from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 from ops.text.translations import Translations
 from ops.web.rooms.views.localization import told
-from projections.rooms.domain.meeting_times import Hours, Weeks, in_weeks
+from projections.rooms.domain.meeting_times import Hours, Span, Weeks
+from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.requirements import DatedSpan, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 
 
 class TimeInput(NamedTuple):
     """The parsed content of a time field.
 
-    `hours` is empty for empty or invalid input; `problem` describes the latter. `weeks` is set only for a date.
+    `hours` is empty for empty or invalid input; `problem` describes the latter. `dates` lists the meetings
+    that were given by date. `hours` and `weeks` then only summarize them, and `schedule` has their exact weeks.
     """
 
     text: str
     hours: Hours = ()
     problem: str | None = None
     weeks: Weeks = 0
+    dates: tuple[DatedSpan, ...] = ()
+    schedule: tuple[Span, ...] = ()
 
     @property
     def times(self) -> Hours:
         """The input in the format of `Requirements.times`."""
-        return in_weeks(self.hours, self.weeks)
+        return Requirements(hours=self.hours, weeks=self.weeks, schedule=self.schedule).times
 
 
 def hours_typed(text: str, say: Translations) -> TimeInput:
@@ -41,17 +46,20 @@ def hours_typed(text: str, say: Translations) -> TimeInput:
 
 
 def times_typed(text: str, calendar: TermCalendar | None, say: Translations) -> TimeInput:
-    """Like `hours_typed`, but also accept one date of the term, such as `Oct 14 10-12`."""
+    """Like `hours_typed`, but also accept dates of the term, such as `Oct 14 10-12` or `Jan 12-14 9-17`."""
     text = text.strip()
     if not names_date(text):
         return hours_typed(text, say)
+    if calendar is None:
+        return TimeInput(text, problem=say("single_date.undated_term"))
     try:
-        _, hours, weeks = parse_single_date(text, calendar)
+        dates = parse_dates(text, calendar)
     except TimeParseError as error:
         return _unclear(text, error, say)
     except UnbookableDate as error:
         return TimeInput(text, problem=say(f"single_date.{error.code}", **error.values))
-    return TimeInput(text, hours, weeks=weeks)
+    resolved = resolve_dates(Requirements(dates=dates), calendar)
+    return TimeInput(text, resolved.hours, weeks=resolved.weeks, dates=dates, schedule=resolved.schedule)
 
 
 def _unclear(text: str, error: TimeParseError, say: Translations) -> TimeInput:

@@ -6,7 +6,7 @@ from datetime import date
 
 import pytest
 
-from ops.rooms.services.amendments import amendment_command, move_to_date, release_command, series_bounds_command
+from ops.rooms.services.amendments import amendment_command, move_to_dates, release_command, series_bounds_command
 from ops.rooms.services.correction_effects import applied_effects, as_previewed
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.corrections import CorrectionBuilder
@@ -111,8 +111,8 @@ def test_cancelling_the_only_meeting_releases_the_booking(campus):
 
 
 def test_moved_meeting_is_listed_as_removed_and_added(campus):
-    scope, hours = on(october(14)), hours_of(["FR 10:00-12:00"])
-    amendment = move_to_date(booking(campus), Amendment(*ALGEBRA), hours, weeks_of(["7"]), scope)
+    scope = on(october(14))
+    amendment = move_to_dates(booking(campus), Amendment(*ALGEBRA), (("2026-10-16", 600, 720),), scope)
     command = amendment_command(campus.command(), booking(campus), amendment, scope)
     [record] = effect_records(tried(campus, command).effects)
     assert [(group.room, group.meetings) for group in (*record.removed, *record.added)] == [

@@ -30,7 +30,7 @@ from projections.rooms.domain.meeting_times import hours_in_short, hours_of
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
-from projections.rooms.planning.preview import ImportOptions, ImportPreview
+from projections.rooms.planning.preview import ImportOptions, ImportPreview, as_sent
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.undo import inverse_of
 from tests.unit.rooms.driver import replays
@@ -64,23 +64,30 @@ class Registrar:
         """Follow a preview's steps, checking that no section is ever without a room that it had."""
         preview, names_before = self.preview(rows, header, **options), self.names()
         for batch in preview.amendments:
-            correction = CorrectPlacements(str(uuid4()), TERM, OPERATOR, "list", amendments=tuple(batch))
+            correction = CorrectPlacements(
+                str(uuid4()), TERM, OPERATOR, "list", amendments=tuple(batch), since=preview.since
+            )
             assert isinstance(self.driver.do(correction), TermChangeResult)
         for index, released in preview.replacements:
-            self.request(preview.rows[index])
+            self.request(preview.rows[index], preview.since)
             for old_request in released if releases else ():
-                self.driver.do(Release(old_request.transaction_id, 1, OPERATOR, "list"))
+                self.driver.do(Release(old_request.transaction_id, 1, OPERATOR, "list", preview.since))
                 assert names_before <= self.names()
+        if changes := tuple(move.change for move in preview.moves):
+            correction = CorrectPlacements(str(uuid4()), TERM, OPERATOR, "list", changes=changes, since=preview.since)
+            assert isinstance(self.driver.do(correction), TermChangeResult)
         for index in (*preview.first, *preview.planned, *preview.last):
-            assert self.request(preview.rows[index]) == preview.rows[index].result
+            assert self.request(preview.rows[index], preview.since) == preview.rows[index].result
         assert names_before <= self.names()
         return preview
 
-    def request(self, row):
+    def request(self, row, since=""):
         request = row.request
         number = self.programs.setdefault(request.program, len(self.programs) + 1)
         program = {"program": request.program, "program_id": number}
-        answer = self.driver.reserve(request.transaction_id, 1, 0, fit=request.fit, planned=row.planned, **program)
+        answer = self.driver.reserve(
+            request.transaction_id, 1, 0, fit=as_sent(request.fit, since), planned=row.planned, **program
+        )
         return self.driver.accept(request.transaction_id) if isinstance(answer, Proposal) else answer
 
     def sections(self):

@@ -1,0 +1,67 @@
+"""Give an imported section the exact dates of its rows.
+
+Rows are merged, and transaction ids derived, by whole weeks, because earlier releases did so and ids must not change.
+The dates are added afterwards.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import date
+from typing import NamedTuple
+
+from projections.rooms.domain.limits import DATES_MAX
+from projections.rooms.domain.meeting_times import Hours, Weeks, in_weeks, spans_of
+from projections.rooms.domain.periods import Times, union
+from projections.rooms.domain.requested_dates import has_several_meetings, listed_dates
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import TermCalendar, occupied
+
+
+class RowSchedule(NamedTuple):
+    """The meetings of one row. `first` and `last` are None if it has no dates, or if its weeks go beyond them."""
+
+    hours: Hours
+    weeks: Weeks
+    first: date | None = None
+    last: date | None = None
+
+    @property
+    def is_single_date(self) -> bool:
+        return self.first is not None and self.first == self.last
+
+
+def with_exact_dates(
+    requirements: Requirements, rows: Sequence[RowSchedule], calendar: TermCalendar | None
+) -> tuple[Requirements, bool]:
+    """Return a section's requirements with its dates, and whether they book no more than its rows ask for."""
+    is_series = not all(row.is_single_date for row in rows)
+    requirements = requirements._replace(skips_breaks=is_series and has_several_meetings(requirements))
+    days = [day for row in rows for day in (row.first, row.last) if day]
+    if calendar is None or len(days) < 2 * len(rows):
+        return requirements, True
+    rounded = Times.of(in_weeks(requirements.hours, requirements.weeks))
+    wanted = union(Times.of(in_weeks(row.hours, row.weeks)) & calendar.days(row.first, row.last) for row in rows)
+    skips_breaks = is_series and bool(occupied(calendar, wanted, class_days_only=True))
+    wanted = occupied(calendar, wanted, skips_breaks)
+    rounded = occupied(calendar, rounded, skips_breaks)
+    if is_series:
+        first, last = max(min(days), calendar.first), min(max(days), calendar.last)
+        # A course for the whole term states only the days that matter, so that it can begin today and follow the term.
+        if requirements.weeks or rounded - calendar.days(first):
+            requirements = requirements._replace(first=str(first))
+        if requirements.weeks or rounded - calendar.days(None, last):
+            requirements = requirements._replace(last=str(last))
+        rounded &= calendar.days(first, last)
+    # If no weekday matches its date, the row has a warning, and its weekday counts.
+    if rounded == wanted or not all(_has_meeting(row, calendar) for row in rows if row.is_single_date):
+        return requirements, True
+    spans = [span for meeting in spans_of(requirements.hours) for span in (Times((meeting,)) & wanted).spans]
+    dates = listed_dates(calendar, spans, False)
+    if len(dates) > DATES_MAX or (is_series and requirements.term_start):  # a list would not skip later breaks
+        return requirements, False
+    return requirements._replace(first="", last="", skips_breaks=False, dates=dates), True
+
+
+def _has_meeting(row: RowSchedule, calendar: TermCalendar) -> bool:
+    return Times.of(row.hours).overlaps(calendar.days(row.first, row.last))

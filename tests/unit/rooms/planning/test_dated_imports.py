@@ -1,0 +1,181 @@
+"""Imports with dates, and imports into a running term. The term runs from August 31, with exams from December 14."""
+
+from __future__ import annotations
+
+from datetime import date
+from uuid import uuid4
+
+import pytest
+
+from nodes.imports.requests import TermDetails, read_requests
+from ops.text.import_plans import import_notes
+from projections.rooms.commands import Amendment, CorrectPlacements, OpenTerm, SetTermDates, TermChangeResult
+from projections.rooms.domain.meeting_times import hours_of, weeks_in, weeks_of
+from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
+from projections.rooms.domain.term_calendar import TermCalendar, requested_times
+from tests.unit.rooms.planning.campus import ROOMS, TERM
+from tests.unit.rooms.planning.test_changed_rows import FACULTIES, OPERATOR, Registrar
+
+DATED = "Course,Section,Students,Hours,Start date,End date\n"
+TODAY = "2026-10-21"  # a Wednesday
+
+
+@pytest.fixture
+def registrar():
+    return Registrar(has_dates=True)
+
+
+def meetings(registrar, program):
+    """Return the date and room of each meeting of a course."""
+    return sorted(
+        (f"{meeting.day:%m-%d}", room)
+        for section in registrar.sections() if section.program == program
+        for room, when in section.placements for meeting in when.occurrences()
+    )  # fmt: skip
+
+
+def days(registrar, program):
+    return [day for day, _ in meetings(registrar, program)]
+
+
+def send_rounded(registrar, rows):
+    """Send rows as releases without dates did."""
+    for row in registrar.preview(rows, DATED).rows:
+        registrar.request(row._replace(wish=row.wish._replace(fit=Requirements(*row.wish.fit[:7]))))
+
+
+def test_courses_that_end_and_begin_in_the_same_week_share_a_room(registrar):
+    registrar.send("Art,A,60,Mo We 8-10,2026-09-02,2026-09-14\nMath,A,60,Mo We 8-10,2026-09-16,2026-09-21", DATED)
+    assert days(registrar, "Art") == ["09-02", "09-07", "09-09", "09-14"]
+    assert days(registrar, "Math") == ["09-16", "09-21"]
+
+
+def test_part_term_course_skips_a_break_but_an_exam_does_not(registrar):
+    registrar.send("Art,A,60,Mo 8-10,2026-11-30,2027-01-08\nExam,A,60,Mo 8-10,2026-12-14,2026-12-14", DATED)
+    assert (days(registrar, "Art"), days(registrar, "Exam")) == (["11-30", "12-07"], ["12-14"])
+
+
+def test_rows_of_one_section_keep_their_different_last_days(registrar):
+    rows = "Art,A,60,Mo 8-10,2026-09-07,2026-09-28\nArt,A,60,We 8-10,2026-09-07,2026-09-23"
+    registrar.send(rows, DATED)
+    assert days(registrar, "Art") == ["09-07", "09-09", "09-14", "09-16", "09-21", "09-23", "09-28"]
+    assert not registrar.preview(rows, DATED, since="2026-09-15").changed
+
+
+def test_transaction_ids_are_those_of_earlier_releases():
+    rows = "Art,A,60,Mo We 8-10,2026-09-02,2026-09-14\nMath,A,60,Mo We 8-10,2026-09-02,2026-12-18"
+    details = TermDetails(TermCalendar(date(2026, 8, 31), date(2026, 12, 18)))
+    requests = read_requests((DATED + rows).encode(), TERM, FACULTIES, faculty_id=1, details=details).requests
+    assert [request.fit.first for request in requests] == ["2026-09-02"] * 2
+    released_ids = ["fff1d6dd-b1b1-5eef-ab31-0b2153b67ca7", "8bc03af6-da7b-51df-901c-3e90dd92b17d"]
+    assert [request.transaction_id for request in requests] == released_ids
+
+
+def test_first_day_of_a_term_without_dates_is_recorded():
+    imported = Registrar().read("Course,Date,Start,End\nExam,2026-10-14,9:00,11:00", first_day=date(2026, 8, 31))
+    assert imported.requests[0].fit.term_start == "2026-08-31"
+
+
+@pytest.mark.parametrize("options", [{"replaces": None}, {"replaces": False}, {"by_faculty": True}])
+def test_list_that_was_rounded_to_weeks_only_gets_a_note_when_sent_again(registrar, options):
+    rows = "Art,A,60,Mo We 8-10,2026-12-02,2026-12-18"
+    send_rounded(registrar, rows)
+    events = registrar.driver.batches[-1].last_seq
+    preview = registrar.send(rows, DATED, **options)
+    assert (preview.changed, registrar.driver.batches[-1].last_seq) == ([], events)
+    assert [note.code for note in import_notes(registrar.read(DATED + rows), preview.rows)] == ["rounded_dates"]
+
+
+def test_replace_corrects_a_course_that_was_rounded_to_weeks(registrar):
+    rows = "Art,A,60,Mo We 8-10,2026-12-02,2026-12-18"
+    send_rounded(registrar, rows)
+    assert days(registrar, "Art") == ["11-30", "12-02", "12-07", "12-09", "12-14", "12-16"]
+    registrar.send(rows, DATED)
+    assert (days(registrar, "Art"), registrar.count("Reserved")) == (["12-02", "12-07", "12-09"], 1)
+    assert not registrar.preview(rows, DATED).changed
+
+
+def test_last_day_that_changes_within_its_week_amends_the_request(registrar):
+    registrar.send("Art,A,60,Mo We 8-10,2026-09-07,2026-09-16", DATED)
+    assert registrar.preview("Art,A,60,Mo We 8-10,2026-09-07,2026-09-14", DATED, replaces=None).changed
+    registrar.send("Art,A,60,Mo We 8-10,2026-09-07,2026-09-14", DATED)
+    assert days(registrar, "Art") == ["09-07", "09-09", "09-14"]
+
+
+@pytest.mark.parametrize(("since", "first_day"), [(TODAY, "10-21"), (WHOLE_TERM, "08-31"), ("2026-08-01", "08-31")])
+def test_new_row_begins_today_only_in_a_running_term(registrar, since, first_day):
+    registrar.send("Art,A,60,Mo We 8-10,2026-08-31,2026-12-18", DATED, since=since)
+    assert days(registrar, "Art")[0] == first_day
+
+
+def test_plan_uses_a_room_that_only_a_past_event_took(registrar):
+    registrar.send("Talk,A,60,Mo 8-10,2026-09-07,2026-09-07", DATED)
+    assert registrar.send("Art,A,60,Mo 8-10,", since=TODAY).planned_rooms.popitem()[1] == "large"
+
+
+def test_changed_row_leaves_past_meetings_alone(registrar):
+    registrar.send("Art,A,30,Mo 8-10,")
+    before = meetings(registrar, "Art")
+    registrar.send("Art,A,60,Tu 8-10,", since=TODAY)
+    assert meetings(registrar, "Art")[:9] == [*before[:8], ("10-27", "large")]
+    assert not registrar.preview("Art,A,60,Tu 8-10,", since="2026-11-04").changed
+
+
+def test_replacement_of_a_part_term_course_does_not_book_its_past_again(registrar):
+    header = "Course,Section,Students,Hours,Weeks,Needs\n"
+    registrar.send("Art,A,35,Mo 8-10,7-10,", header)
+    preview = registrar.send("Art,A,30,Mo 8-10,7-10,pc", header, since=TODAY, releases=False)
+    assert preview.rows[0].result.fit.first == TODAY
+    assert [day for day, room in meetings(registrar, "Art") if room == "computers"] == ["10-26", "11-02"]
+
+
+@pytest.mark.parametrize("row", ["Art,A,30,Mo 8-10,,", "Art,A,30,Mo 8-10,2026-09-07,2026-11-30"])
+@pytest.mark.parametrize("change", [{"cancels": True}, {"dates": (("2026-11-03", 600, 720),)}])
+def test_meeting_that_was_changed_by_hand_does_not_make_its_row_a_changed_row(registrar, row, change):
+    amendment = Amendment(1, registrar.send(row, DATED, since=TODAY).rows[0].wish.transaction_id, **change)
+    correction = CorrectPlacements("fix", TERM, OPERATOR, "why", amendments=(amendment,))
+    answer = registrar.driver.do(correction._replace(first="2026-11-02", last="2026-11-02"))
+    assert isinstance(answer, TermChangeResult)
+    [preview_row] = registrar.preview(row, DATED, since="2026-10-28").rows
+    assert preview_row.is_known and not preview_row.former and not preview_row.has_other_times
+
+
+def test_moves_apply_from_today_and_can_be_repeated(registrar):
+    registrar.send("Art,A,30,Mo 8-10,")
+    registrar.send("Code,A,30,Mo 8-10,pc", since=TODAY, move=True)
+    registrar.send("Big,A,60,Mo 10-12,\nTalk,A,35,Mo 9-11,", since="2026-11-04", move=True)
+    assert {room for day, room in meetings(registrar, "Art") if day < "10-21"} == {"computers"}
+    assert meetings(registrar, "Code")[0] == ("10-26", "computers")
+    assert meetings(registrar, "Art")[8:11] == [("10-26", "plain"), ("11-02", "plain"), ("11-09", "large")]
+
+
+def test_move_does_not_free_the_past_for_a_row_that_states_its_dates(registrar):
+    registrar.send("Art,A,30,Mo 8-10,")
+    header = "Course,Section,Students,Hours,Weeks,Needs\n"
+    preview = registrar.send("Code,A,30,Mo 8-10,1-10,pc", header, since=TODAY, move=True)
+    assert (preview.assigned, preview.moves) == (0, [])
+
+
+def test_plan_avoids_the_rooms_of_an_overlapping_term(registrar):
+    registrar.driver.do(OpenTerm(str(uuid4()), "short", ROOMS, OPERATOR))
+    registrar.driver.do(SetTermDates(str(uuid4()), "short", OPERATOR, "2026-11-01", "2027-01-29"))
+    requirements = Requirements(35, hours=hours_of(["MO 08:00-10:00"]))
+    registrar.driver.reserve("other", 1, 0, term="short", fit=requirements, program="Other", program_id=99)
+    registrar.driver.accept("other")
+    preview = registrar.send("Art,A,35,Mo 8-10,,\nMath,A,35,Mo 8-10,2026-09-07,2026-10-26", DATED)
+    assert [row.planned for row in preview.rows] == ["large", "plain"]
+
+
+def test_full_slot_and_other_times_have_the_exact_dates(registrar):
+    rows = "Art,A,60,Mo We 8-10,2026-09-02,2026-09-16\nMath,A,60,Mo We 8-10,2026-09-16,2026-09-28"
+    preview = registrar.preview(rows, DATED)
+    [slot] = preview.plan.full_slots
+    assert (slot.hours[:2], weeks_in(slot.hours)) == (hours_of(["WE 08:00-10:00"]), weeks_of(["3"]))
+    suggestions = preview.unassigned[1].other_times
+    assert suggestions
+    for times, _ in suggestions:
+        assert not requested_times(preview.calendar, times) - preview.calendar.days(
+            date(2026, 9, 16), date(2026, 9, 28)
+        )
+        assert not Times.of(times).overlaps(Times.of(preview.rows[0].wish.fit.times))
