@@ -35,6 +35,15 @@ class FinishedTransaction(NamedTuple):
         """Whether its result may still arrive and be mistaken for that of a new request with the same id."""
         return self.is_stored is None or (self.is_stored and self.unanswered > 0)
 
+    def may_be_retried_by(self, reserve: Reserve) -> bool:
+        """Return whether its stored result, if that arrives again, can only be the servers' answer to `reserve`.
+
+        They count some other requirements as a retry: amended ones, and dates that round to the same weeks.
+        """
+        if self.stored_result is None or self.is_stored is None or self.unanswered:
+            return False
+        return self.stored_result[0].differs_only_in_requirements(reserve)
+
 
 class FinishedTransactions:
     """Recently finished transactions by id: up to `UNSURE_MAX` with an unknown outcome and `ENDED_MAX` others."""

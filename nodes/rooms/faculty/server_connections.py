@@ -10,7 +10,7 @@ from abc import ABC, abstractmethod
 from typing import Final, Generic, NamedTuple, TypeVar
 
 from nodes.rooms import wire
-from nodes.transport.encoding import Encoding, join
+from nodes.transport.encoding import ARRAY_NODES_MAX, Encoding, join
 from projections.rooms.commands import Answer, Reserve
 
 CONNECTIONS_MAX: Final = 128
@@ -52,7 +52,8 @@ class PersistentConnections(ABC):
                 outbox.setdefault(server, {})[transaction_id] = message
         for server, messages in outbox.items():
             encoded = [wire.encode(message, Encoding.MSGPACK) for message in messages.values()]
-            for payload in join(encoded, Encoding.MSGPACK, lone_as_array=True):
+            # A server drops an array with too many values, and each value takes at least one byte.
+            for payload in join(encoded, Encoding.MSGPACK, lone_as_array=True, bytes_max=ARRAY_NODES_MAX):
                 if not self.send(server, payload):  # earlier payloads are resent too, which is idempotent
                     self.full.add(server)
                     break

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from es.codec import Batch
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import Committed, SendAnswers
 from es.replication.replica import Replica
@@ -36,12 +37,13 @@ class NoLoad:
 
 
 class SimulatedServers:
-    """A cluster in sync. `answers` and `committed` collect the effects of `a`, in order."""
+    """A cluster in sync. `answers` and `committed` collect the effects of `a`, and `batches` its whole log."""
 
     def __init__(self) -> None:
         self.cluster = FaultyCluster(1, lambda: (machine(),), NoLoad(), Timing(), CALM)
         self.answers: list[SendAnswers] = []
         self.committed: list[Committed] = []
+        self.batches: list[Batch] = []
         self.cluster.on_answers = self._on_answers
         self.cluster.on_committed = self._on_committed
         self.cluster.run_for(2_000_000)
@@ -53,6 +55,7 @@ class SimulatedServers:
     def _on_committed(self, node: SimulatedNode, effect: Committed) -> None:
         if node.name == "a":
             self.committed.append(effect)
+            self.batches += effect.batches
 
     @property
     def now(self) -> ClockReading:

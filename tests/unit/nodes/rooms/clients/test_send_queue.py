@@ -60,3 +60,8 @@ def test_the_lookahead_is_bounded():
     requests = [request(1, EARLY), *(request(2, EARLY) for _ in range(LOOKAHEAD)), request(3, TUESDAY)]
     assert rounds(requests)[0] == [0]
     assert rounds(requests[:1] + requests[2:])[0] == [0, LOOKAHEAD]
+
+
+def test_listed_dates_overlap_the_meetings_of_their_weekday():
+    monday_exam = request(2, fit=Requirements(dates=(("2027-03-15", 9 * 60, 10 * 60),)))
+    assert rounds([request(1, EARLY), monday_exam, request(3, TUESDAY), request(4, LATE)]) == [[0, 2, 3], [1]]

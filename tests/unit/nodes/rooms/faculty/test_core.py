@@ -34,7 +34,8 @@ from nodes.rooms.faculty.effects import (
 from nodes.rooms.faculty.program_registry import ProgramRegistry
 from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage, ProgramRequest, Receipt, Res
 from nodes.transport.encoding import Encoding
-from projections.rooms.commands import Answer, Proposal, Reserve
+from projections.rooms.commands import Answer, Days, Proposal, Reserve
+from projections.rooms.domain.requirements import Requirements
 
 MS = 1_000
 RETRY_MS, ANSWER_MS, SILENCE_MS = 1_000, 10_000, 400
@@ -786,3 +787,29 @@ def test_retry_without_checks_joins_the_same_request_with_checks() -> None:
     answered_routes = [effect.route for effect in faculty.receive(ACCEPTED) if isinstance(effect, AnswerProgram)]
     assert answered_routes == ["r1", "r2"]
     assert any(isinstance(effect, SubmitToServer) for effect in faculty.ask(REQUEST, "r3"))
+
+
+def test_result_repeats_the_days_of_the_proposal(faculty: Faculty) -> None:
+    faculty.ask(REQUEST._replace(fit=Requirements(since="2027-03-10")))
+    faculty.receive(FULL_PROPOSAL._replace(days=Days("2027-03-10")))
+    [answer] = only(faculty.receive(ACCEPTED), AnswerProgram)
+    assert answer.res == ACCEPTED._replace(days=Days("2027-03-10"))
+
+
+def test_a10_retry_with_the_summary_of_its_dates_joins_the_request(faculty: Faculty) -> None:
+    requirements = Requirements(dates=(("2027-03-15", 480, 600),))
+    faculty.ask(REQUEST._replace(fit=requirements))
+    faculty.ask(REQUEST._replace(fit=requirements._replace(hours=(96, 120), weeks=8, since="2027-03-11")), "r2")
+    faculty.ask(REQUEST._replace(fit=Requirements(hours=(96, 120), weeks=8)), "r3")
+    assert answers(faculty.receive(ACCEPTED)) == [
+        ("r1", "ACCEPTED", None), ("r2", "ACCEPTED", None), ("r3", "INVALID", "CONFLICT"),
+    ]  # fmt: skip
+
+
+def test_a10_servers_decide_whether_other_requirements_are_a_retry(faculty: Faculty) -> None:
+    """An older client sends a list row with weeks, and a newer one sends the same row with its dates too."""
+    requirements = Requirements(hours=(96, 120), weeks=0b1100)
+    faculty.ask(REQUEST._replace(fit=requirements))
+    faculty.receive(ACCEPTED)
+    faculty.ask(REQUEST._replace(fit=requirements._replace(first="2027-03-08")), "r2")
+    assert answers(faculty.receive(ACCEPTED)) == [("r2", "ACCEPTED", None)]

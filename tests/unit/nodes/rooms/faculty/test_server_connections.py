@@ -5,6 +5,7 @@ from __future__ import annotations
 from nodes.rooms import wire
 from nodes.rooms.faculty.server_connections import PerRequestConnections, PersistentConnections
 from projections.rooms.commands import Answer, Reserve
+from projections.rooms.domain.requirements import Requirements
 
 
 def reserve(transaction_id: str) -> Reserve:
@@ -104,3 +105,12 @@ def test_full_connection_is_closed_and_the_retry_opens_a_new_one() -> None:
     uplink.submit("t1", "a", Answer("t1", 1, True))  # the core's retry
     uplink.flush()
     assert uplink.sent[1:] == [(2, "a", ["t1"])]
+
+
+def test_requests_with_many_values_are_spread_over_arrays_that_a_server_accepts() -> None:
+    requirements = Requirements(dates=tuple(("2027-03-15", start, start + 5) for start in range(0, 500, 5)))
+    uplink, transaction_ids = FakePersistentConnections(), [f"t{number}" for number in range(300)]
+    for transaction_id in transaction_ids:
+        uplink.submit(transaction_id, "a", reserve(transaction_id)._replace(fit=requirements))
+    uplink.flush()
+    assert [transaction_id for _, sent_ids in uplink.sent for transaction_id in sent_ids] == transaction_ids
