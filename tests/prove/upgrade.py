@@ -3,6 +3,7 @@
 One process after the other ends and starts again in this checkout's version. After each, a client of the earlier
 release asks for rooms. In the end both logs must be equal and contain every result that any client saw,
 and the servers' state digests must agree. If Prometheus is installed, it watches the upgrade, and no alert may fire.
+The latest release also starts a dated term, which uses the new features afterwards (tests.prove.upgraded_term).
 """
 
 from __future__ import annotations
@@ -34,9 +35,11 @@ from ops.lab.scratch_directory import free_base_port, scratch_directory
 from tests.observability.queries import ask
 from tests.process.running_cluster import metrics
 from tests.prove.command import command, replay, start
+from tests.prove.upgraded_term import UpgradedTerm
 
 NAME: Final = "prove.upgrade"
-RELEASES: Final = ("1183dad", "fcd682b", "ce06df7")
+RELEASES: Final = ("850ba79a", "1183dad", "fcd682b", "ce06df7")
+RELEASE_WITH_DATES: Final = RELEASES[0]
 REPOSITORY: Final = Path(__file__).parents[2]
 SOURCE: Final = ("es", "projections", "nodes", "ops")
 FACULTIES, PROGRAMS, CLIENTS = 2, 2, 2
@@ -82,6 +85,7 @@ def _upgrade(release: str, place: Path, seed: int) -> tuple[list[str], Mapping[s
         if is_watched:
             supervisor.start_beside("prometheus", ["prometheus", "--interval-s", "1", *where])
             supervisor.await_ready(lambda: None if is_ready(config) else "Prometheus does not answer", READY_WITHIN_S)
+        term = UpgradedTerm(config) if release == RELEASE_WITH_DATES else None
         load = SustainedLoad(config, programs=PROGRAMS, clients=CLIENTS, seed=seed)
         load.start()
         try:
@@ -93,8 +97,12 @@ def _upgrade(release: str, place: Path, seed: int) -> tuple[list[str], Mapping[s
                 _run({}, "status", "--wait", "--dir", directory)
                 _run(former, "request", "Historia", 1, 0, "--faculty", 1, "--dir", directory)
                 pauses[f"longest pause after {name}, ms"] = _pause_ms(load, began_us)
+                if term is not None:
+                    term.try_older_processes(upgraded)
                 if name.startswith("server-"):  # so that the first one sends digests to a server of the earlier release
                     supervisor.await_ready(partial(_lacks_digest, config, name), DIGEST_WITHIN_S)
+            if term is not None:
+                term.use_new_features()
             drain(config, [load])
             verdict = judge(config, [load], began_seq=0)
             supervisor.await_ready(partial(_lacks_comparison, config), DIGEST_WITHIN_S)
@@ -113,6 +121,10 @@ def _upgrade(release: str, place: Path, seed: int) -> tuple[list[str], Mapping[s
     wrongs += ["the servers' state digests differed"] if counts["mismatch"] else []
     figures = {"requests": verdict.requests, "results": verdict.results, "events": verdict.events}
     figures |= {"state comparisons": counts["comparisons"], "watched by Prometheus": is_watched}
+    if term is not None:
+        term.check_log()
+        wrongs += term.problems
+        figures |= {"refused by old processes": term.refusal_count, "reported as ignored": term.ignored_count}
     return wrongs, figures | pauses
 
 
