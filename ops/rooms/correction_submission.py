@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Final, NamedTuple, NoReturn
 
 import click
-import msgspec
 
 from es.replication.fold import Fold
 from nodes.rooms.catalog_file import rooms_of
@@ -19,7 +17,7 @@ from ops.log.most_recent_log import from_longest_log
 from ops.rooms.operator_requests import ReplyDetails, ReplyOptions, ask, check, keys_again
 from ops.rooms.services.correction_effects import BookingCommand, DryRun, applied_effects, dry_run
 from ops.rooms.services.corrections import conflicts
-from ops.rooms.services.effect_records import effect_records
+from ops.rooms.services.effect_records import effect_fields
 from ops.rooms.services.server_requests import request_of
 from ops.rooms.services.term_dates import calendar_of
 from ops.terminal.exit_codes import OK, REFUSED, CommandExit
@@ -137,7 +135,7 @@ def effect_details(effects: Sequence[BookingEffect] | None, output: str) -> Repl
         echo("note: this machine has no up-to-date log, so the affected meetings cannot be listed", err=True)
         return ReplyDetails({"sections": []}, ())
     if output == JSON:
-        return ReplyDetails({"sections": json.loads(msgspec.json.encode(effect_records(effects)))}, ())
+        return ReplyDetails({"sections": effect_fields(effects)}, ())
     lines = (f"section      {effect.name}: {text}" for effect in effects for text in effects_in_words(effect, ENGLISH))
     return ReplyDetails({}, list(map(printable, lines)))
 

@@ -98,12 +98,13 @@ def test_a_room_is_shared_by_the_hour(running: RunningCluster, term: str, tmp_pa
     undo_result = aulario("room", "undo", "--reason", "canceled", "--dir", running.directory)
     assert "Física 02: A1 instead of A2, Mon 8:00–10:00" in undo_result.stdout
     amend_result = aulario("request", "--change", answers[1]["transaction_id"], "--seats", 48, *options)
-    assert "Medicina (Tue Thu 8:00–10:00, 48 students): B2 instead of A2" in amend_result.stdout
+    assert "Medicina: enrollment changed from 30 to 48\nsection      Medicina: B2 instead of A2" in amend_result.stdout
     free_rooms = aulario("room", "list", "--free", "--when", "Mo 9-10", *options, "-o", "json").stdout.splitlines()
     assert [json.loads(row)["id"] for row in free_rooms] == ["A2", "B1", "B2"]
 
 
-def test_reopen_asks_to_move_sections_back_and_detects_a_concurrent_move(running, term, tmp_path):
+def test_reopen_asks_to_move_sections_back_and_detects_a_concurrent_move(running, term, tmp_path, monkeypatch):
+    monkeypatch.setenv("AULARIO_NOW", "2026-08-24")
     options, day_options = ("--dir", running.directory), ("--term", term, "--reason", "works", "--on")
     (tmp_path / "rooms.csv").write_text(ROOMS_CSV)
     (tmp_path / "sections.csv").write_text("Course,Hours\nArt,Mo 8-10\nLaw,Tu 8-10\n")

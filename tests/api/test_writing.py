@@ -142,7 +142,12 @@ def test_a_correction_is_applied_once_and_its_id_cannot_be_reused(writer):
         ("return", {"reopens": []}), ("amend", {"amendments": [section | {"seats": 55}]}),
     ):  # fmt: skip
         assert writer.correct(name, status=409, **corrections[name] | other)["code"] == "CONFLICT", other
-    assert writer.correct("nothing", reopens=["A-2"]) == {"receipt": None, "changes": []}
+    assert writer.correct("nothing", reopens=["A-2"]) == {
+        "receipt": None,
+        "changes": [],
+        "sections": [],
+        "warning": None,
+    }
     assert writer.last_seq() == last
 
 
@@ -166,7 +171,7 @@ def test_bad_input_names_its_field_and_changes_nothing(writer):
     ):  # fmt: skip
         assert writer.request("a", status=422, **fields)["field"] == field
     for field, fields in (
-        ("until", {"from": "2026-10-12"}), ("from", {"from": "2025-10-12", "until": "2026-10-12"}),
+        ("on", {"from": "2026-10-12", "on": "2026-10-12"}), ("from", {"from": "2025-10-12", "until": "2026-10-12"}),
         ("until", {"from": "2026-10-12", "until": "2027-10-12"}), ("during", {"during": "soon"}),
         ("during", {"during": []}), ("amendments[0]", {"amendments": [section]}), ("move", {"move": True}),
         ("changes", {"changes": [section | {"room": "A-1"}] * 1_501}),

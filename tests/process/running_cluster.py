@@ -56,8 +56,8 @@ def wait_for(fact: Callable[[], Fact | None], what: str, within_s: float = WITHI
 
 
 def environ(settings: Mapping[str, str] | None = None) -> dict[str, str]:
-    """The environment of a command that knows this checkout and no other configuration."""
-    clean = {key: value for key, value in os.environ.items() if not key.startswith("AULARIO_")}
+    """The environment of a command that knows this checkout and no other configuration, except the current date."""
+    clean = {key: value for key, value in os.environ.items() if key == "AULARIO_NOW" or not key.startswith("AULARIO_")}
     return {**clean, "NO_COLOR": "1", "TZ": "UTC", "PYTHONPATH": str(REPOSITORY), **(settings or {})}
 
 

@@ -16,6 +16,7 @@ def test_a_term_goes_as_the_page_tells(tmp_path: Path) -> None:
     page = (REPOSITORY / "docs/registrar.md").read_text(encoding="utf-8")
     reader = Reader(tmp_path / "home")
     reader.environ["AULARIO_TERM"] = "2026-2"
+    reader.environ["AULARIO_NOW"] = "2026-07-27"
     for example in (REPOSITORY / "docs/examples").glob("*.csv"):
         shutil.copy(example, reader.home)
     said = {}

@@ -20,6 +20,7 @@ def test_what_a_page_shows_is_what_a_reader_sees(page: str, tmp_path: Path) -> N
     shown = list(shown_in((REPOSITORY / page).read_text(encoding="utf-8")))
     reader = Reader(tmp_path / "home", in_terminal=True)
     reader.environ["AULARIO_TERM"] = "2026-2"  # the default follows the date
+    reader.environ["AULARIO_NOW"] = "2026-08-24"  # before the term, unless a page sets another day
     try:
         if not any(one.command.startswith((UP.command, "aulario init")) for one in shown):
             reader.type(UP)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
+import pytest
 from playwright.sync_api import Page, expect
 from python_calamine import CalamineWorkbook
 
@@ -15,6 +16,13 @@ from nodes.transport.sockets import context
 from ops.rooms.operator_requests import OPERATOR
 from tests.process.running_cluster import aulario
 from tests.web.site import Site, Visitor
+
+SETTINGS = {"AULARIO_NOW": "2026-08-24"}
+
+
+@pytest.fixture(autouse=True)
+def set_date_of_commands(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("AULARIO_NOW", SETTINGS["AULARIO_NOW"])
 
 
 def preview_and_confirm(page: Page, reason: str) -> None:
@@ -224,3 +232,43 @@ def test_a_closure_of_two_weeks_is_previewed_shortened_and_undone_without_script
     page.locator(".meets a").first.click()
     page.get_by_role("link", name="Mover esta clase").click()
     expect(page.locator("#durante")).to_have_value("Lu 8:00–10:00")
+
+
+def test_forms_apply_from_today_in_a_running_term(site: Site, visit: Visitor, tmp_path: Path) -> None:
+    term = "--term", "2026-8"
+    (tmp_path / "rooms.csv").write_text("Room,Type,Building,Seats\nA1,classroom,A,30\nA2,classroom,A,60\n")
+    site.run("term", "open", "2026-8", "--rooms", tmp_path / "rooms.csv", "--yes")
+    site.run("request", "Coro", 1, 0, "--faculty", 1, *term, "--seats", 20, "--when", "Ma 8-10")
+    site.run("term", "dates", "2026-8", "2026-08-03", "2026-08-28")
+    page = visit("/periodos/fechas?periodo=2026-8")
+    page.locator("#pausa").fill("Festivo")
+    page.locator("#inicio").fill("2026-08-11")
+    page.locator("#add-break button").click()
+    expect(page.locator("#effects li")).to_have_text("Coro: ya no se reúne: 11 de agosto, 8:00–10:00, en A1")
+
+    page.goto("/solicitudes?programa=Coro&periodo=2026-8")
+    request = page.get_by_role("link", name="Coro").first.get_attribute("href")
+    page.goto(f"{request}/cambiar")
+    expect(page.locator("#from-today")).to_contain_text("a partir de hoy, 24 de agosto")
+    page.locator("#inscritos").fill("50")
+    page.locator("button.main").click()
+    expect(page.locator("#placed td").last).to_have_text("A2, 25 de agosto")
+    page.locator("button.main").click()
+    expect(page.locator("#summary")).to_contain_text("Hecho.")
+
+    page.goto("/aulas/corregir?periodo=2026-8&accion=mover&aula=A1")
+    expect(page.locator(".problem")).to_contain_text("a partir de hoy")
+    page.get_by_label("Aplicar a todo el periodo").check()
+    visit.check_look(page, "move-whole-term")
+    page.locator("#motivo").fill("error")
+    page.locator("button.main").click()
+    expect(page.locator("#placed td").last).to_contain_text("A2, 4 al 18 de agosto")
+
+    page.goto(f"{request}/liberar")
+    expect(page.locator("#effects li")).to_have_text("ya no se reúne: 25 de agosto, 8:00–10:00, en A2")
+    visit.check_look(page, "release-from-today")
+    page.locator("#motivo").fill("se canceló")
+    page.locator("button.main").click()
+    expect(page.locator(".story")).to_contain_text("se canceló")
+    calendar = aulario("room", "week", "A1", *term, "-o", "ics", "--dir", site.cluster.directory).stdout
+    assert re.findall(r"DTSTART:(\d{8})", calendar) == ["20260804", "20260818"]

@@ -8,10 +8,11 @@ from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrecti
 from ops.rooms.services.corrections import SectionKey, nearest_day
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, Release
 from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.placements import whole_meetings
-from projections.rooms.domain.requested_dates import dated_spans, weekly_summary
-from projections.rooms.domain.requirements import DatedSpan
+from projections.rooms.domain.requested_dates import dated_spans, has_several_meetings, weekly_summary
+from projections.rooms.domain.requirements import DatedSpan, Requirements
 
 
 def amendment_command(
@@ -26,12 +27,12 @@ def amendment_command(
         raise InvalidCorrection("dated_details", {})
     if amendment.cancels or scope.last is not None:
         _require_meeting(booking, scope)
-    return command._replace(amendments=(mark_series(amendment),))
+    return command._replace(amendments=(mark_series(amendment, booking.requirements.hours),))
 
 
-def mark_series(amendment: Amendment) -> Amendment:
-    """Make several new weeks a series, which skips breaks. A single week stands for specific dates."""
-    is_series = (amendment.weeks or 0).bit_count() > 1
+def mark_series(amendment: Amendment, hours: Hours) -> Amendment:
+    """Make new weeks with several meetings a series, which skips breaks. `hours` is the booking's own."""
+    is_series = has_several_meetings(Requirements(hours=amendment.hours or hours, weeks=amendment.weeks or 0))
     return amendment._replace(skips_breaks=True) if is_series else amendment
 
 

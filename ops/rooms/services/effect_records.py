@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Annotated
+from typing import Annotated, Any
 
 import msgspec
 from msgspec import Meta
@@ -20,24 +20,24 @@ _MeetingList = Annotated[
 ]
 
 
-class MovedMeetings(msgspec.Struct, omit_defaults=True):
+class MovedMeetings(msgspec.Struct):
     """Meetings that leave `room` and get `to`. Either is null if a room is only gained or only lost."""
 
     room: str | None
     to: str | None
     dates: Annotated[str, Meta(description="The dates in words; empty for all of the section's meetings.")]
-    meetings: _MeetingList = ()
+    meetings: _MeetingList
 
 
-class ChangedMeetings(msgspec.Struct, omit_defaults=True):
+class ChangedMeetings(msgspec.Struct):
     """Meetings that are added or removed. `room` is null if they have none."""
 
     room: str | None
     dates: Annotated[str, Meta(description="The dates and times in words.")]
-    meetings: _MeetingList = ()
+    meetings: _MeetingList
 
 
-class SectionEffect(msgspec.Struct, omit_defaults=True):
+class SectionEffect(msgspec.Struct):
     """What a change does to one section. A meeting that gets another time is both removed and added."""
 
     faculty_id: int
@@ -46,8 +46,8 @@ class SectionEffect(msgspec.Struct, omit_defaults=True):
     moves: list[MovedMeetings]
     unplaced: Annotated[bool, Meta(description="Whether some meetings lack a room afterwards.")]
     over_capacity: Annotated[list[str], Meta(description="The rooms that are too small afterwards.")]
-    added: tuple[ChangedMeetings, ...] = ()
-    removed: tuple[ChangedMeetings, ...] = ()
+    added: tuple[ChangedMeetings, ...]
+    removed: tuple[ChangedMeetings, ...]
 
 
 def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
@@ -72,6 +72,19 @@ def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
         )
         for effect in effects
     ]
+
+
+def effect_fields(effects: Iterable[BookingEffect]) -> list[dict[str, Any]]:
+    """Return the records as commands print them, without `added`, `removed` and `meetings` where these are empty."""
+
+    def fields(record: msgspec.Struct) -> dict[str, Any]:
+        return {name: value for name, value in msgspec.structs.asdict(record).items() if value != ()}
+
+    sections = list(map(fields, effect_records(effects)))
+    for section in sections:
+        for name in section.keys() & {"moves", "added", "removed"}:
+            section[name] = list(map(fields, section[name]))
+    return sections
 
 
 def _meeting_texts(when: DatedTimes) -> tuple[str, ...]:

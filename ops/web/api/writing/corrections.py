@@ -118,11 +118,11 @@ class AppliedChange(msgspec.Struct):
     weeks: list[str] | None
 
 
-class CorrectionResult(msgspec.Struct, omit_defaults=True):
+class CorrectionResult(msgspec.Struct):
     receipt: Annotated[Receipt | None, Meta(description="Null if nothing had to change.")]
     changes: list[AppliedChange]
     sections: Annotated[list[SectionEffect], Meta(description="The meetings that were added, moved or removed.")]
-    warning: Annotated[str | None, Meta(description="What an older server ignored.")] = None
+    warning: Annotated[str | None, Meta(description="What an older server ignored.")]
 
 
 async def correct_term(call: Call, parameters: CorrectionPath, body: Correction) -> CorrectionResult:
@@ -145,7 +145,7 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
     if body.dry_run:
         result = await preview(api, command._replace(transaction_id=str(uuid4())))
         assert isinstance(result.answer, TermChangeResult), "a refusal is raised"
-        return CorrectionResult(None, _applied_changes(result.answer.changes), effect_records(result.effects))
+        return CorrectionResult(None, _applied_changes(result.answer.changes), effect_records(result.effects), None)
     record = partial(call.record, "corrected a term", term=command.term, id=parameters.id, reason=command.reason)
     answer = await api.commands.settle(operator, request, record)
     if isinstance(answer, Res) and answer.code == NO_SUCH_ROOM:
@@ -183,11 +183,13 @@ def _commands(
         room, to = builder.named(change.room), change.to and builder.named(change.to)
         changes.append(PlacementChange(change.faculty_id, composed(change.transaction_id), room, to).simplified())
     closing = builder.close(valid_names("closes", body.closes), move=body.move)
+    hours = {(section.faculty_id, section.transaction_id): section.fit.hours for section in builder.sections}
+    amendments = [mark_series(amendment, hours.get(amendment[:2], ())) for amendment in _amendments(body)]
     listed = scope.limit(base, builder.calendar, amends=bool(body.amendments))._replace(
         closes=closing.closes,
         reopens=builder.reopen(valid_names("reopens", body.reopens)).reopens,
         changes=tuple(changes),
-        amendments=tuple(map(mark_series, _amendments(body))),
+        amendments=tuple(amendments),
         allow_unplaced=body.allow_unplaced,
     )
     named_rooms = {change[:3] for change in changes}

@@ -14,7 +14,7 @@ from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.rooms.services.amendments import needs_calendar, release_command
 from ops.rooms.services.correction_effects import applied_effects
-from ops.rooms.services.correction_scope import InvalidCorrection
+from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.effect_records import SectionEffect, effect_records
 from ops.rooms.services.server_requests import ignored_day_note, request_of
 from ops.terminal.time_zone import today
@@ -23,12 +23,15 @@ from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, bad_field
 from ops.web.api.writing.fields import valid_name
 from ops.web.api.writing.previews import preview
-from ops.web.api.writing.replies import definite, reason_of, receipt_of, wait_until_readable
+from ops.web.api.writing.replies import Receipt, definite, reason_of, receipt_of, wait_until_readable
 from ops.web.api.writing.requests import RequestPath, RequestResult, path_faculty
 from ops.web.api.writing.scope_fields import FirstDay, LastDay, OneDay, WholeTerm, parse_scope, scope_error
 from ops.web.rooms.actions.commands import operator_of
 from projections.rooms.commands import RELEASED, UNKNOWN_TRANSACTION, CorrectPlacements, Release
-from projections.rooms.queries.effects import current_booking
+from projections.rooms.domain.effects import Booking
+from projections.rooms.history import store
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.effects import booking_at, current_booking
 
 
 class ReleaseParameters(RequestPath):
@@ -61,12 +64,16 @@ async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseRes
     scope = parse_scope(parameters.first, parameters.until, parameters.on, parameters.whole_term)
     term, booking = current_booking(api.history, faculty_id, transaction_id) or ("", None)
     if booking is None and needs_calendar(scope):
-        raise ApiError(404, "no confirmed allocation with this id is known", code=UNKNOWN_TRANSACTION)
+        if not _is_released(api.history, faculty_id, transaction_id):
+            raise ApiError(404, "no confirmed allocation with this id is known", code=UNKNOWN_TRANSACTION)
+        scope = CorrectionScope()  # the servers repeat the reply to the first release
     base = CorrectPlacements(str(uuid4()), term, str(principal), reason)
     try:
         command = release_command(base, (faculty_id, transaction_id), booking, scope)
     except InvalidCorrection as error:
-        raise scope_error(error, scope, is_one_day=parameters.on is not None) from None
+        if error.code != "no_meeting" or booking is None or not _had_meetings(api.history, booking, scope):
+            raise scope_error(error, scope, is_one_day=parameters.on is not None) from None
+        return _cancellation(booking, None, None, [])  # a retry: the meetings have been cancelled already
     if parameters.dry_run:
         effects, receipt, note = (await preview(api, command)).effects, None, None
     else:
@@ -81,5 +88,30 @@ async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseRes
     if isinstance(command, Release):
         return ReleaseResult(transaction_id, "CANCELED", RELEASED, note, [], receipt, None, sections=sections)
     assert booking is not None, "meetings are cancelled only in a known booking"
-    rooms = [room.id for room in booking.rooms_during(booking.meetings)]
-    return ReleaseResult(transaction_id, "ACCEPTED", None, note, rooms, receipt, None, sections=sections)
+    return _cancellation(booking, note, receipt, sections)
+
+
+def _cancellation(
+    booking: Booking, note: str | None, receipt: Receipt | None, sections: list[SectionEffect]
+) -> ReleaseResult:
+    rooms = [booking.catalog.ids[placement.room] for placement in booking.placements]
+    return ReleaseResult(booking.transaction_id, "ACCEPTED", None, note, rooms, receipt, None, sections=sections)
+
+
+def _rows(history: RequestHistory, faculty_id: int, transaction_id: str) -> list[int]:
+    return [row for row in history.rows_with(transaction_id) if history.asker_of(row).faculty_id == faculty_id]
+
+
+def _is_released(history: RequestHistory, faculty_id: int, transaction_id: str) -> bool:
+    rows = _rows(history, faculty_id, transaction_id)
+    return any(store.RESULTS[history.result[row]] == store.RELEASED for row in rows)
+
+
+def _had_meetings(history: RequestHistory, booking: Booking, scope: CorrectionScope) -> bool:
+    """Return whether any earlier version of a booking met within `scope`."""
+    times = scope.resolve(booking.calendar).times
+    return any(
+        booking_at(history, row, version.seq).meetings.overlaps(times)
+        for row in _rows(history, booking.faculty_id, booking.transaction_id)
+        for version in history.versions.get(row, ())
+    )
