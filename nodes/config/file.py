@@ -62,8 +62,8 @@ from nodes.config.web_proxy import WebConfig
 FILE_BYTES_MAX = 1 << 20
 FACULTY_ID_MAX = (1 << 31) - 1
 ENVIRONMENT_PREFIX = "AULARIO_"
-ENVIRONMENT_OPTIONS = frozenset({"AULARIO_CONFIG", "AULARIO_DIR"})
-"""Variables that locate the configuration. They are read by the CLI and are not settings."""
+ENVIRONMENT_OPTIONS = frozenset({"AULARIO_CONFIG", "AULARIO_DIR", "AULARIO_NOW"})
+"""Variables that locate the configuration or replace the current date. They are not settings."""
 
 _WHOLE_NUMBER = re.compile(r"-?[0-9]{1,18}")
 
