@@ -1,4 +1,4 @@
-"""A running cluster's API, as another program sees it."""
+"""An HTTP client for a running cluster's API."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class Api:
         self.reader = self.token("auditor:local")
 
     def token(self, *principals: str, name: str | None = None) -> str:
-        return self.tokens.create(name or f"test-{uuid4().hex[:8]}", [principal(one, KINDS) for one in principals])
+        return self.tokens.create(name or f"test-{uuid4().hex[:8]}", [principal(text, KINDS) for text in principals])
 
     def connect(self) -> HTTPConnection:
         return HTTPConnection("127.0.0.1", self.port, timeout=WITHIN_S + 30)
@@ -76,11 +76,11 @@ class Api:
 
     def run(self, *arguments: object, code: int = 0) -> str:
         """Run a command and return its output, once the web process has read its events."""
-        done = aulario(*arguments, "--dir", self.directory)
-        assert done.returncode == code, done.stderr
+        process = aulario(*arguments, "--dir", self.directory)
+        assert process.returncode == code, process.stderr
         seq = self.cluster.active()["commit"]
         wait_for(lambda: (fetch_status(self.url) or {}).get("read", {}).get("rooms", 0) >= seq, "the newest event")
-        return done.stdout
+        return process.stdout
 
     def rows(self, *arguments: object) -> list[Any]:
         """Run a command with `-o json` and return its rows."""
@@ -100,9 +100,13 @@ def event_stream(
     api: Api, query: str = "", *, token: str | None = None, headers: Mapping[str, str] | None = None
 ) -> Iterator[HTTPResponse]:
     """Open a stream of server-sent events, and yield the response."""
-    sent = {"Authorization": f"Bearer {token or api.reader}", "Accept": "text/event-stream", **(headers or {})}
+    request_headers = {
+        "Authorization": f"Bearer {token or api.reader}",
+        "Accept": "text/event-stream",
+        **(headers or {}),
+    }
     with closing(api.connect()) as connection:
-        connection.request("GET", f"/api/events?{query}", headers=sent)
+        connection.request("GET", f"/api/events?{query}", headers=request_headers)
         with closing(connection.getresponse()) as response:
             yield response
 
@@ -119,6 +123,6 @@ def streamed_events(response: HTTPResponse) -> Iterator[tuple[int, Any]]:
 
 def exported_events(api: Api) -> list[Any]:
     """Return the events that `aulario log export` prints for the primary."""
-    done = aulario("log", "export", api.directory / f"server-{api.cluster.active()['name']}")
-    assert done.returncode == 0, done.stderr
-    return [json.loads(line) for line in done.stdout.splitlines()]
+    process = aulario("log", "export", api.directory / f"server-{api.cluster.active()['name']}")
+    assert process.returncode == 0, process.stderr
+    return [json.loads(line) for line in process.stdout.splitlines()]

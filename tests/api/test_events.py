@@ -43,7 +43,7 @@ def test_a_stream_resumes_after_the_last_event_id_and_follows_the_log(api, term)
         book(api, term)
         expected = api.get("/events", after=last)["events"]
         assert len(expected) >= 2
-        assert list(islice(streamed_events(response), len(expected))) == [(one["seq"], one) for one in expected]
+        assert list(islice(streamed_events(response), len(expected))) == [(event["seq"], event) for event in expected]
 
 
 def test_revoking_a_token_ends_its_stream_and_its_long_poll(api, term):

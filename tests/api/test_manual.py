@@ -23,25 +23,25 @@ curl() {{ command curl --fail-with-body --noproxy '*' --retry 30 "$@"; }}
 def examples():
     """Return each `$ ` command with its continuation lines, and the output that is printed below it."""
     blocks = re.findall(r"^```\n(.*?)^```", (REPOSITORY / "docs/api.md").read_text(), re.MULTILINE | re.DOTALL)
-    found = []
-    for example in (one for block in blocks for one in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]):
+    pairs = []
+    for example in (text for block in blocks for text in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]):
         command, _, output = example.partition("\n")
         while command.endswith(("\\", "|")) or command.count("'") % 2:
             line, _, output = output.partition("\n")
             assert line, f"incomplete command: {command}"
             command += f"\n{line}"
-        found.append((command, output))
-    return found
+        pairs.append((command, output))
+    return pairs
 
 
 def comparable(output):
     """Return the field names of each JSON object, whose values depend on the cluster, and other text as it is."""
-    decoder, found = json.JSONDecoder(), []
+    decoder, field_names = json.JSONDecoder(), []
     while (output := output.strip()).startswith("{"):
         value, end = decoder.raw_decode(output)
-        found.append(list(value))
+        field_names.append(list(value))
         output = output[end:]
-    return found, output
+    return field_names, output
 
 
 def test_every_example_runs_and_prints_what_the_manual_shows(api, tmp_path):
@@ -49,10 +49,10 @@ def test_every_example_runs_and_prints_what_the_manual_shows(api, tmp_path):
         pytest.skip("curl or jq is missing: apt-get install curl jq")
     api.get("/rooms")  # waits until the log is read
     (tmp_path / "cluster").symlink_to(api.directory)
-    commands, shown = zip(*examples(), strict=True)
-    done = subprocess.run(
+    commands, expected_outputs = zip(*examples(), strict=True)
+    process = subprocess.run(
         ["bash", "-c", PRELUDE + f"\necho '{SEPARATOR}'\n".join(commands)], cwd=tmp_path,
         env=environ({"API": f"{api.url}/api"}), capture_output=True, text=True, timeout=5 * WITHIN_S, check=False,
     )  # fmt: skip
-    assert done.returncode == 0, done.stdout + done.stderr
-    assert list(map(comparable, done.stdout.split(SEPARATOR))) == list(map(comparable, shown))
+    assert process.returncode == 0, process.stdout + process.stderr
+    assert list(map(comparable, process.stdout.split(SEPARATOR))) == list(map(comparable, expected_outputs))

@@ -19,7 +19,7 @@ from tests.process.running_cluster import WITHIN_S
 
 def test_the_openapi_document_needs_no_token_and_states_the_limits(api):
     document = api.send("GET", "/api/openapi.json").json
-    parameters = {one["name"]: one for one in document["paths"]["/api/events"]["get"]["parameters"]}
+    parameters = {parameter["name"]: parameter for parameter in document["paths"]["/api/events"]["get"]["parameters"]}
     assert parameters["limit"]["schema"] == {"type": "integer", "minimum": 1, "maximum": 10_000, "default": 1_000}
     assert parameters["hash"]["schema"]["type"] == "string"
     day = document["components"]["schemas"]["Day"]
@@ -61,7 +61,7 @@ def test_bad_input_gets_a_problem_that_names_the_field(api, path, status, field)
     assert reply.json["code"] == {422: "BAD_FIELD", 409: "OTHER_LOG"}.get(status)
 
 
-def test_a_wrong_method_is_refused_with_the_allowed_ones_and_needs_no_origin(api):
+def test_wrong_method_gets_405_with_allow_header_and_needs_no_origin(api):
     reply = api.call("POST", "/rooms")
     assert (reply.status, reply.headers["Allow"]) == (405, "GET, HEAD")
     assert api.send("POST", "/apis").status == 403
@@ -88,6 +88,6 @@ def test_a_body_that_never_arrives_is_not_awaited_forever(monkeypatch):
 def test_an_unchanged_response_is_not_sent_again(api):
     path = "/meetings?as_of=" + str(api.get("/events", limit=1)["last"])
     tag = api.call("GET", path).headers["ETag"]
-    again = api.call("GET", path, headers={"If-None-Match": f'"other", W/{tag}'})
-    assert (again.status, again.content, again.headers["ETag"]) == (304, b"", tag)
+    response = api.call("GET", path, headers={"If-None-Match": f'"other", W/{tag}'})
+    assert (response.status, response.content, response.headers["ETag"]) == (304, b"", tag)
     assert api.call("GET", "/rooms", headers={"If-None-Match": tag}).status == 200

@@ -1,4 +1,4 @@
-"""The reading routes, compared with the commands that show the same."""
+"""The read routes, compared with the equivalent commands."""
 
 from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
@@ -35,24 +35,24 @@ def campus(api):
     return Campus(term, before["seq"], before["meetings"])
 
 
-def test_rooms_are_those_of_room_list(api, campus):
-    listed = api.rows("room", "list", "--term", campus.term)
+def test_rooms_match_the_room_list_command(api, campus):
+    room_rows = api.rows("room", "list", "--term", campus.term)
     fields = ("building", "kind", "seats", "labels", "state")
-    expected = {one["id"]: {"room": one["id"], **{name: one[name] for name in fields}} for one in listed}
+    expected = {room["id"]: {"room": room["id"], **{name: room[name] for name in fields}} for room in room_rows}
     assert api.get("/rooms", term=campus.term)["rooms"] == list(expected.values())
 
 
 def test_the_search_for_rooms_respects_features_breaks_and_closures(api, campus):
-    def found(**filters):
-        return [one["room"] for one in api.get("/rooms", term=campus.term, **filters)["rooms"]]
+    def room_ids(**filters):
+        return [room["room"] for room in api.get("/rooms", term=campus.term, **filters)["rooms"]]
 
     suitable = {"building": "bloque a", "seats": 50, "has": "Proyector"}
-    assert found(**suitable) == ["A-101", "A-102"]
-    assert found(**suitable, free_at="MO 10:00-11:50") == ["A-101"]  # closed on one Monday
-    assert found(**suitable, free_at="MO 10:00-11:50", as_of=campus.before_closure) == ["A-101", "A-102"]
-    assert found(**suitable, free_at=f"{MONDAY} 08:00-09:50") == ["A-101"]
-    assert found(**suitable, free_at=f"{HOLIDAY} 08:00-09:50") == ["A-101", "A-102"]
-    assert found(kind="lab", free_for=90) == ["B-104"]
+    assert room_ids(**suitable) == ["A-101", "A-102"]
+    assert room_ids(**suitable, free_at="MO 10:00-11:50") == ["A-101"]  # closed on one Monday
+    assert room_ids(**suitable, free_at="MO 10:00-11:50", as_of=campus.before_closure) == ["A-101", "A-102"]
+    assert room_ids(**suitable, free_at=f"{MONDAY} 08:00-09:50") == ["A-101"]
+    assert room_ids(**suitable, free_at=f"{HOLIDAY} 08:00-09:50") == ["A-101", "A-102"]
+    assert room_ids(kind="lab", free_for=90) == ["B-104"]
 
 
 def test_a_door_sign_shows_the_meetings_of_each_date(api, campus):
@@ -65,8 +65,8 @@ def test_a_door_sign_shows_the_meetings_of_each_date(api, campus):
     }]  # fmt: skip
     assert classes("A-102", HOLIDAY) == classes("A-102", PAINTING) == classes("A-102", MONDAY + timedelta(35)) == []
     meetings = api.get("/meetings", term=campus.term, program="Statics")["meetings"]
-    [moved] = [one for one in meetings if one["room"] != "A-102"]
-    assert [one["start"] for one in classes(moved["room"], PAINTING)] == [f"{PAINTING}T08:00:00Z"]
+    [moved] = [meeting for meeting in meetings if meeting["room"] != "A-102"]
+    assert [meeting["start"] for meeting in classes(moved["room"], PAINTING)] == [f"{PAINTING}T08:00:00Z"]
 
 
 def test_a_door_sign_shows_the_current_and_the_next_meeting(api, campus):
@@ -79,7 +79,7 @@ def test_a_door_sign_shows_the_current_and_the_next_meeting(api, campus):
 
 def test_a_door_sign_follows_the_requests_for_its_room(api, term):
     def programs():
-        return [one["program"] for one in api.get("/day", term=term, room="A-101", date=MONDAY)["classes"]]
+        return [meeting["program"] for meeting in api.get("/day", term=term, room="A-101", date=MONDAY)["classes"]]
 
     api.run("term", "open", term, "--rooms", ROOMS, "--yes")
     request = ("request", "--term", term, "--new", "--faculty", 1)
@@ -91,16 +91,18 @@ def test_a_door_sign_follows_the_requests_for_its_room(api, term):
     assert programs() == []
 
 
-def test_meetings_are_the_rows_of_room_week(api, campus):
+def test_meetings_match_the_room_week_command(api, campus):
     rows = api.rows("room", "week", "--term", campus.term)
     assert any("dates" in row for row in rows)
     assert api.get("/meetings", term=campus.term)["meetings"] == [{"also": None, "dates": None} | row for row in rows]
 
 
-def test_meetings_as_of_an_event_are_what_was_returned_then(api, campus):
+def test_meetings_as_of_an_event_match_the_earlier_response(api, campus):
     # The filter matches every meeting, but bypasses the cached timetable.
-    then = api.get("/meetings", term=campus.term, as_of=campus.before_closure, building="Bloque A")
-    assert then["meetings"] == campus.meetings_before_closure != api.get("/meetings", term=campus.term)["meetings"]
+    past_reply = api.get("/meetings", term=campus.term, as_of=campus.before_closure, building="Bloque A")
+    assert (
+        past_reply["meetings"] == campus.meetings_before_closure != api.get("/meetings", term=campus.term)["meetings"]
+    )
     assert api.call("GET", f"/meetings?term={campus.term}&as_of=1").status == 404
 
 
@@ -108,19 +110,19 @@ def test_pages_of_meetings_do_not_shift_when_rooms_are_booked_or_renamed(api, te
     api.run("term", "open", term, "--rooms", ROOMS, "--yes")
     request = ("request", "--term", term, "--new", "--faculty", 1)
     api.run(*request, "Optics", 1, 0, "--when", "Tu Th 8-10", "--need", "A-101")
-    whole, first = api.get("/meetings", term=term), api.get("/meetings", term=term, limit=1)
+    unpaged, first = api.get("/meetings", term=term), api.get("/meetings", term=term, limit=1)
     api.run(*request, "Ethics", 1, 0, "--when", "Mo 8-10")
     (tmp_path / "rooms.csv").write_text(ROOMS.read_text().replace("A-101", "Aula Magna"))
     api.run("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes", "--renamed", "A-101=Aula Magna")
     second = api.get(first["next"].removeprefix(f"{api.url}/api"))
-    assert (first["meetings"] + second["meetings"], second["next"]) == (whole["meetings"], None)
-    assert api.get("/meetings", term=term, as_of=whole["seq"], room="A-101")["meetings"] == whole["meetings"]
+    assert (first["meetings"] + second["meetings"], second["next"]) == (unpaged["meetings"], None)
+    assert api.get("/meetings", term=term, as_of=unpaged["seq"], room="A-101")["meetings"] == unpaged["meetings"]
     assert api.call("GET", f"/calendar.ics?term={term}").status == 409
     sign = api.get("/day", term=term, room="Aula Magna", date=MONDAY + timedelta(1))
-    assert [one["program"] for one in sign["classes"]] == ["Optics"]
+    assert [meeting["program"] for meeting in sign["classes"]] == ["Optics"]
 
 
-def test_the_calendar_is_the_file_of_room_week(api, campus):
+def test_calendar_matches_the_room_week_command(api, campus):
     reply = api.call("GET", f"/calendar.ics?term={campus.term}&room=A-102")
     file = api.run("room", "week", "A-102", "--term", campus.term, "-o", "ics")
     assert "SUMMARY:Statics 01" in file
@@ -131,7 +133,7 @@ def test_the_calendar_is_the_file_of_room_week(api, campus):
 def test_requests_are_listed_newest_first_in_pages(api, campus):
     first = api.get("/requests", term=campus.term, limit=2)
     second = api.get(first["next"].removeprefix(f"{api.url}/api"))
-    assert [(one["program"], one["result"], one["rooms"]) for one in first["requests"]] == [
+    assert [(request["program"], request["result"], request["rooms"]) for request in first["requests"]] == [
         ("Opera", "denied", []), ("Archive", "confirmed", ["A-104"]),
     ]  # fmt: skip
     [statics] = second["requests"]

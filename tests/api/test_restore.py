@@ -12,20 +12,20 @@ def test_feed_urls_work_after_a_restore_and_tokens_can_be_created_again(api, ter
     backup, directory = tmp_path / "backup", tmp_path / "restored"
     api.run("term", "dates", term, "2031-02-03", "2031-02-28")
     api.run("request", "--term", term, "--faculty", 1, term, 1, 0, "--when", "Mo 8-10")
-    kept_url, revoked_url = (urlsplit(api.run("web", "calendar", "new", "--program", term).strip()) for _ in range(2))
-    kept, revoked = list_feeds(api.directory)[-2:]
+    active_url, revoked_url = (urlsplit(api.run("web", "calendar", "new", "--program", term).strip()) for _ in range(2))
+    active_feed, revoked_feed = list_feeds(api.directory)[-2:]
     token = api.token("operator:local", "program:1/*", name=term)
     api.run("backup", backup)
-    api.run("web", "calendar", "revoke", revoked.id)
+    api.run("web", "calendar", "revoke", revoked_feed.id)
     api.run("backup", backup)
 
     contents = b"".join(path.read_bytes() for path in backup.rglob("*") if path.is_file())
-    for secret in (token, api.tokens.named(term).hash, kept_url.path.removesuffix(".ics").rpartition("/")[2]):
+    for secret in (token, api.tokens.named(term).hash, active_url.path.removesuffix(".ics").rpartition("/")[2]):
         assert secret.encode() not in contents
 
     output = aulario("restore", backup, "--dir", directory).stdout
-    assert f"{kept.id}  program {term}" in output
-    assert revoked.id not in output
+    assert f"{active_feed.id}  program {term}" in output
+    assert revoked_feed.id not in output
     assert list_feeds(directory) == list_feeds(api.directory)
     [command] = [line for line in output.splitlines() if f"token new {term} " in line]
     with running_api(directory, "--profile", "slow") as restored:
@@ -33,6 +33,6 @@ def test_feed_urls_work_after_a_restore_and_tokens_can_be_created_again(api, ter
         new_token = aulario(*shlex.split(command)[1:]).stdout.strip()
         assert restored.call("GET", "/rooms", token=new_token).status == 200
         assert restored.tokens.named(term).principals == api.tokens.named(term).principals
-        calendar = restored.send("GET", kept_url.path)
+        calendar = restored.send("GET", active_url.path)
         assert (calendar.status, calendar.content.count(b"BEGIN:VEVENT")) == (200, 4)
         assert restored.send("GET", revoked_url.path).status == 404

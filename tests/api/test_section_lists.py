@@ -18,15 +18,15 @@ from tests.api.writing import writer as writer
 from tests.process.running_cluster import WITHIN_S
 
 
-def row(program, hours, seats=20, group="01", faculty=1, **more):
-    return {"faculty": faculty, "program": program, "group": group, "seats": seats, "hours": hours, **more}
+def row(program, hours, seats=20, group="01", faculty=1, **extra_fields):
+    return {"faculty": faculty, "program": program, "group": group, "seats": seats, "hours": hours, **extra_fields}
 
 
 def results(reply):
-    return [(one["status"], *one["rooms"]) for one in reply["sections"]]
+    return [(section["status"], *section["rooms"]) for section in reply["sections"]]
 
 
-def test_a_list_that_was_imported_from_a_file_writes_no_events(api, writer, tmp_path):
+def test_list_already_imported_from_a_file_writes_no_events(api, writer, tmp_path):
     rows = [
         row("Algebra", "Mo 8-10"), row("Algebra", "We 8-10"), row("Algebra", "Mo 8-10"),
         row("Biology", "MWF 9:00 AM - 9:50 AM", 35, needs="pc", faculty=2),
@@ -40,18 +40,18 @@ def test_a_list_that_was_imported_from_a_file_writes_no_events(api, writer, tmp_
         table.writerows(rows)
     faculties = api.cluster.config.faculty_names()
     from_file = read_requests(file.read_bytes(), writer.term, faculties)
-    from_rows = parse_list([Section(**one) for one in rows], writer.term, faculties, TermDetails()).parsed_file
-    assert [one[1:] for one in from_rows.requests] == [
-        one[1:] for one in from_file.with_combined(from_file.combinable).requests
+    from_rows = parse_list([Section(**fields) for fields in rows], writer.term, faculties, TermDetails()).parsed_file
+    assert [request[1:] for request in from_rows.requests] == [
+        request[1:] for request in from_file.with_combined(from_file.combinable).requests
     ]  # fmt: skip
     printed = api.run("request", "--file", file, "--term", writer.term, "--cross-listed", "--yes", "-o", "json")
-    by_file = {one["line"] - 2: one for one in map(json.loads, printed.splitlines())}
+    by_file = {result["line"] - 2: result for result in map(json.loads, printed.splitlines())}
     before = writer.last_seq()
 
     reply = writer.send_list(rows)
 
     assert (writer.last_seq(), reply["counts"], reply["missing"]) == (before, {"ACCEPTED": 10}, [])
-    assert [(one["transaction_id"], one["rooms"]) for one in reply["sections"]] == [
+    assert [(section["transaction_id"], section["rooms"]) for section in reply["sections"]] == [
         (by_file[first]["transaction_id"], by_file[first]["aulas"]) for first in (0, 0, 0, 3, 4, 4, 6, 6, 8, 8)
     ]
 
@@ -66,17 +66,17 @@ def test_a_list_is_planned_and_each_row_gets_a_result(writer):
     planned = writer.send_list(rows, "?plan=true")
     assert writer.last_seq() == before
 
-    sent = writer.send_list(rows)
+    reply = writer.send_list(rows)
 
     expected = [("ACCEPTED", "A-1"), ("ACCEPTED", "A-3"), ("DENIED",), ("INVALID",), ("UNCLEAR",), ("UNCLEAR",)]
-    assert results(sent) == results(planned) == expected
-    assert sent["counts"] == {"ACCEPTED": 2, "DENIED": 1, "INVALID": 1, "UNCLEAR": 2}
-    assert [one["id"] for one in sent["sections"][:3]] == ["CRN1", 2, None]
-    assert all(one["reason"] for one in sent["sections"][2:])
+    assert results(reply) == results(planned) == expected
+    assert reply["counts"] == {"ACCEPTED": 2, "DENIED": 1, "INVALID": 1, "UNCLEAR": 2}
+    assert [section["id"] for section in reply["sections"][:3]] == ["CRN1", 2, None]
+    assert all(section["reason"] for section in reply["sections"][2:])
     logged = {event["seq"]: event["body"].get("transaction_id") for event in writer.events_after(before)}
-    assert all(logged[one["receipt"]["seq"]] == one["transaction_id"] for one in sent["sections"][:3])
+    assert all(logged[section["receipt"]["seq"]] == section["transaction_id"] for section in reply["sections"][:3])
 
-    writer.call("DELETE", f"/faculties/1/requests/{sent['sections'][1]['transaction_id']}")
+    writer.call("DELETE", f"/faculties/1/requests/{reply['sections'][1]['transaction_id']}")
     assert results(writer.send_list(rows))[:3] == [("ACCEPTED", "A-1"), ("CANCELED",), ("ACCEPTED", "A-3")]
 
 
@@ -137,7 +137,7 @@ def test_the_rest_of_a_list_is_planned_again_if_a_room_is_taken_meanwhile(api, w
         Section(1, "Chemistry", "Mo 10-12", seats=50),
     ]  # fmt: skip
     result = asyncio.run(asyncio.wait_for(scenario(), WITHIN_S))
-    assert [one.rooms for one in result.sections] == [["A-2"], ["A-2"], ["A-3"]]
+    assert [section.rooms for section in result.sections] == [["A-2"], ["A-2"], ["A-3"]]
 
 
 @pytest.mark.parametrize("hours", [["soon"], [""], ["8-10"], ["TBA", "Mo 8"], ["²"], ["Mo 8-10", "Mo 99"]])
@@ -158,9 +158,9 @@ def test_identical_calls_attach_to_a_running_import_and_at_most_four_run(monkeyp
                 await finish.wait()
                 return key
 
-            wanted = SimpleNamespace(term=term, faculty_ids={faculty_id}, is_preview=False, run=run)
+            section_import = SimpleNamespace(term=term, faculty_ids={faculty_id}, is_preview=False, run=run)
             try:
-                return await imports.result(key, wanted)
+                return await imports.result(key, section_import)
             except ApiError as error:
                 return error.problem.detail.partition(";")[0]
 
@@ -220,5 +220,5 @@ def test_numeric_keys_and_null_hours_do_not_refuse_the_list(writer):
     rows = [row("Art", "Mo 8-10", group=1, cross_list=77), row("Botany", "Mo 8-10", group=0, cross_list=77)]
     reply = writer.send_list([*rows, row("Online", None)])
     assert results(reply) == [("ACCEPTED", "A-2"), ("ACCEPTED", "A-2"), ("UNCLEAR",)]
-    as_text = writer.send_list([one | {"group": str(one["group"]), "cross_list": "77"} for one in rows])
+    as_text = writer.send_list([fields | {"group": str(fields["group"]), "cross_list": "77"} for fields in rows])
     assert as_text["sections"][0]["transaction_id"] == reply["sections"][0]["transaction_id"]

@@ -35,8 +35,8 @@ def test_a_token_works_until_it_is_revoked_and_only_its_hash_is_stored(api, term
     file = api.directory / "web/tokens" / sha256(token.encode()).hexdigest()
     assert token not in file.read_text()
     assert (stat.S_IMODE(file.stat().st_mode), stat.S_IMODE(file.parent.stat().st_mode)) == (0o600, 0o700)
-    listed = {one["name"]: one["as"] for one in api.rows("web", "token", "list")}
-    assert listed[term] == ["auditor:local"]
+    principals_by_name = {row["name"]: row["as"] for row in api.rows("web", "token", "list")}
+    assert principals_by_name[term] == ["auditor:local"]
     api.run("web", "token", "new", term, code=USAGE)
     api.run("web", "token", "revoke", term)
     refused = api.call("GET", "/rooms", token=token)
@@ -46,18 +46,18 @@ def test_a_token_works_until_it_is_revoked_and_only_its_hash_is_stored(api, term
 
 def test_a_token_needs_keys_on_this_machine(api, term):
     for principal in ("operator:nobody", "server:a"):
-        done = aulario("web", "token", "new", term, "--as", principal, "--dir", api.directory)
-        assert done.returncode != 0 and principal in done.stderr
+        process = aulario("web", "token", "new", term, "--as", principal, "--dir", api.directory)
+        assert process.returncode != 0 and principal in process.stderr
     assert api.tokens.named(term) is None
 
 
 def test_a_token_loses_a_revoked_key(api, term):
     api.run("keys", "new", f"operator:{term}")
-    alone, mixed = api.token(f"operator:{term}"), api.token(f"operator:{term}", "auditor:local")
-    assert api.call("GET", "/rooms", token=alone).status == 200
+    operator_token, mixed_token = api.token(f"operator:{term}"), api.token(f"operator:{term}", "auditor:local")
+    assert api.call("GET", "/rooms", token=operator_token).status == 200
     api.run("keys", "revoke", f"operator:{term}")
-    assert api.call("GET", "/rooms", token=alone).status == 401
-    assert list(map(str, api.tokens.authenticate(mixed).principals)) == ["auditor:local"]
+    assert api.call("GET", "/rooms", token=operator_token).status == 401
+    assert list(map(str, api.tokens.authenticate(mixed_token).principals)) == ["auditor:local"]
 
 
 def test_sessions_do_not_open_the_api_and_tokens_do_not_open_pages(api):
@@ -78,7 +78,10 @@ def test_the_page_creates_and_revokes_tokens_and_records_both(api, term):
     browser.post(PAGE, revoca=term)
     assert api.call("GET", "/rooms", token=token).status == 401
     acts = map(json.loads, (api.directory / "web/acts.jsonl").read_text().splitlines())
-    assert [one["act"] for one in acts if one.get("token") == term] == ["created an API token", "revoked an API token"]
+    assert [entry["act"] for entry in acts if entry.get("token") == term] == [
+        "created an API token",
+        "revoked an API token",
+    ]
 
 
 def test_users_grant_only_their_own_principals_and_revoke_only_their_own_tokens(api, term):
@@ -89,4 +92,4 @@ def test_users_grant_only_their_own_principals_and_revoke_only_their_own_tokens(
     assert f"{term}-signs" not in auditor.page()
     assert auditor.post(PAGE, nombre=term, como=["auditor:local"]).status == 200
     auditor.post(PAGE, revoca=term)
-    assert [one.name for one in api.tokens.all() if term in one.name] == [f"{term}-signs"]
+    assert [token.name for token in api.tokens.all() if term in token.name] == [f"{term}-signs"]

@@ -16,10 +16,10 @@ def test_tokens_without_the_right_are_refused_on_every_writing_route(api, writer
     booked = writer.request("booked")
     writer.request("held", hold=True)
     row = {"faculty": 1, "program": "Art", "hours": "Tu 8-10"}
-    one = {"program": "Art", "term": term, "hours": ["WE 08:00-10:00"]}
+    request_body = {"program": "Art", "term": term, "hours": ["WE 08:00-10:00"]}
     calls = {
         "import_sections": [(f"/terms/{term}/sections{query}", {"sections": [row]}) for query in ("", "?plan=true")],
-        "request_rooms": [(writer.path("new"), one), (writer.path("new-hold"), one | {"hold": True})],
+        "request_rooms": [(writer.path("new"), request_body), (writer.path("new-hold"), request_body | {"hold": True})],
         "answer_hold": [(writer.path("held") + "/answer", {"accept": True})],
         "release_rooms": [(writer.path("booked") + "?reason=canceled", None)],
         "correct_term": [(f"/corrections/{term}", {"term": term, "reason": "repairs", "closes": ["A-3"]})],
@@ -29,7 +29,10 @@ def test_tokens_without_the_right_are_refused_on_every_writing_route(api, writer
         for call in calls[endpoint.handler.__name__]
     ]  # fmt: skip
     revoked = api.token(*EVERY_PRINCIPAL, name=f"revoked-{term}")
-    assert api.call("PUT", writer.path("booked"), one | {"hours": ["MO 08:00-10:00"]}, token=revoked).status == 200
+    assert (
+        api.call("PUT", writer.path("booked"), request_body | {"hours": ["MO 08:00-10:00"]}, token=revoked).status
+        == 200
+    )
     api.tokens.revoke(api.tokens.named(f"revoked-{term}"))
     statuses = {api.reader: 403, revoked: 401, api.token("faculty:2", "program:2/*"): 403}
     acts = api.directory / "web" / "acts.jsonl"
@@ -65,8 +68,8 @@ def test_a_request_is_idempotent_and_readable_at_once(writer):
     [event] = writer.events_after(first["receipt"]["seq"] - 1)
     assert (first["status"], first["rooms"], event["type"]) == ("ACCEPTED", ["A-3"], "Confirmed")
     assert event["hash"] == first["receipt"]["hash"]
-    again = writer.request("a", seats=50, weeks=["1-7"])
-    assert (again["rooms"], again["receipt"]["seq"]) == (["A-3"], event["seq"])
+    repeated = writer.request("a", seats=50, weeks=["1-7"])
+    assert (repeated["rooms"], repeated["receipt"]["seq"]) == (["A-3"], event["seq"])
     assert writer.request("a", seats=20, status=409)["code"] == "CONFLICT"
     assert writer.request("b", seats=500, status=409)["code"] == "NO_SUCH_ROOM"
     assert writer.last_seq() == event["seq"]
@@ -79,7 +82,7 @@ def test_a_body_may_start_with_a_byte_order_mark(writer):
     assert writer.call("PUT", writer.path("a"), body)["status"] == "ACCEPTED"
 
 
-def test_concurrent_calls_with_one_id_and_other_content_do_not_share_a_result(api, writer):
+def test_concurrent_requests_with_same_id_and_different_content_conflict(api, writer):
     def send(seats):
         body = {"program": "Art", "term": writer.term, "seats": seats}
         return api.call("PUT", writer.path("a"), body, token=writer.token).status
@@ -112,8 +115,8 @@ def test_a_released_request_stays_released(api, writer):
     released = writer.call("DELETE", writer.path("a"))
     assert (released["status"], released["code"], released["rooms"]) == ("CANCELED", "RELEASED", [])
     assert writer.call("DELETE", writer.path("a"))["receipt"]["seq"] == released["receipt"]["seq"]
-    again = writer.request("a")
-    assert (again["status"], again["rooms"], writer.last_seq()) == ("CANCELED", [], released["receipt"]["seq"])
+    repeated = writer.request("a")
+    assert (repeated["status"], repeated["rooms"], writer.last_seq()) == ("CANCELED", [], released["receipt"]["seq"])
     assert writer.call("DELETE", writer.path("unknown"), status=404)["code"] == "UNKNOWN_TRANSACTION"
 
 
@@ -127,26 +130,29 @@ def test_a_correction_is_applied_once_and_its_id_cannot_be_reused(writer):
         "amend": {"amendments": [section | {"seats": 50}]},
         "choose": {"changes": [section | {"room": "A-3"}], "during": "Mo 8-9", "allow_unplaced": True},
     }
-    done = {name: writer.correct(name, **fields) for name, fields in corrections.items()}
-    assert [[(one["room"], one["to"]) for one in result["changes"]] for result in done.values()] == [
+    results = {name: writer.correct(name, **fields) for name, fields in corrections.items()}
+    assert [[(change["room"], change["to"]) for change in result["changes"]] for result in results.values()] == [
         [("A-1", "A-2")], [("A-2", "A-1")], [("A-1", "A-3")], [("A-3", "")],
     ]  # fmt: skip
-    last = done["choose"]["receipt"]["seq"]
+    last = results["choose"]["receipt"]["seq"]
     assert [event["type"] for event in writer.events_after(last - 4)] == ["Corrected"] * 4
     for name, fields in corrections.items():
-        again = writer.correct(name, **fields)
-        assert (again["changes"], again["receipt"]["seq"]) == (done[name]["changes"], done[name]["receipt"]["seq"])
-    for name, other in (
+        repeated = writer.correct(name, **fields)
+        assert (repeated["changes"], repeated["receipt"]["seq"]) == (
+            results[name]["changes"],
+            results[name]["receipt"]["seq"],
+        )
+    for name, overrides in (
         ("close", {"closes": ["A-3"]}), ("close", {"until": "2026-10-30"}), ("close", {"reason": "flood"}),
         ("return", {"changes": [section | {"room": "A-2", "to": "A-3"}]}), ("return", {"changes": []}),
         ("return", {"reopens": []}), ("amend", {"amendments": [section | {"seats": 55}]}),
     ):  # fmt: skip
-        assert writer.correct(name, status=409, **corrections[name] | other)["code"] == "CONFLICT", other
+        assert writer.correct(name, status=409, **corrections[name] | overrides)["code"] == "CONFLICT", overrides
     assert writer.correct("nothing", reopens=["A-2"]) == {"receipt": None, "changes": []}
     assert writer.last_seq() == last
 
 
-def test_of_concurrent_corrections_with_one_id_only_the_applied_one_succeeds(api, writer):
+def test_only_one_of_concurrent_corrections_with_the_same_id_succeeds(api, writer):
     def close(room):
         body = {"term": writer.term, "reason": "repairs", "closes": [room]}
         return api.call("PUT", f"/corrections/{writer.term}", body, token=writer.token).status

@@ -36,9 +36,7 @@ COLUMNS: Final = ("in_flight", "pairs", "cpu_us", "unmeasured_us", "cpu_cost", "
 @click.option("--connections", default=10, show_default=True)
 @click.option("--security", type=click.Choice(SECURITY), default=DEFAULT_SECURITY, show_default=True)
 @output_option(TABLE, JSON)
-def metrics_cost(
-    in_flight: str, seconds: float, runs: int, connections: int, security: str, output: str
-) -> None:
+def metrics_cost(in_flight: str, seconds: float, runs: int, connections: int, security: str, output: str) -> None:
     """Compare a server that measures with itself when it does not: processor time for one transaction in µs, and what
     measuring adds to that and takes from the rate, as the median of neighbouring slices.
 

@@ -1,6 +1,6 @@
 """Run an `aulario` process with frequent state digests, and optionally with a bug that makes its state diverge.
 
-    python -m tests.process.divergent_server healthy|divergent PYTHON -m ops.cli ARGUMENTS
+python -m tests.process.divergent_server healthy|divergent PYTHON -m ops.cli ARGUMENTS
 """
 
 from __future__ import annotations

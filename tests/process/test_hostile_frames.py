@@ -104,9 +104,7 @@ def test_a_frame_beyond_any_limit_costs_its_sender_the_connection_and_nobody_els
     assert running.active()["pid"] == server["pid"]
 
 
-def test_a_faculty_takes_no_harm_either(
-    running: RunningCluster, clients: Clients, journal: Journal, term: str
-) -> None:
+def test_a_faculty_takes_no_harm_either(running: RunningCluster, clients: Clients, journal: Journal, term: str) -> None:
     for faculty in running.status()["faculties"]:
         before = ignored_by_faculty(faculty["http"])
         hostile = clients.dealer(faculty["endpoint"])

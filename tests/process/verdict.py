@@ -118,9 +118,7 @@ def check(cluster: RunningCluster, journal: Journal) -> None:
     for data in data_dirs(cluster):
         verified = aulario("log", "verify", data)
         assert verified.returncode == 0, verified.stderr
-    first, *others = [
-        [batch.data for batch in _batches(data) if batch.last_seq <= end] for data in data_dirs(cluster)
-    ]
+    first, *others = [[batch.data for batch in _batches(data) if batch.last_seq <= end] for data in data_dirs(cluster)]
     assert all(other == first for other in others), "the servers' logs differ"
     with opened(data_dirs(cluster)[0]) as log:
         assert broken_rules(log, journal.accepted()) == []

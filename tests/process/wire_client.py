@@ -103,9 +103,7 @@ class _Client:
 class Req(_Client):
     """A REQ socket: one answer for one request. For a server's requests port and for a faculty's."""
 
-    def __init__(
-        self, context: zmq.Context[zmq.Socket[bytes]], endpoint: str, encoding: str, prepare: Prepare
-    ) -> None:
+    def __init__(self, context: zmq.Context[zmq.Socket[bytes]], endpoint: str, encoding: str, prepare: Prepare) -> None:
         super().__init__(context, zmq.REQ, endpoint, encoding, prepare)
 
     def send(self, message: Any) -> None:
@@ -129,9 +127,7 @@ class Req(_Client):
 class Dealer(_Client):
     """A DEALER socket: any number of messages and answers, matched by transaction id."""
 
-    def __init__(
-        self, context: zmq.Context[zmq.Socket[bytes]], endpoint: str, encoding: str, prepare: Prepare
-    ) -> None:
+    def __init__(self, context: zmq.Context[zmq.Socket[bytes]], endpoint: str, encoding: str, prepare: Prepare) -> None:
         super().__init__(context, zmq.DEALER, endpoint, encoding, prepare)
         self._arrived: list[Message] = []
         self.payloads_of_many = 0

@@ -1,6 +1,6 @@
-"""What the tests of the pages share: a running cluster with its pages, one for a module, and a real browser.
+"""Fixtures for the web tests: one running cluster per module, and a real browser.
 
-A module says with `CLUSTER` how its cluster is started, and with `SETTINGS` in which environment.
+A module sets `CLUSTER` to the options of `aulario up`, and `SETTINGS` to its environment variables.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _browsers: list[Browser] = []
 
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
-    """One for all modules that ask for it one after the other."""
+    """Return a browser that consecutive modules share."""
     if not _browsers:
         _browsers.append(_open.enter_context(chromium()))
     yield _browsers[0]
@@ -36,7 +36,7 @@ def browser() -> Iterator[Browser]:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> Iterator[None]:
-    """Close it before a module that begins without it: that may run an event loop."""
+    """Close the browser before a module that does not use it, because that module may run an event loop."""
     yield
     if nextitem is None or (nextitem.path != item.path and "browser" not in getattr(nextitem, "fixturenames", ())):
         _browsers.clear()
@@ -45,18 +45,21 @@ def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> 
 
 @pytest.fixture(scope="module")
 def site(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, browser: Browser) -> Iterator[Site]:
-    """The module's cluster, as `aulario up` starts it, and its pages."""
+    """Start the module's cluster and web server with `aulario up`."""
     options = getattr(request.module, "CLUSTER", SLOW)
     settings = getattr(request.module, "SETTINGS", None)
     with cluster(tmp_path_factory.mktemp("c") / "c", *options, settings=settings, pages=True) as running:
-        started = Site(running, browser)
-        wait_for(lambda: fetch_status(started.url), "pages that answer")  # on a busy machine later than `up` waits
-        yield started
+        new_site = Site(running, browser)
+        wait_for(lambda: fetch_status(new_site.url), "pages that answer")  # may outlast `up` on a busy machine
+        yield new_site
 
 
 @pytest.fixture
 def visit(request: pytest.FixtureRequest, site: Site) -> Iterator[Visitor]:
-    """Opens pages: `visit("/aulas", language="en", width=390)`. In the end none may have complained in its console."""
+    """Return a function that opens pages: `visit("/aulas", language="en", width=390)`.
+
+    The test fails if a page logs a warning or an error to the console.
+    """
     visitor = Visitor(site, request.config.getoption("--screenshots"))
     yield visitor
     visitor.close()

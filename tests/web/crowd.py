@@ -1,6 +1,6 @@
-"""Many users of the messenger who are only there. They have a process of their own: that of Chromium has an event loop.
+"""Idle chat users, in a separate process because Playwright already runs an event loop in the test process.
 
-Their names come on its stdin, and they leave when it ends.
+The process reads the names from stdin, and logs the users out when stdin closes.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from tests.unit.ops.command import REPOSITORY
 
 @contextmanager
 def crowd(directory: Path, names: Sequence[str]) -> Iterator[None]:
-    """All of them come at once, and leave at once."""
+    """Log all users in at once, and log them out at the end of the block."""
     command = [sys.executable, "-m", "tests.web.crowd", str(directory)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, text=True, cwd=REPOSITORY, env=environ()) as process:
         assert process.stdin is not None
@@ -31,7 +31,7 @@ def crowd(directory: Path, names: Sequence[str]) -> Iterator[None]:
         yield
 
 
-async def _be_there(directory: Path, names: Sequence[str]) -> None:
+async def _stay_logged_in(directory: Path, names: Sequence[str]) -> None:
     config = place_of(directory).config
     with open_sockets() as sockets:
         people = [User(config, name, sockets, lambda _: None) for name in names]
@@ -43,4 +43,4 @@ async def _be_there(directory: Path, names: Sequence[str]) -> None:
 
 
 if __name__ == "__main__":
-    asyncio.run(_be_there(Path(sys.argv[1]), json.loads(sys.stdin.readline())))
+    asyncio.run(_stay_logged_in(Path(sys.argv[1]), json.loads(sys.stdin.readline())))

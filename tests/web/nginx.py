@@ -51,30 +51,33 @@ server {
     location = /oauth2/ask { return 200 "who are you?"; }
 }
 """
-"""Signed in is who has the cookie `known`, under the name in the cookie `name`, if there is one."""
+"""A fake sign-in service. The cookie `known` signs a user in, and the optional cookie `name` gives the name."""
 
 
 class Addresses(NamedTuple):
-    """Where it listens on 127.0.0.1. `service` and `plain` lead to the same server, by TLS and without it."""
+    """The ports of nginx on 127.0.0.1. `service` (TLS) and `plain` lead to the same server block."""
 
     service: int
     plain: int
     passwords: int
 
     def url(self, port: int) -> str:
-        """The address with a port in it."""
+        """Return the URL for a port."""
         return f"{'http' if port == self.plain else 'https'}://{HOST}:{port}"
 
     @property
     def mapped(self) -> str:
-        """An option with which Chromium finds it, also without a port in the address."""
-        rules = (f"MAP {HOST}:{usual} 127.0.0.1:{port}" for usual, port in ((443, self.service), (80, self.plain)))
+        """The Chromium option that resolves the host name and default ports to this nginx."""
+        rules = (
+            f"MAP {HOST}:{default_port} 127.0.0.1:{port}"
+            for default_port, port in ((443, self.service), (80, self.plain))
+        )
         return f"--host-resolver-rules={','.join([*rules, f'MAP {HOST} 127.0.0.1'])}"
 
 
 @contextmanager
 def nginx(directory: Path) -> Iterator[Addresses]:
-    """It asks on the socket `directory/web.sock`, as a user of its own if the tests run as root."""
+    """Run nginx as a proxy for `directory/web.sock`. It runs as nobody if the tests run as root."""
     program = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin")
     if program is None or shutil.which("openssl") is None:
         pytest.skip("there is no nginx or no openssl on this host: apt-get install nginx-light openssl")
@@ -89,32 +92,32 @@ def nginx(directory: Path) -> Iterator[Addresses]:
     listens = f"listen 127.0.0.1:{ports.service} ssl; listen 127.0.0.1:{ports.plain};"
     servers = [
         SIGN_IN_SERVICE % sign_in,
-        _here("sign-in-service.conf", directory, listens).replace("127.0.0.1:4180", f"127.0.0.1:{sign_in}"),
-        _here("passwords.conf", directory, f"listen 127.0.0.1:{ports.passwords} ssl;"),
+        _localized_config("sign-in-service.conf", directory, listens).replace("127.0.0.1:4180", f"127.0.0.1:{sign_in}"),
+        _localized_config("passwords.conf", directory, f"listen 127.0.0.1:{ports.passwords} ssl;"),
     ]
     (directory / "nginx.conf").write_text(CONFIGURATION % "".join(servers))
     user = f"user nobody {grp.getgrgid(NOBODYS_GROUP).gr_name};" if os.geteuid() == 0 else ""
-    running = subprocess.Popen(
+    process = subprocess.Popen(
         [program, "-p", directory, "-e", "nginx.log", "-c", "nginx.conf", "-g", user],
         preexec_fn=partial(die_with_parent, os.getpid()),
     )  # fmt: skip
     try:
-        wait_for(lambda: (directory / "nginx.pid").exists() or running.poll(), "an nginx that listens")
-        assert running.poll() is None, (directory / "nginx.log").read_text()
+        wait_for(lambda: (directory / "nginx.pid").exists() or process.poll(), "an nginx that listens")
+        assert process.poll() is None, (directory / "nginx.log").read_text()
         yield ports
     finally:
-        running.terminate()
-        running.wait(WITHIN_S)
+        process.terminate()
+        process.wait(WITHIN_S)
 
 
-def _here(name: str, directory: Path, listens: str) -> str:
-    """A documented configuration with the paths and the port of a test."""
+def _localized_config(name: str, directory: Path, listens: str) -> str:
+    """Return a documented configuration with the test's paths and port."""
     block = (DOCUMENTED / name).read_text(encoding="utf-8")
-    for documented, own in (
+    for documented, replacement in (
         ("listen 443 ssl;", listens),
         ("/srv/aulario-web/", f"{directory}/"),
         ("/etc/nginx/", f"{directory}/"),
     ):
         assert documented in block
-        block = block.replace(documented, own)
+        block = block.replace(documented, replacement)
     return block

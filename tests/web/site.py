@@ -1,4 +1,4 @@
-"""The pages of a running cluster, as people see them."""
+"""Browser helpers for the pages of a running cluster."""
 
 from __future__ import annotations
 
@@ -25,18 +25,18 @@ THEMES: Final = ("light", "dark")
 WIDTHS: Final = {390: 844, 1280: 960}
 """A phone and a small notebook, with their heights."""
 
-SHOWN_TO_AXE: Final = {(390, "light"), (1280, "dark")}
-"""It takes longer than everything else that a page does: colours depend on the theme, and sizes on the width."""
+AXE_VARIANTS: Final = {(390, "light"), (1280, "dark")}
+"""Axe is slow, so it checks two variants: colors depend only on the theme, and sizes only on the width."""
 
 AXE: Final = {"resultTypes": ["violations"], "rules": {"target-size": {"enabled": True}}}
-"""Every rule; WCAG 2.2's own is off unless it is asked for."""
+"""All rules, including the WCAG 2.2 rule that is off by default."""
 
-ALIKE: Final = {"exclude": [["tbody tr:nth-child(n + 20)"]]}
-"""Of a long table axe is shown the first rows."""
+AXE_CONTEXT: Final = {"exclude": [["tbody tr:nth-child(n + 20)"]]}
+"""Axe checks only the first rows of a long table."""
 
 
 def chromium_path() -> str:
-    """Debian's Chromium, if possible the one without windows of its own: a page costs it a third."""
+    """Return the path of Chromium, preferably the headless shell, which needs a third of the time per page."""
     program = shutil.which("chromium-headless-shell") or shutil.which("chromium")
     if program is None:
         pytest.skip("there is no chromium on this host: apt-get install chromium-headless-shell")
@@ -45,15 +45,15 @@ def chromium_path() -> str:
 
 @contextmanager
 def chromium(*options: str) -> Iterator[Browser]:
-    """While it is there, nothing else in this process can run an event loop."""
+    """Launch Chromium. Nothing else in this process can run an event loop until it closes."""
     with sync_playwright() as playwright:
-        started = playwright.chromium.launch(executable_path=chromium_path(), args=options)
-        yield started
-        started.close()
+        browser = playwright.chromium.launch(executable_path=chromium_path(), args=options)
+        yield browser
+        browser.close()
 
 
 class Site:
-    """A cluster with its pages, and the browser that looks at them."""
+    """A cluster, its web server and a browser."""
 
     def __init__(self, cluster: RunningCluster, browser: Browser) -> None:
         self.cluster = cluster
@@ -61,19 +61,19 @@ class Site:
         self.url = page_url(cluster.config)
 
     def run(self, *arguments: object, code: int = 0) -> None:
-        """Do something in a terminal. Afterwards the pages have read what it wrote."""
-        done = aulario(*arguments, "--dir", self.cluster.directory)
-        assert done.returncode == code, done.stderr
+        """Run a command, and wait until the web process has read its events."""
+        process = aulario(*arguments, "--dir", self.cluster.directory)
+        assert process.returncode == code, process.stderr
         seq = self.cluster.active()["commit"]
         wait_for(lambda: (fetch_status(self.url) or {}).get("read", {}).get("rooms", 0) >= seq, "the news on the pages")
 
     def new_link(self) -> str:
-        """Another address that signs in, as `aulario web link` prints it."""
+        """Return a new sign-in link, as `aulario web link` does."""
         return new_link(self.cluster.directory, self.cluster.config)
 
     @cached_property
     def signed_in(self) -> Any:
-        """The cookies of who has followed such a link."""
+        """The cookies of a signed-in session."""
         context = self.browser.new_context()
         context.set_default_timeout(WITHIN_S * 1_000)
         page = context.new_page()
@@ -85,7 +85,7 @@ class Site:
 
 
 class Visitor:
-    """Opens pages, each in a browser of its own, and remembers what they complained about in the console."""
+    """Opens each page in its own browser context, and collects console warnings and errors."""
 
     def __init__(self, site: Site, screenshots: Path | None) -> None:
         self.complaints: list[str] = []
@@ -97,7 +97,7 @@ class Visitor:
         self, path: str, *, language: str = "es", theme: str = "light", width: int = 1280, signed_in: bool = True,
         **options: Any,
     ) -> Page:  # fmt: skip
-        """A page that is loaded. Further options are those of a browser's context."""
+        """Load a page. Extra options are passed to the browser context."""
         context = self._site.browser.new_context(
             base_url=self._site.url, locale=LANGUAGES[language], color_scheme=theme,  # type: ignore[arg-type]
             viewport={"width": width, "height": WIDTHS[width]},
@@ -106,39 +106,40 @@ class Visitor:
         context.set_default_timeout(WITHIN_S * 1_000)
         self._contexts.append(context)
         page = context.new_page()
-        page.on("console", self._hear)
+        page.on("console", self._record_console_message)
         page.on("pageerror", lambda error: self.complaints.append(str(error)))
         page.goto(path)
         return page
 
     def check_look(self, page: Page, name: str) -> None:
-        """In both themes and widths nothing must be scrolled sideways, and axe finds nothing (it is asked about Spanish
-        pages alone). With `--screenshots` a picture of each is kept under that name."""
-        page.wait_for_load_state()  # a page without its styles looks otherwise
+        """Check the page for horizontal overflow in both themes and widths, and Spanish pages for axe violations.
+
+        With `--screenshots`, save a screenshot of each variant under `name`.
+        """
+        page.wait_for_load_state()  # the layout depends on the style sheets
         language = page.evaluate("document.documentElement.lang")
         for width, height in WIDTHS.items():
             page.set_viewport_size({"width": width, "height": height})
             for theme in THEMES:
                 page.emulate_media(color_scheme=theme)  # type: ignore[arg-type]
-                where = f"{name}-{language}-{width}-{theme}"
+                variant = f"{name}-{language}-{width}-{theme}"
                 if self._screenshots is not None:
                     self._screenshots.mkdir(parents=True, exist_ok=True)
-                    page.screenshot(path=self._screenshots / f"{where}.png", full_page=True)
+                    page.screenshot(path=self._screenshots / f"{variant}.png", full_page=True)
                 fits = "width => innerWidth === width && document.documentElement.scrollWidth <= width"
                 try:
                     page.wait_for_function(fits, arg=width, timeout=WITHIN_S * 1_000)  # a busy browser is slow
                 except TimedOut:
-                    pytest.fail(f"{where} is wider than its window")
-                if language == "es" and (width, theme) in SHOWN_TO_AXE:
-                    found = Axe().run(page, ALIKE, AXE)
-                    assert found.violations_count == 0, f"{where}: {found.generate_report()}"
+                    pytest.fail(f"{variant} is wider than its window")
+                if language == "es" and (width, theme) in AXE_VARIANTS:
+                    report = Axe().run(page, AXE_CONTEXT, AXE)
+                    assert report.violations_count == 0, f"{variant}: {report.generate_report()}"
 
     def close(self) -> None:
-        """Leave."""
         for context in self._contexts:
             context.close()
 
-    def _hear(self, message: ConsoleMessage) -> None:
+    def _record_console_message(self, message: ConsoleMessage) -> None:
         url = message.location["url"]
         is_refusal = "responded with a status of 4" in message.text and "/static/" not in url
         if message.type in ("error", "warning") and not is_refusal:
@@ -147,7 +148,7 @@ class Visitor:
 
 @contextmanager
 def pages_of(directory: Path) -> Iterator[None]:
-    """The pages of a cluster that does not run."""
+    """Run the web server of a stopped cluster."""
     pages = spawn("web", "--dir", directory, stderr=directory / "web.stderr")
     wait_for(lambda: fetch_status(page_url(config_in_force(directory))), "pages that answer")
     yield

@@ -1,4 +1,4 @@
-"""/pedir: a program gets its rooms once, whatever happens to the page or the cluster meanwhile (R5, R6, R11, R23)."""
+"""/pedir: a request is allocated exactly once, even if the page or the cluster fails (R5, R6, R11, R23)."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ RESULT = re.compile(r"/solicitudes/\d+$")
 
 
 def fill(page: Page, program: str, classrooms: str = "3", labs: str = "1") -> None:
-    """The form as somebody fills it in."""
+    """Fill in the request form."""
     page.get_by_label("Programa").fill(program)
     page.get_by_label("Salones").fill(classrooms)
     page.get_by_label("Laboratorios").fill(labs)
 
 
-def sent(site: Site, program: str) -> int:
-    """How many transactions of a program the cluster has confirmed."""
-    told = aulario("allocations", "--dir", site.cluster.directory, "-o", "json")
-    return [json.loads(line)["program"] for line in told.stdout.splitlines()].count(program)
+def confirmed_count(site: Site, program: str) -> int:
+    """Return the number of a program's confirmed transactions."""
+    process = aulario("allocations", "--dir", site.cluster.directory, "-o", "json")
+    return [json.loads(line)["program"] for line in process.stdout.splitlines()].count(program)
 
 
-def test_by_keyboard_alone_somebody_asks_and_reads_which_rooms_there_are(visit: Visitor) -> None:
+def test_request_can_be_made_with_the_keyboard_alone(visit: Visitor) -> None:
     page = visit("/pedir")
     expect(page.locator("#free")).to_contain_text(re.compile(r"Quedan libres \d+ salones y \d+ laboratorios"))
     for typed in ("", "Teatro", "4", "1"):
@@ -40,7 +40,7 @@ def test_by_keyboard_alone_somebody_asks_and_reads_which_rooms_there_are(visit: 
     expect(page.locator(".given li").first).to_contain_text(re.compile(r"B\d\d"))
 
 
-def test_hours_are_shown_as_understood_before_anything_is_sent(site: Site, visit: Visitor) -> None:
+def test_parsed_hours_are_shown_before_the_request_is_sent(site: Site, visit: Visitor) -> None:
     page = visit("/pedir")
     fill(page, "Coro", "1", "")
     page.get_by_label("Grupo").fill("02")
@@ -57,13 +57,13 @@ def test_hours_are_shown_as_understood_before_anything_is_sent(site: Site, visit
     when.evaluate("field => { field.value = 'MaJu 8-10'; field.form.requestSubmit(); }")
     page.wait_for_url("**revisar=1**")
     expect(page.get_by_role("status").filter(has_text="La solicitud aún no se ha enviado")).to_be_visible()
-    assert sent(site, "Coro") == 0
+    assert confirmed_count(site, "Coro") == 0
     page.get_by_role("button", name="Solicitar", exact=True).click()
     expect(page.locator("h1")).to_have_text("Coro 02 recibió un aula")
     expect(page.locator(".story")).to_contain_text("cada martes y jueves 8:00–10:00")
 
 
-def test_rooms_are_asked_for_in_some_weeks_only(visit: Visitor) -> None:
+def test_request_can_be_limited_to_some_weeks(visit: Visitor) -> None:
     page = visit("/pedir")
     fill(page, "Taller de semanas", "1", "")
     page.get_by_label("Horario").fill("Vi 14-18")
@@ -82,7 +82,7 @@ def test_rooms_are_asked_for_in_some_weeks_only(visit: Visitor) -> None:
     expect(page.locator("main")).to_contain_text("(semanas 1–7, 9)")
 
 
-def test_a_free_hour_of_a_room_leads_to_the_form_that_asks_for_it(visit: Visitor) -> None:
+def test_free_hour_links_to_a_prefilled_request_form(visit: Visitor) -> None:
     page = visit("/aulas/semana?de=b03-c01")
     expect(page.locator("h1")).to_have_text("B03-C01")
     page.locator(".day", has_text="Viernes").get_by_role("link", name="Libre todo el día").click()
@@ -94,7 +94,7 @@ def test_a_free_hour_of_a_room_leads_to_the_form_that_asks_for_it(visit: Visitor
     expect(page.locator(".meets")).to_contain_text(["B03-C01"])
 
 
-def test_clicked_twice_and_sent_again_it_is_one_request(site: Site, visit: Visitor) -> None:
+def test_double_click_and_resubmission_create_one_request(site: Site, visit: Visitor) -> None:
     page = visit("/pedir")
     fill(page, "Geología")
     page.get_by_role("button", name="Solicitar").dblclick()
@@ -106,17 +106,17 @@ def test_clicked_twice_and_sent_again_it_is_one_request(site: Site, visit: Visit
     page.get_by_role("button", name="Solicitar").click()
     page.wait_for_url(first)
     page.reload()
-    assert sent(site, "Geología") == 1
+    assert confirmed_count(site, "Geología") == 1
 
 
-def test_what_is_not_known_yet_is_asked_again_until_there_is_the_one_result(site: Site, visit: Visitor) -> None:
+def test_unknown_outcome_is_retried_until_the_single_result_arrives(site: Site, visit: Visitor) -> None:
     page = visit("/pedir")
     fill(page, "Astronomía")
     site.cluster.kill(site.cluster.active()["pid"])
     page.get_by_role("button", name="Solicitar").click()
     expect(page.locator("h1")).to_have_text("Esperando el resultado")
     expect(page.locator("h1")).to_have_text("Astronomía recibió 4 aulas")
-    assert sent(site, "Astronomía") == 1
+    assert confirmed_count(site, "Astronomía") == 1
 
 
 @pytest.mark.parametrize(("label", "typed", "error"), [
@@ -127,7 +127,7 @@ def test_what_is_not_known_yet_is_asked_again_until_there_is_the_one_result(site
     ("Laboratorios", "muchos", "número de 0 a 1000"),
     ("Laboratorios", "9" * 400, "número de 0 a 1000"),
 ])  # fmt: skip
-def test_bad_input_stays_typed_and_is_answered_beside_its_field(
+def test_invalid_input_is_preserved_and_the_error_is_shown_at_its_field(
     visit: Visitor, label: str, typed: str, error: str
 ) -> None:
     page = visit("/pedir")
@@ -140,12 +140,12 @@ def test_bad_input_stays_typed_and_is_answered_beside_its_field(
     expect(field).to_be_focused()
     expect(field).to_have_accessible_description(re.compile(error))
     expect(page.locator(".error")).to_have_count(1)
-    for other, kept in {"Programa": "Química", "Salones": "3", "Laboratorios": "1"}.items():
-        if other != label:
-            expect(page.get_by_label(other)).to_have_value(kept)
+    for field_label, value in {"Programa": "Química", "Salones": "3", "Laboratorios": "1"}.items():
+        if field_label != label:
+            expect(page.get_by_label(field_label)).to_have_value(value)
 
 
-def test_rooms_can_be_asked_to_fit(visit: Visitor) -> None:
+def test_request_can_specify_seats_and_preferences(visit: Visitor) -> None:
     page = visit("/pedir")
     page.locator("#programa").fill("Geografía")
     page.locator("#salones").fill("1")
@@ -160,7 +160,7 @@ def test_rooms_can_be_asked_to_fit(visit: Visitor) -> None:
     expect(page.locator(".given")).to_contain_text("B07")
 
 
-def test_a_proposal_is_shown_first_then_taken_or_left(site: Site, visit: Visitor) -> None:
+def test_held_rooms_can_be_accepted_or_rejected(site: Site, visit: Visitor) -> None:
     site.run("request", "Danza", 1, 0, "--faculty", 1)
     results = {"Aceptar": "Danza recibió 4 aulas", "Rechazar": "La facultad rechazó 4 aulas para Danza"}
     for answer, result in results.items():

@@ -1,4 +1,4 @@
-"""Behind the university's own sign-in: its proxy says who somebody is, and nobody else can (R8)."""
+"""Sign-in through the university's proxy, which alone may identify users (R8)."""
 
 from __future__ import annotations
 
@@ -45,12 +45,12 @@ SEND_LIST = """async (length) => {
     const page = new DOMParser().parseFromString(await answer.text(), "text/html");
     return [answer.status, page.querySelector("h1").textContent];
 }"""
-"""Sends a list of rooms with notes of that length, as an operator does. Gives the answer's status and heading."""
+"""Uploads a room list with notes of the given length. Returns the response's status and heading."""
 
 
 @pytest.fixture(scope="module")
-def door() -> Iterator[Path]:
-    """A directory that belongs to the proxy's group."""
+def socket_directory() -> Iterator[Path]:
+    """Create a directory that belongs to the proxy's group."""
     with TemporaryDirectory() as path:
         if os.geteuid() == 0:
             os.chown(path, -1, NOBODYS_GROUP)
@@ -59,34 +59,34 @@ def door() -> Iterator[Path]:
 
 
 @pytest.fixture(scope="module")
-def directory(tmp_path_factory: pytest.TempPathFactory, door: Path) -> Iterator[Path]:
-    """A cluster and a messenger that do not run, and their pages, which do."""
-    place = tmp_path_factory.mktemp("c")
-    assert aulario("init", "--dir", place, "--base-port", free_base_port()).returncode == 0
-    with (place / "aulario.toml").open("a") as file:
-        file.write(WEB % door)
-    messenger = config_in_force(ensure_config(config_in_force(place), place))
+def directory(tmp_path_factory: pytest.TempPathFactory, socket_directory: Path) -> Iterator[Path]:
+    """Run the web server of a stopped cluster and messenger."""
+    cluster_directory = tmp_path_factory.mktemp("c")
+    assert aulario("init", "--dir", cluster_directory, "--base-port", free_base_port()).returncode == 0
+    with (cluster_directory / "aulario.toml").open("a") as file:
+        file.write(WEB % socket_directory)
+    messenger = config_in_force(ensure_config(config_in_force(cluster_directory), cluster_directory))
     let_in(messenger.keys, [Principal("user", "ana"), Principal("user", "luis@example.edu")])
-    with pages_of(place):
-        yield place
+    with pages_of(cluster_directory):
+        yield cluster_directory
 
 
 @pytest.fixture(scope="module")
-def proxy(directory: Path, door: Path) -> Iterator[Addresses]:
-    """An nginx as docs/nginx has it."""
-    with nginx(door) as ports:
+def proxy(directory: Path, socket_directory: Path) -> Iterator[Addresses]:
+    """Run nginx with the configurations in docs/nginx."""
+    with nginx(socket_directory) as ports:
         yield ports
 
 
 @pytest.fixture(scope="module")
 def visitor(proxy: Addresses) -> Iterator[Browser]:
-    """A browser that finds the proxy by its name."""
-    with chromium(proxy.mapped) as started:
-        yield started
+    """Launch a browser that resolves the proxy's host name."""
+    with chromium(proxy.mapped) as browser:
+        yield browser
 
 
 def visit(browser: Browser, url: str, name: str | None, **options: Any) -> Page:
-    """The rooms, as the proxy shows them to somebody whom the sign-in service knows; `name` None: whom it does not."""
+    """Open the rooms page through the proxy as user `name`, or signed out if `name` is None."""
     context = browser.new_context(locale="es-CO", ignore_https_errors=True, base_url=url, **options)
     if name is not None:
         cookies = {"known": "yes", "name": name}
@@ -98,12 +98,12 @@ def visit(browser: Browser, url: str, name: str | None, **options: Any) -> Page:
 
 @pytest.fixture(params=["https", "http", "https with a port"])
 def url(request: pytest.FixtureRequest, proxy: Addresses) -> str:
-    """The ways to the same pages."""
+    """Return each URL under which the proxy serves the pages."""
     return {"https": f"https://{HOST}", "http": f"http://{HOST}"}.get(request.param) or proxy.url(proxy.service)
 
 
 def test_pages_work_at_every_address_of_the_proxy(visitor: Browser, url: str, directory: Path) -> None:
-    """Redirects stay there, and WebSockets know the session that a page has begun."""
+    """Redirects keep the address, and WebSockets share the page's session."""
     page = visit(visitor, url, "")
     assert page.url == f"{url}/entrar?to=/aulas"
     page.locator("#code").fill(new_code(directory))
@@ -111,7 +111,7 @@ def test_pages_work_at_every_address_of_the_proxy(visitor: Browser, url: str, di
     with page.expect_websocket() as news:
         page.wait_for_url(f"{url}/aulas")
     news.value.wait_for_event("framereceived")
-    (session,) = (one for one in page.context.cookies() if one["name"].startswith("aulario-"))
+    (session,) = (cookie for cookie in page.context.cookies() if cookie["name"].startswith("aulario-"))
     assert session["secure"] == url.startswith("https")
 
     answer = page.goto("/periodos/")
@@ -127,17 +127,17 @@ def test_pages_work_at_every_address_of_the_proxy(visitor: Browser, url: str, di
     page.wait_for_url(f"{url}/periodos/cerrar?*")
 
 
-def test_who_is_signed_in_at_the_proxy_is_known_by_his_name_until_that_ends(visitor: Browser) -> None:
+def test_proxy_user_is_identified_until_the_proxy_session_ends(visitor: Browser) -> None:
     page = visit(visitor, f"https://{HOST}", "luis@example.edu")
     expect(page.locator(".who .name")).to_have_text("luis@example.edu")
     expect(page.get_by_role("button", name="Salir")).to_have_count(0)
     page.goto("/sistema")
     page.context.clear_cookies()
-    expect(page.locator("body")).to_have_text("who are you?")  # an open page leads there by itself
+    expect(page.locator("body")).to_have_text("who are you?")  # an open page redirects by itself
 
 
-def test_who_is_signed_in_at_the_proxy_is_signed_in_to_messages_too(visitor: Browser) -> None:
-    """As the user of the same name, or as the configuration says."""
+def test_proxy_sign_in_also_signs_in_to_the_chat(visitor: Browser) -> None:
+    """The chat user has the same name, unless the configuration maps it to another."""
     luis = visit(visitor, f"https://{HOST}", "luis@example.edu")
     luis.get_by_role("link", name="Mensajes").click()
     expect(luis.locator(".who.own")).to_contain_text("luis@example.edu · usuario")
@@ -169,7 +169,7 @@ def test_the_api_passes_both_proxies_without_sign_in(visitor: Browser, proxy: Ad
         assert (answer.status, answer.headers["www-authenticate"]) == (401, "Bearer")
 
 
-def test_names_that_a_browser_claims_mean_nothing(visitor: Browser, proxy: Addresses, directory: Path) -> None:
+def test_identity_headers_sent_by_the_browser_are_ignored(visitor: Browser, proxy: Addresses, directory: Path) -> None:
     claims = {
         "Authorization": f"Basic {b64encode(b'ana@example.edu:x').decode()}",
         "X-Remote-User": "ana@example.edu",
@@ -186,15 +186,15 @@ def test_names_that_a_browser_claims_mean_nothing(visitor: Browser, proxy: Addre
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "latin-1"])
-def test_a_name_with_an_accent_is_known(visitor: Browser, proxy: Addresses, encoding: str) -> None:
-    who = {"Authorization": f"Basic {b64encode('josé:secret'.encode(encoding)).decode()}"}
-    page = visit(visitor, proxy.url(proxy.passwords), None, extra_http_headers=who)
+def test_user_name_with_an_accent_is_recognized(visitor: Browser, proxy: Addresses, encoding: str) -> None:
+    headers = {"Authorization": f"Basic {b64encode('josé:secret'.encode(encoding)).decode()}"}
+    page = visit(visitor, proxy.url(proxy.passwords), None, extra_http_headers=headers)
     expect(page.locator(".who .name")).to_have_text("josé")
     page.goto("/periodos")
     expect(page.locator("#archivo")).to_be_visible()  # for operators
 
 
-def test_the_proxy_takes_lists_addresses_and_redirects_as_long_as_the_pages_do(visitor: Browser) -> None:
+def test_proxy_allows_uploads_and_urls_up_to_the_web_servers_limits(visitor: Browser) -> None:
     page = visit(visitor, f"https://{HOST}", "ana@example.edu")
     page.goto(f"/periodos?x={'x' * 40_000}")
     page.get_by_role("button", name="English").click()
@@ -204,18 +204,18 @@ def test_the_proxy_takes_lists_addresses_and_redirects_as_long_as_the_pages_do(v
     assert (status, "Too much data" in heading) == (413, True)
 
 
-def test_people_speak_as_the_configuration_says_and_others_only_read(directory: Path) -> None:
+def test_configured_users_get_their_principals_and_other_users_get_none(directory: Path) -> None:
     people = UserSessions(config_in_force(directory), directory)
     luis = people.named("luis@example.edu")
     assert (luis.may_be(faculty(1)), luis.may_be(faculty(2))) == (True, False)
     assert people.named("eva@example.edu").speaks_as == ()
 
 
-@pytest.mark.parametrize(("web", "why"), [
+@pytest.mark.parametrize(("web", "message"), [
     ('socket = "127.0.0.1:80"', "web.socket: must be the path of a Unix socket"),
     ('people = {ana = ["operador:ana"]}', "web.people.ana: 'operador:ana' is not a principal"),
 ])  # fmt: skip
-def test_what_cannot_be_meant_is_refused_at_the_start(tmp_path: Path, web: str, why: str) -> None:
+def test_invalid_web_settings_are_refused_at_startup(tmp_path: Path, web: str, message: str) -> None:
     (tmp_path / "aulario.toml").write_text(f"base_port = {free_base_port()}\n[web]\n{web}\n")
     refused = aulario("web", "--dir", tmp_path)
-    assert (refused.returncode, why in refused.stderr) == (2, True), refused.stderr
+    assert (refused.returncode, message in refused.stderr) == (2, True), refused.stderr

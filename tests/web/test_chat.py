@@ -1,4 +1,4 @@
-"""The chat's pages: several people side by side in one browser, and what the allocation did, told to its groups."""
+"""The chat pages with several users in one browser, and the announcements of allocations."""
 
 from __future__ import annotations
 
@@ -31,11 +31,11 @@ PROGRAM = "Ingeniería de Sistemas"
 @pytest.fixture
 def window(site: Site) -> Iterator[BrowserContext]:
     """One browser. Users of earlier tests have left by then, so that their departures are not announced in it."""
-    place = place_of(site.cluster.directory)
+    location = place_of(site.cluster.directory)
 
     def is_empty() -> bool:
         with ThreadPoolExecutor() as pool:  # the request needs an event loop, and Playwright runs one in this thread
-            [group] = pool.submit(ask_manager, place, ShowGroup(PROGRAM)).result()
+            [group] = pool.submit(ask_manager, location, ShowGroup(PROGRAM)).result()
         return not group["here"]
 
     wait_for(is_empty, "a group without users")
@@ -45,7 +45,7 @@ def window(site: Site) -> Iterator[BrowserContext]:
 
 
 def enter(site: Site, window: BrowserContext, person: str, group: str | None = PROGRAM) -> Page:
-    """Somebody's page, in that group."""
+    """Open a person's chat page and select a group."""
     kind, name = person.split()
     page = window.new_page()
     page.goto(link_of(place_of(site.cluster.directory), Principal(kind, name)))
@@ -63,12 +63,12 @@ def write(page: Page, text: str) -> None:
 
 
 def expect_last(page: Page, *texts: str) -> None:
-    """The newest messages; above them stand those of other tests."""
-    for place, text in enumerate(reversed(texts), 1):
-        expect(page.locator("#messages .said").nth(-place)).to_have_text(text)
+    """Expect the newest messages. Older ones may come from other tests."""
+    for position, text in enumerate(reversed(texts), 1):
+        expect(page.locator("#messages .said").nth(-position)).to_have_text(text)
 
 
-def test_four_people_side_by_side(site: Site, window: BrowserContext) -> None:
+def test_two_users_a_censor_and_an_advertiser_share_a_group(site: Site, window: BrowserContext) -> None:
     ana = enter(site, window, "user ana")
     eva = enter(site, window, "censor eva")
     books = enter(site, window, "advertiser libreria")
@@ -97,17 +97,17 @@ def test_four_people_side_by_side(site: Site, window: BrowserContext) -> None:
     eva.keyboard.press("Enter")
     expect(eva.locator("#messages")).to_contain_text("Anotado: ofensivo")
     assert "ofensivo" in (site.cluster.directory / "chat/notes/eva.jsonl").read_text()
-    again = window.new_page()
-    again.goto(eva.url)
-    expect(again.locator("h1")).to_have_text(PROGRAM)
-    expect(again.locator("#messages")).to_contain_text("Anotado: ofensivo")
-    expect_last(again, *texts)
+    second_tab = window.new_page()
+    second_tab.goto(eva.url)
+    expect(second_tab.locator("h1")).to_have_text(PROGRAM)
+    expect(second_tab.locator("#messages")).to_contain_text("Anotado: ofensivo")
+    expect_last(second_tab, *texts)
     luis.get_by_role("button", name="Salir").click()
     expect(ana.locator("#notice")).to_contain_text("luis se fue")
     expect(luis.locator("#sign-in")).to_be_visible()
 
 
-def test_a_loaded_page_keeps_what_was_said_and_nobody_is_told(site: Site, window: BrowserContext) -> None:
+def test_reload_keeps_messages_and_causes_no_presence_notice(site: Site, window: BrowserContext) -> None:
     ana, luis = enter(site, window, "user ana"), enter(site, window, "user luis")
     write(ana, "sigue aquí")
     expect_last(ana, "sigue aquí")
@@ -118,7 +118,7 @@ def test_a_loaded_page_keeps_what_was_said_and_nobody_is_told(site: Site, window
     expect(luis.locator("#notice")).not_to_contain_text("ana")
 
 
-def test_a_tab_that_was_closed_shows_what_is_new_and_what_was_not_sent(site: Site, window: BrowserContext) -> None:
+def test_reopened_tab_shows_unread_and_unsent_messages(site: Site, window: BrowserContext) -> None:
     ana, phone = enter(site, window, "user ana"), site.browser.new_context(locale="es-CO")
     luis = enter(site, phone, "user luis", "Avisos")
     for text in ("primera noticia", "segunda noticia"):
@@ -144,7 +144,7 @@ def test_a_tab_that_was_closed_shows_what_is_new_and_what_was_not_sent(site: Sit
     phone.close()
 
 
-def test_without_a_session_there_is_only_the_way_to_a_link(site: Site, visit: Visitor) -> None:
+def test_signed_out_chat_page_only_offers_sign_in(site: Site, visit: Visitor) -> None:
     page = visit("/chat/ana/")
     expect(page.locator("main")).to_contain_text("enlace personal")
     page.locator("#code").fill("0000-0000-0000-0000")
@@ -154,8 +154,8 @@ def test_without_a_session_there_is_only_the_way_to_a_link(site: Site, visit: Vi
 
 def test_a_revoked_key_ends_the_session(site: Site, window: BrowserContext) -> None:
     chat = site.cluster.directory / "chat"
-    made = aulario("chat", "person", "add", "maria", "--dir", chat)
-    assert made.returncode == 0
+    process = aulario("chat", "person", "add", "maria", "--dir", chat)
+    assert process.returncode == 0
     maria = enter(site, window, "user maria", None)
     assert aulario("keys", "revoke", "user:maria", "--dir", chat).returncode == 0
     expect(maria.locator("#over")).to_contain_text("La sesión caducó")
@@ -163,8 +163,8 @@ def test_a_revoked_key_ends_the_session(site: Site, window: BrowserContext) -> N
     expect(maria.locator("#sign-in")).to_be_visible()
 
 
-def test_after_a_session_pages_of_both_kinds_lead_to_signing_in_and_back(site: Site, window: BrowserContext) -> None:
-    """They learn it when they connect anew, as after a night's sleep."""
+def test_expired_session_redirects_room_and_chat_pages_to_sign_in(site: Site, window: BrowserContext) -> None:
+    """The pages detect the expiry when they reconnect, for example after the computer has slept."""
     rooms = window.new_page()
     rooms.goto(site.new_link())
     rooms.wait_for_url("**/hoy")
@@ -182,19 +182,19 @@ def test_after_a_session_pages_of_both_kinds_lead_to_signing_in_and_back(site: S
     expect(rooms.locator("#detail h2")).to_have_text("B01-C02")
 
 
-def test_every_screen(site: Site, visit: Visitor) -> None:
-    place = place_of(site.cluster.directory)
+def test_chat_page_layout_and_accessibility_for_each_role(site: Site, visit: Visitor) -> None:
+    location = place_of(site.cluster.directory)
     for kind, name in (("user", "ana"), ("censor", "eva"), ("advertiser", "libreria")):
-        page = visit(link_of(place, Principal(kind, name)), signed_in=False)
+        page = visit(link_of(location, Principal(kind, name)), signed_in=False)
         expect(page.locator("#state")).to_have_text("Conectado")
         visit.check_look(page, f"chat-{kind}")
 
 
-def test_results_are_told_once_also_those_of_a_time_without_a_chat(site: Site, window: BrowserContext) -> None:
+def test_allocations_are_announced_once_even_across_a_chat_outage(site: Site, window: BrowserContext) -> None:
     cluster = site.cluster
     chat = cluster.directory / "chat"
     ana = enter(site, window, "user ana")
-    told = ana.locator("#messages .announced .said").filter(has_text="una vez tiene")
+    announcements = ana.locator("#messages .announced .said").filter(has_text="una vez tiene")
 
     def grant(rooms: int) -> None:
         options = "--group", "una vez", "--faculty", 1, "--dir", cluster.directory
@@ -202,20 +202,20 @@ def test_results_are_told_once_also_those_of_a_time_without_a_chat(site: Site, w
         assert answer.returncode == 0, answer.stderr
 
     grant(1)
-    expect(told).to_have_text([re.compile(r"^una vez tiene B\d\d-C\d\d, toda la semana$")])
-    leader = next(one for one in place_of(chat).config.servers if (fetch_status(one.http) or {}).get("active"))
-    pids = [fetch_status(one.http)["pid"] for one in place_of(chat).config.servers]  # type: ignore[index]
+    expect(announcements).to_have_text([re.compile(r"^una vez tiene B\d\d-C\d\d, toda la semana$")])
+    leader = next(server for server in place_of(chat).config.servers if (fetch_status(server.http) or {}).get("active"))
+    pids = [fetch_status(server.http)["pid"] for server in place_of(chat).config.servers]  # type: ignore[index]
     for pid in pids:
         cluster.kill(pid, signal.SIGSTOP)
     grant(2)
     cluster.thaw()
     wait_for(lambda: (fetch_status(leader.http) or {}).get("active") is not None, "a manager again")
-    expect(told).to_have_count(2)
+    expect(announcements).to_have_count(2)
     grant(3)
-    expect(told).to_have_count(3)
+    expect(announcements).to_have_count(3)
 
 
-def test_what_is_typed_is_neither_lost_nor_sent_to_others(site: Site, window: BrowserContext) -> None:
+def test_typed_messages_keep_their_order_and_drafts_stay_in_their_group(site: Site, window: BrowserContext) -> None:
     ana = enter(site, window, "user ana")
     for word in ("uno", "dos", "tres"):
         ana.locator("#text").type(word)
@@ -238,8 +238,8 @@ def test_what_is_typed_is_neither_lost_nor_sent_to_others(site: Site, window: Br
 
 def test_a_group_shows_which_rooms_its_program_has_now(site: Site, window: BrowserContext, visit: Visitor) -> None:
     def do(*command: object) -> None:
-        done = aulario(*command, "--dir", site.cluster.directory)
-        assert done.returncode == 0, done.stderr
+        process = aulario(*command, "--dir", site.cluster.directory)
+        assert process.returncode == 0, process.stderr
 
     program, when = "Ingeniería Civil", "Lu Ma Mi Ju Vi Sa Do 10-12"
     do("request", program, 1, 0, "--faculty", 1, "--when", when, "--group", "02", "--transaction-id", "civil")
@@ -254,17 +254,17 @@ def test_a_group_shows_which_rooms_its_program_has_now(site: Site, window: Brows
     expect(ana.locator("#messages .said").first).to_contain_text(f"{program} 02 tiene {room}")
     do("room", "move", room, "B02-C05", "--reason", "ruido")
     expect(first.locator("li")).to_have_text("10:00–12:00 B02-C05 grupo 02")
-    said = ana.locator("#messages .said").last
-    expect(said).to_have_text(f"{program} 02: B02-C05 en lugar de {room}\nMotivo: ruido")
+    message = ana.locator("#messages .said").last
+    expect(message).to_have_text(f"{program} 02: B02-C05 en lugar de {room}\nMotivo: ruido")
     do("release", "civil", "--faculty", 1, "--reason", "ya no hace falta")
-    expect(said).to_contain_text("Motivo: ya no hace falta")
+    expect(message).to_contain_text("Motivo: ya no hace falta")
     expect(ana.locator("#rooms")).to_contain_text("no tiene aulas ahora")
 
 
 def test_phone_and_computer_show_the_same_each_in_its_language(site: Site, window: BrowserContext) -> None:
     ana, phone = enter(site, window, "user ana"), enter(site, window, "user luis")
-    abroad = site.browser.new_context(locale="en-GB")
-    computer = abroad.new_page()
+    english_context = site.browser.new_context(locale="en-GB")
+    computer = english_context.new_page()
     computer.goto(link_of(place_of(site.cluster.directory), Principal("user", "luis")))
     expect(computer.locator("#state")).to_have_text("Connected")
     write(ana, "a los dos")
@@ -273,13 +273,13 @@ def test_phone_and_computer_show_the_same_each_in_its_language(site: Site, windo
     assert aulario("request", PROGRAM, 1, 0, "--faculty", 1, "--dir", site.cluster.directory).returncode == 0
     expect(phone.locator("#messages .said").last).to_contain_text("tiene")
     expect(computer.locator("#messages .said").last).to_contain_text("has")
-    abroad.close()
+    english_context.close()
     write(ana, "al teléfono")
     expect(phone.locator("#messages .said").last).to_have_text("al teléfono")
     expect(ana.locator("#notice")).not_to_contain_text("luis se fue")
 
 
-def test_a_frozen_browser_is_gone_and_offers_what_others_wrote_meanwhile(site: Site, window: BrowserContext) -> None:
+def test_frozen_browser_goes_offline_and_catches_up_after_resuming(site: Site, window: BrowserContext) -> None:
     ana = enter(site, window, "user ana")
     write(ana, "antes")
     expect(ana.locator("#here")).not_to_contain_text("luis")  # he may have been here in another test
@@ -288,8 +288,8 @@ def test_a_frozen_browser_is_gone_and_offers_what_others_wrote_meanwhile(site: S
     expect(ana.locator("#notice")).to_contain_text("luis está aquí")
     write(ana, "visto")
     expect(luis.locator("#messages .said").last).to_have_text("visto")
-    found = laptop.new_browser_cdp_session().send("SystemInfo.getProcessInfo")["processInfo"]
-    for process in found:
+    processes = laptop.new_browser_cdp_session().send("SystemInfo.getProcessInfo")["processInfo"]
+    for process in processes:
         site.cluster.kill(process["id"], signal.SIGSTOP)
     expect(ana.locator("#notice")).to_contain_text("luis se fue")
     phone = enter(site, window, "user luis")
@@ -306,11 +306,9 @@ def test_a_frozen_browser_is_gone_and_offers_what_others_wrote_meanwhile(site: S
     laptop.close()
 
 
-def test_a_message_that_was_perhaps_sent_can_be_sent_again_and_is_there_once(
-    site: Site, window: BrowserContext
-) -> None:
+def test_resending_a_message_with_unknown_outcome_stores_it_once(site: Site, window: BrowserContext) -> None:
     ana, luis = enter(site, window, "user ana"), enter(site, window, "user luis")
-    parts = {one.name: one for one in place_of(site.cluster.directory).config.parts}
+    parts = {part.name: part for part in place_of(site.cluster.directory).config.parts}
     pids = [(fetch_status(parts[f"store-{number}"].http) or {})["pid"] for number in range(1, 5)]
     for pid in pids:
         site.cluster.kill(pid, signal.SIGSTOP)
@@ -324,14 +322,14 @@ def test_a_message_that_was_perhaps_sent_can_be_sent_again_and_is_there_once(
     expect(unsure).to_have_count(0)
     write(ana, "¿llegó?")
     expect(luis.locator("#messages .said", has_text="¿llegó?")).to_have_count(2)
-    traced = aulario("chat", "trace", PROGRAM, "--dir", site.cluster.directory).stdout
-    assert traced.count("¿llegó?") == 2
+    trace = aulario("chat", "trace", PROGRAM, "--dir", site.cluster.directory).stdout
+    assert trace.count("¿llegó?") == 2
 
 
-def test_what_is_written_offline_stays_until_it_is_sent_or_discarded(site: Site, window: BrowserContext) -> None:
-    luis, train = enter(site, window, "user luis"), site.browser.new_context(locale="es-CO")
-    ana = enter(site, train, "user ana")
-    train.set_offline(offline=True)
+def test_offline_messages_are_kept_until_sent_or_discarded(site: Site, window: BrowserContext) -> None:
+    luis, offline_context = enter(site, window, "user luis"), site.browser.new_context(locale="es-CO")
+    ana = enter(site, offline_context, "user ana")
+    offline_context.set_offline(offline=True)
     write(ana, "en el túnel")
     expect(ana.locator("#messages .sending")).to_contain_text(re.compile("Enviando…|No se envió"))
     expect(ana.locator("#state")).to_have_text("Sin conexión")
@@ -344,7 +342,7 @@ def test_what_is_written_offline_stays_until_it_is_sent_or_discarded(site: Site,
     unsure = ana.locator("#messages .unsure")
     unsure.filter(has_text="nada importante").get_by_role("button", name="Descartar").click()
     ana.locator("#groups").get_by_text("Avisos").click()
-    train.set_offline(offline=False)
+    offline_context.set_offline(offline=False)
     expect(ana.locator("#state")).to_have_text("Conectado")
     ana.locator("#groups").get_by_text("sin enviar").click()
     expect(ana.locator("#here")).to_contain_text("En línea")
@@ -357,19 +355,21 @@ def test_what_is_written_offline_stays_until_it_is_sent_or_discarded(site: Site,
     for page in (ana, luis):
         for text in ("en el túnel", "todavía en el túnel"):
             expect(page.locator("#messages .said").get_by_text(text, exact=True)).to_have_count(1)
-    traced = aulario("chat", "trace", PROGRAM, "--dir", site.cluster.directory).stdout
-    assert (traced.count("en el túnel"), traced.count("nada importante")) == (2, 0)
-    train.close()
+    trace = aulario("chat", "trace", PROGRAM, "--dir", site.cluster.directory).stdout
+    assert (trace.count("en el túnel"), trace.count("nada importante")) == (2, 0)
+    offline_context.close()
 
 
-def test_on_a_phone_the_newest_message_is_in_view_whatever_is_above_it(site: Site, window: BrowserContext) -> None:
+def test_newest_message_stays_in_view_on_a_phone(site: Site, window: BrowserContext) -> None:
     when = ("--when", "Lu Ma Mi Ju Vi Sa Do 10-12")
     assert aulario("request", PROGRAM, 1, 0, "--faculty", 1, *when, "--dir", site.cluster.directory).returncode == 0
     luis = enter(site, window, "user luis")
     ana = enter(site, window, "user ana", None)
     ana.set_viewport_size({"width": 390, "height": 844})
-    others, groups, newest = (ana.locator(one) for one in ("#others", "#groups button", "#messages .said >> nth=-1"))
-    others.click()
+    other_groups, groups, newest = (
+        ana.locator(selector) for selector in ("#others", "#groups button", "#messages .said >> nth=-1")
+    )
+    other_groups.click()
     for group in groups.all():
         expect(group).to_be_in_viewport(ratio=1)
         assert group.evaluate("one => one.scrollWidth <= one.clientWidth")
@@ -378,8 +378,8 @@ def test_on_a_phone_the_newest_message_is_in_view_whatever_is_above_it(site: Sit
     expect(ana.locator("h1")).to_have_text("Avisos")
     for number in range(12):
         write(luis, f"mensaje {number}")
-    expect(others.locator(".unread")).to_have_text("12")
-    others.click()
+    expect(other_groups.locator(".unread")).to_have_text("12")
+    other_groups.click()
     expect(ana.locator("#filter")).to_be_empty()
     groups.get_by_text(PROGRAM).click()
     expect(newest).to_have_text("mensaje 11")
@@ -395,23 +395,23 @@ def test_on_a_phone_the_newest_message_is_in_view_whatever_is_above_it(site: Sit
     expect(unsure).to_be_in_viewport(ratio=0.9)
 
 
-def test_an_open_page_notices_that_its_user_is_in_other_groups(site: Site, window: BrowserContext) -> None:
+def test_open_page_follows_group_membership_changes(site: Site, window: BrowserContext) -> None:
     ana, group = enter(site, window, "user ana", None), "Ingeniería Electrónica"
     for act, count in (("join", 1), ("leave", 0)):
         assert aulario("chat", "person", act, "ana", group, "--dir", site.cluster.directory).returncode == 0
         expect(ana.locator("#groups").get_by_text(group, exact=True)).to_have_count(count)
 
 
-def test_messages_say_whose_they_are_and_in_which_direction_they_run(site: Site, window: BrowserContext) -> None:
-    """One from outside the group, one of the reader's own, one with a link, one in Arabic."""
+def test_messages_show_author_links_and_text_direction(site: Site, window: BrowserContext) -> None:
+    """Covers a non-member's message with a link, and the reader's own message in Arabic."""
     assert aulario("chat", "person", "add", "maría", "--dir", site.cluster.directory).returncode == 0
     ana, maria = enter(site, window, "user ana"), enter(site, window, "user maría")
     write(maria, "vean https://example.edu/plan?a=1, y opinen")
-    said = ana.locator("#messages > div").last
-    expect(said).to_contain_text("maría")
-    assert ana.locator("#notice").inner_text() == "", "she has come, but not to this group"
-    expect(said).to_contain_text("de fuera del grupo")
-    expect(said.get_by_role("link")).to_have_attribute("href", "https://example.edu/plan?a=1")
+    message = ana.locator("#messages > div").last
+    expect(message).to_contain_text("maría")
+    assert ana.locator("#notice").inner_text() == "", "a non-member's login is not announced"
+    expect(message).to_contain_text("de fuera del grupo")
+    expect(message.get_by_role("link")).to_have_attribute("href", "https://example.edu/plan?a=1")
     write(ana, "مرحبا Aula B-101 في الساعة 10")
     expect(ana.locator("#messages > .own:not(.sending)").last).to_contain_text("10")
     assert ana.locator("#messages .said").last.evaluate("one => getComputedStyle(one).direction") == "rtl"
@@ -424,9 +424,9 @@ def test_messages_say_whose_they_are_and_in_which_direction_they_run(site: Site,
 def test_a_censor_can_stop_following(site: Site, window: BrowserContext) -> None:
     eva, ana = enter(site, window, "censor eva"), enter(site, window, "user ana")
     assert aulario("request", PROGRAM, 1, 0, "--faculty", 1, "--dir", site.cluster.directory).returncode == 0
-    told = eva.locator("#messages [data-author=aulario]").last
-    expect(told).to_contain_text("tiene")
-    expect(told.get_by_role("button")).to_have_count(0)
+    announcement = eva.locator("#messages [data-author=aulario]").last
+    expect(announcement).to_contain_text("tiene")
+    expect(announcement.get_by_role("button")).to_have_count(0)
     eva.get_by_role("button", name="Dejar de seguir").click()
     expect(eva.locator("h1")).to_have_text("Elija un grupo para seguirlo")
     write(ana, "sin censura")
@@ -441,8 +441,8 @@ def test_in_large_groups_people_are_counted_and_not_named(site: Site, window: Br
     added = aulario("chat", "person", "add", "--list", tmp_path / "people.txt", "--group", group, "--dir", directory)
     assert added.returncode == 0, added.stderr
     ana = enter(site, window, "user ana", "Avisos")
-    listed = map(json.loads, aulario("chat", "group", "list", "-o", "json", "--dir", directory).stdout.splitlines())
-    count = next(one["members"] for one in listed if one["group"] == "Avisos") - 1  # Aulario itself is no person
+    rows = map(json.loads, aulario("chat", "group", "list", "-o", "json", "--dir", directory).stdout.splitlines())
+    count = next(row["members"] for row in rows if row["group"] == "Avisos") - 1  # Aulario itself is no person
     expect(ana.locator("#here")).to_have_text(f"En línea: 1 de {count} miembros.")  # those of other tests have left
     expect(ana.locator("#notice")).to_be_empty()
     with crowd(directory, people[:12]):
@@ -457,13 +457,13 @@ def test_operators_make_links_that_open_a_session_of_30_days(site: Site, visit: 
     operator.get_by_role("searchbox").fill("lui")
     operator.keyboard.press("Enter")
     operator.get_by_role("button", name="Crear un enlace para luis").click()
-    lead, made = (operator.locator(one).bounding_box() for one in (".lead", ".note"))
-    assert lead is not None and made is not None
-    assert made["y"] - lead["y"] - lead["height"] > 10, "the box of the link touches the text above it"
+    lead, link_box = (operator.locator(selector).bounding_box() for selector in (".lead", ".note"))
+    assert lead is not None and link_box is not None
+    assert link_box["y"] - lead["y"] - lead["height"] > 10, "the box of the link touches the text above it"
     link = operator.locator(".command").inner_text()
     luis = visit(link, signed_in=False)
     expect(luis.locator("#state")).to_have_text("Conectado")
-    [session] = [one for one in luis.context.cookies() if one["name"].endswith("-luis")]
+    [session] = [cookie for cookie in luis.context.cookies() if cookie["name"].endswith("-luis")]
     assert session["expires"] - time.time() > 29 * 24 * 3600
     expect(visit(link, signed_in=False).locator(".error")).to_contain_text("ya se usó")
     with operator.expect_download() as download:
@@ -474,8 +474,8 @@ def test_operators_make_links_that_open_a_session_of_30_days(site: Site, visit: 
 
 def test_the_first_notice_to_a_new_group_is_stored_once(site: Site) -> None:
     def stored() -> list[str]:
-        traced = aulario("chat", "trace", "Astrofísica", "-o", "json", "--dir", site.cluster.directory)
-        return traced.stdout.splitlines()
+        trace = aulario("chat", "trace", "Astrofísica", "-o", "json", "--dir", site.cluster.directory)
+        return trace.stdout.splitlines()
 
     for group in ("first", "second"):
         site.run("request", "Astrofísica", 1, 0, "--group", group, "--faculty", 1)

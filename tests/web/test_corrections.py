@@ -1,4 +1,4 @@
-"""An operator corrects a term by choosing rooms in the drawing."""
+"""An operator corrects a term by choosing rooms on the room map."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ def preview_and_confirm(page: Page, reason: str) -> None:
 def correct(page: Page, room: str, act: str, *chosen: str, reason: str = "inundación") -> None:
     page.goto(f"/aulas?periodo=2030-1&aula={room}")
     page.get_by_role("link", name=act).click()
-    for other in chosen:
-        page.locator(f'input[value="{other}"]').check()
+    for chosen_room in chosen:
+        page.locator(f'input[value="{chosen_room}"]').check()
     preview_and_confirm(page, reason)
 
 
@@ -61,12 +61,14 @@ def test_rooms_are_moved_swapped_closed_and_reopened(site: Site, visit: Visitor)
     page.get_by_role("link", name="Física").first.click()
     expect(page.locator(".story")).to_contain_text("en lugar de B02-C05: obras")
     expect(page.locator(".given")).not_to_contain_text("B02")
-    why = page.locator(".why")
-    expect(why.locator("h2")).to_have_text("Por qué recibió B01-C03 B01-L01")
+    explanation = page.locator(".why")
+    expect(explanation.locator("h2")).to_have_text("Por qué recibió B01-C03 B01-L01")
     page.get_by_role("link", name="Liberar").click()
     page.locator("#motivo").fill("se canceló")
     page.locator("button.main").click()
-    expect(why).to_have_text([re.compile("Por qué\\s*se canceló"), re.compile("Por qué recibió B01-C03 B01-L01")])
+    expect(explanation).to_have_text(
+        [re.compile("Por qué\\s*se canceló"), re.compile("Por qué recibió B01-C03 B01-L01")]
+    )
     expect(page.locator(".story")).to_contain_text("Operación (local) las liberó: se canceló")
     expect(page.locator(".given")).to_have_count(0)
     correct(page, "B02-C05", "Reabrir", reason="terminaron")
@@ -74,7 +76,7 @@ def test_rooms_are_moved_swapped_closed_and_reopened(site: Site, visit: Visitor)
     expect(detail).to_contain_text("libre")
 
 
-def test_groups_of_shared_rooms_get_other_ones(site: Site, visit: Visitor, tmp_path: Path) -> None:
+def test_sections_in_shared_rooms_can_be_moved(site: Site, visit: Visitor, tmp_path: Path) -> None:
     for group, when in (("01", "Lu 8-10"), ("02", "Ma 8-10")):
         by_hour = ("--when", when, "--group", group, "--seats", 35, "--term", "2030-3")
         site.run("request", "Danza", 1, 0, "--faculty", 2, *by_hour)
@@ -119,7 +121,7 @@ def test_groups_of_shared_rooms_get_other_ones(site: Site, visit: Visitor, tmp_p
     ]  # fmt: skip
 
 
-def test_what_cannot_be_done_is_said(site: Site, visit: Visitor) -> None:
+def test_closing_an_occupied_room_without_moving_explains_the_refusal(site: Site, visit: Visitor) -> None:
     site.run("request", "Química", 2, 0, "--faculty", 2, "--term", "2030-2")
     page = visit("/aulas?periodo=2030-2&q=Química")
     room = page.locator("#plan a.taken:not(.away)").first.get_attribute("title") or ""

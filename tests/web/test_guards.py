@@ -1,4 +1,4 @@
-"""What other sites' pages cannot do, and what becomes of bad input (R10, R11)."""
+"""Cross-site protection and handling of invalid input (R10, R11)."""
 
 from __future__ import annotations
 
@@ -30,12 +30,11 @@ SEND_BAD = """async (texts) => {
     }
     return answers;
 }"""
-"""Sends each form of a page once for each field and text. Gives field, text, and what the answer's title and main part
-say."""
+"""Submits each form once per field and text. Returns the field, the text, and the response's title and main text."""
 
 
-class _Elsewhere(BaseHTTPRequestHandler):
-    """Another site's page: it frames ours, and has a form that is sent to it."""
+class _OtherSite(BaseHTTPRequestHandler):
+    """Serves a page that embeds Aulario in a frame and posts a form to it."""
 
     site_url = ""
 
@@ -49,14 +48,14 @@ class _Elsewhere(BaseHTTPRequestHandler):
         )
 
     def log_message(self, *_: object) -> None:
-        """Say nothing."""
+        """Suppress request logging."""
 
 
 @pytest.fixture
-def elsewhere(site: Site) -> Iterator[str]:
-    """Its address: on this machine, but for a browser another site."""
-    _Elsewhere.site_url = site.url
-    with HTTPServer(("127.0.0.1", 0), _Elsewhere) as server:
+def other_site(site: Site) -> Iterator[str]:
+    """Return the other site's URL. It is on this machine, but a browser treats it as another origin."""
+    _OtherSite.site_url = site.url
+    with HTTPServer(("127.0.0.1", 0), _OtherSite) as server:
         thread = threading.Thread(target=server.serve_forever)
         thread.start()
         yield f"http://localhost:{server.server_port}/"
@@ -64,10 +63,10 @@ def elsewhere(site: Site) -> Iterator[str]:
         thread.join()
 
 
-def test_another_sites_page_shows_nothing_of_ours_and_sends_nothing(site: Site, elsewhere: str) -> None:
+def test_other_site_cannot_frame_pages_or_post_forms(site: Site, other_site: str) -> None:
     context = site.browser.new_context(storage_state=site.signed_in)
     page = context.new_page()
-    page.goto(elsewhere)
+    page.goto(other_site)
     assert "Aulario" not in page.frames[1].content()
     with page.expect_response("**/salir") as answer:
         page.get_by_role("button").click()
@@ -76,8 +75,8 @@ def test_another_sites_page_shows_nothing_of_ours_and_sends_nothing(site: Site, 
 
 
 @pytest.mark.parametrize(("host", "status"), [("evil.example", 400), ("", 400), ("localhost", 200), ("127.0.0.1", 200)])
-def test_only_the_own_names_are_answered(site: Site, host: str, status: int) -> None:
-    """Somebody else's name may be made to lead here (DNS rebinding)."""
+def test_only_allowed_host_names_are_served(site: Site, host: str, status: int) -> None:
+    """This prevents DNS rebinding."""
     connection = HTTPConnection(urlsplit(site.url).netloc, timeout=WITHIN_S)
     connection.request("GET", "/entrar", headers={"Host": host})
     assert connection.getresponse().status == status
@@ -88,7 +87,7 @@ def test_only_the_own_names_are_answered(site: Site, host: str, status: int) -> 
     "const body = new FormData(); body.set('to', new File(['x'.repeat(5e6)], 'rooms.csv'))",
     "const body = new URLSearchParams('to=x&'.repeat(5e3))",
 ])  # fmt: skip
-def test_a_body_that_is_too_large_is_refused_in_a_sentence(visit: Visitor, body: str) -> None:
+def test_oversized_body_is_refused_with_a_message(visit: Visitor, body: str) -> None:
     page = visit("/aulas")
     status, text = page.evaluate(f"""async () => {{
         {body};
@@ -99,23 +98,23 @@ def test_a_body_that_is_too_large_is_refused_in_a_sentence(visit: Visitor, body:
 
 
 @pytest.mark.prove
-def test_every_field_of_every_form_takes_bad_input_and_answers_on_a_page(visit: Visitor) -> None:
-    """Whatever a browser has checked: here nothing but the server looks at it."""
+def test_invalid_input_in_any_form_field_causes_no_server_error(visit: Visitor) -> None:
+    """The forms are posted directly, which bypasses the browser's validation."""
     page = visit("/aulas")
-    seen = 0
+    response_count = 0
     for path in ["/entrar", *(link.get_attribute("href") or "" for link in page.locator("nav a").all())]:
         page.goto(path)
         answers = page.evaluate(SEND_BAD, BAD)
-        seen += len(answers)
+        response_count += len(answers)
         for field, typed, title, text in answers:
-            where = f"{path}, {field}, {typed[:20]!r}"
-            assert title.endswith("· Aulario"), where
-            assert "Error interno" not in text, where
-    assert seen > 5 * len(BAD), "there are forms"
+            case = f"{path}, {field}, {typed[:20]!r}"
+            assert title.endswith("· Aulario"), case
+            assert "Error interno" not in text, case
+    assert response_count > 5 * len(BAD), "there are forms"
 
 
 @pytest.mark.parametrize("path", ["/registro?evento=0", "/registro?evento=x", f"/registro?evento={'9' * 5000}", "/x"])
-def test_what_does_not_exist_is_a_page_with_a_search_field(visit: Visitor, path: str) -> None:
+def test_not_found_page_has_a_search_field(visit: Visitor, path: str) -> None:
     page = visit(path)
     expect(page.get_by_role("searchbox")).to_be_visible()
     expect(page.locator("h1")).to_contain_text("no existe" if "evento" in path else "Página no encontrada")

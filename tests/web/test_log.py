@@ -1,4 +1,4 @@
-"""/registro: the rooms as they were after any event, and what is signed (R25, R26)."""
+"""/registro: the room map after any event, and the signature status (R25, R26)."""
 
 from __future__ import annotations
 
@@ -29,20 +29,20 @@ SETTINGS = {"AULARIO_TERM": TERM}
 
 @pytest.fixture(scope="module", autouse=True)
 def some_events(site: Site) -> None:
-    """Some programs ask; one gives its rooms back."""
+    """Allocate rooms to six programs, and release one allocation."""
     for number in range(6):
         name = ("--transaction-id", f"t{number}")
         site.run("request", "--faculty", 1 + number % 2, f"Programa {number}", 5 + number, 2, *name)
     site.run("release", "t2", "--faculty", 1, "--reason", "no students")
 
 
-def drawn(page: Page) -> tuple[int, int, int]:
-    """How many rooms are free, held and taken in the drawing."""
+def room_counts(page: Page) -> tuple[int, int, int]:
+    """Count the free, held and taken rooms on the map."""
     free, held, taken = (page.locator(f"#moment .room.{state}").count() for state in ("free", "held", "taken"))
     return free, held, taken
 
 
-def test_the_rooms_after_any_event_are_those_of_a_replay(site: Site, visit: Visitor) -> None:
+def test_room_map_after_any_event_matches_a_replay(site: Site, visit: Visitor) -> None:
     with opened(site.cluster.config.server("a").data) as log:
         batches = list(committed(log))
     replayed = {}
@@ -56,10 +56,10 @@ def test_the_rooms_after_any_event_are_those_of_a_replay(site: Site, visit: Visi
         slider.fill(str(seq))
         expect(page.locator("#place")).to_have_text(re.compile(f"^Evento {seq} de"))
         page.wait_for_url(f"**evento={seq}")
-        wait_for(lambda seq=seq: drawn(page) == replayed[seq], f"the rooms after event {seq}")
+        wait_for(lambda seq=seq: room_counts(page) == replayed[seq], f"the rooms after event {seq}")
 
 
-def test_an_event_says_what_it_changed_and_the_filter_finds_it(visit: Visitor) -> None:
+def test_event_is_found_by_filter_and_shows_its_changes(visit: Visitor) -> None:
     page = visit("/registro")
     page.get_by_label("Tipo de evento").select_option("Liberaciones")
     page.get_by_role("button", name="Filtrar").click()
@@ -71,7 +71,7 @@ def test_an_event_says_what_it_changed_and_the_filter_finds_it(visit: Visitor) -
     assert page.locator(".room.free.changed").count() == 9
 
 
-def test_a_page_that_shows_the_newest_event_goes_on_with_the_next(site: Site, visit: Visitor) -> None:
+def test_page_at_the_newest_event_follows_new_events(site: Site, visit: Visitor) -> None:
     page = visit("/registro")
     expect(page.locator("#live")).to_have_text("En vivo")
     site.run("request", "--faculty", 2, "Un programa más", 3, 0)
@@ -80,47 +80,47 @@ def test_a_page_that_shows_the_newest_event_goes_on_with_the_next(site: Site, vi
 
 
 def test_a_hidden_page_is_refetched_only_once_it_is_shown(site: Site, visit: Visitor) -> None:
-    hidden, shown = visit("/registro"), visit("/registro")
+    hidden_page, visible_page = visit("/registro"), visit("/registro")
     set_hidden = """value => {
         Object.defineProperty(document, "hidden", {value, configurable: true});
         document.dispatchEvent(new Event("visibilitychange"));
     }"""  # a headless browser shows every tab
-    hidden.evaluate(set_hidden, True)
+    hidden_page.evaluate(set_hidden, True)
     for program in ("Antes de mirar", "Justo antes de mirar"):  # the second gives a wrong refetch time to finish
         site.run("request", "--faculty", 2, program, 1, 0)
-        expect(shown.locator("#events")).to_contain_text(program)
-    assert "Antes de mirar" not in hidden.locator("#events").inner_text()
-    hidden.evaluate(set_hidden, False)
-    expect(hidden.locator("#events")).to_contain_text("Justo antes de mirar")
+        expect(visible_page.locator("#events")).to_contain_text(program)
+    assert "Antes de mirar" not in hidden_page.locator("#events").inner_text()
+    hidden_page.evaluate(set_hidden, False)
+    expect(hidden_page.locator("#events")).to_contain_text("Justo antes de mirar")
 
 
-def test_the_badge_says_up_to_where_the_log_is_signed(visit: Visitor) -> None:
+def test_badge_shows_the_last_signed_event(visit: Visitor) -> None:
     page = visit("/registro")
     expect(page.locator("#proof")).to_contain_text(re.compile(r"Firmado hasta el evento \d+, y nada fue alterado"))
     page.get_by_role("button", name="Comprobar ahora").click()
     expect(page.locator("#proof")).to_contain_text("Comprobado a las")
 
 
-def test_the_badge_says_between_which_events_a_log_was_altered(browser: Browser, tmp_path: Path) -> None:
-    """Somebody gave a program's rooms to another one, after the witness had kept what was signed."""
+def test_badge_shows_the_range_of_altered_events(browser: Browser, tmp_path: Path) -> None:
+    """The log is rewritten for another program after the witness has stored a signed checkpoint."""
     assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
-    true, altered = (history_of(program) for program in ("Física", "Danza"))
+    original, altered = (history_of(program) for program in ("Física", "Danza"))
     LmdbLog.open(tmp_path / "server-a").close()
-    own_history(tmp_path, signed(tmp_path, true[0]))
-    keep(tmp_path / "witness", signed(tmp_path, true[-1]))
+    own_history(tmp_path, signed(tmp_path, original[0]))
+    keep(tmp_path / "witness", signed(tmp_path, original[-1]))
     store(tmp_path / "server-a", altered)
     with pages_of(tmp_path):
         page = browser.new_page(locale="es-CO")
         page.goto(new_link(tmp_path, config_in_force(tmp_path)))
         page.wait_for_url("**/hoy")
         page.get_by_role("link", name="Registro").click()
-        between = f"fue alterado entre los eventos {true[0].last_seq + 1} y {true[-1].last_seq}"
+        between = f"fue alterado entre los eventos {original[0].last_seq + 1} y {original[-1].last_seq}"
         expect(page.locator("#proof")).to_contain_text(between)
         page.close()
 
 
 def history_of(program: str) -> Sequence[Batch]:
-    """The log of a cluster in which one program has rooms."""
+    """Return a log in which one program has rooms."""
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate("t1", 7, 2, program=program)

@@ -1,4 +1,4 @@
-"""/aulas with as many rooms as a term can have (R12): everything on it still works."""
+"""/aulas with the maximum number of rooms (R12)."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ MOST = 1_000
 
 
 class University:
-    """Has one server, which is this test."""
+    """A cluster whose log the test writes directly."""
 
     def __init__(self, directory: Path) -> None:
         rows = [
@@ -41,41 +41,39 @@ class University:
         self._written = 0
 
     def allocate(self, program: str, classrooms: int) -> None:
-        """A program gets rooms."""
         self._driver.allocate(program, classrooms, 0, program_id=1 + self._written, program=program, term=self._term)
         new = self._driver.batches[self._written :]
         self._log.write(LogWrite(new, commit_seq=new[-1].last_seq))
         self._written += len(new)
 
     def close(self) -> None:
-        """Close its log."""
         self._log.close()
 
 
 @pytest.fixture
 def university(tmp_path: Path) -> Iterator[University]:
     assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
-    made = University(tmp_path)
-    yield made
-    made.close()
+    university = University(tmp_path)
+    yield university
+    university.close()
 
 
 @pytest.fixture
 def page(university: University, tmp_path: Path, browser: Browser) -> Iterator[Page]:
-    """Its rooms, of which Física has nearly half."""
+    """Open the room map, with nearly half of the rooms allocated to Física."""
     university.allocate("Física", MOST)
     with pages_of(tmp_path):
         context = browser.new_context(locale="es-CO", viewport={"width": 1280, "height": 960})
-        opened = context.new_page()
-        opened.goto(new_link(tmp_path, config_in_force(tmp_path)))
-        opened.wait_for_url("**/hoy")
-        opened.get_by_role("link", name="Aulas", exact=True).click()
-        opened.wait_for_url("**/aulas")
-        yield opened
+        rooms_page = context.new_page()
+        rooms_page.goto(new_link(tmp_path, config_in_force(tmp_path)))
+        rooms_page.wait_for_url("**/hoy")
+        rooms_page.get_by_role("link", name="Aulas", exact=True).click()
+        rooms_page.wait_for_url("**/aulas")
+        yield rooms_page
         context.close()
 
 
-def test_the_largest_university_is_one_page(university: University, page: Page) -> None:
+def test_room_map_works_with_the_maximum_number_of_rooms(university: University, page: Page) -> None:
     expect(page.locator("#plan .room.taken")).to_have_count(MOST)
     expect(page.locator("#summary")).to_have_text(re.compile(r"Quedan libres 1\s048 salones"))
     expect(page.locator("[data-state=taken]")).to_have_text(re.compile(r"1\W?000 ocupadas"))
@@ -93,7 +91,7 @@ def test_the_largest_university_is_one_page(university: University, page: Page) 
     assert page.evaluate("document.documentElement.scrollWidth") <= 1280
 
 
-def test_all_rooms_are_one_form_and_stay_chosen(university: University, page: Page) -> None:
+def test_closing_all_rooms_keeps_the_selection_after_a_refusal(university: University, page: Page) -> None:
     university.allocate("Química", 600)
     expect(page.locator("#plan .room.taken")).to_have_count(MOST + 600)
     page.goto(page.url + "/corregir?accion=cerrar")

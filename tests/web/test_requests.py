@@ -1,4 +1,4 @@
-"""/solicitudes: whose answer is waited for comes first, and each request has its story (R15, R16)."""
+"""/solicitudes: pending proposals come first, and each request has a timeline (R15, R16)."""
 
 from __future__ import annotations
 
@@ -21,31 +21,31 @@ SETTINGS = {
     "AULARIO_TERM": "2025-2",
     "AULARIO_TIME_ZONE": "Asia/Kathmandu",
 }
-"""A proposal waits for as long as a test looks at it."""
+"""The long timeout keeps proposals from expiring during a test."""
 
 TERM = "2025-2"
 
 
 @pytest.fixture
 def clients(site: Site) -> Iterator[Clients]:
-    """Clients that speak for faculty 501 of tests."""
-    with wire_clients(WireKeys(site.cluster)) as made:
-        yield made
+    """Return wire clients for the test faculty 501."""
+    with wire_clients(WireKeys(site.cluster)) as test_clients:
+        yield test_clients
 
 
 @pytest.fixture
 def faculty(site: Site, clients: Clients) -> Dealer:
-    """That faculty at the server that serves."""
+    """Connect the test faculty to the primary."""
     return clients.dealer(site.cluster.active()["requests"])
 
 
 def ask(site: Site, program: str, classrooms: int, *options: str) -> None:
-    """A program of faculty 1 asks at a terminal. There are 380 classrooms."""
+    """Run `aulario request` for faculty 1. The term has 380 classrooms."""
     code = REFUSED if classrooms > 380 else OK
     site.run("request", "--faculty", 1, program, classrooms, 2, *options, code=code)
 
 
-def test_who_waits_for_the_readers_answer_comes_first(site: Site, visit: Visitor, faculty: Dealer) -> None:
+def test_pending_proposals_are_listed_first(site: Site, visit: Visitor, faculty: Dealer) -> None:
     page = visit("/solicitudes")
     held = sol(TERM, 3, 1, programa="Danza")
     assert faculty.ask(held)["tipo"] == "PROP"
@@ -61,10 +61,10 @@ def test_who_waits_for_the_readers_answer_comes_first(site: Site, visit: Visitor
     expect(page.locator(".story li").last).to_contain_text("La facultad las rechazó, y quedaron libres.")
 
 
-def test_a_page_has_the_time_that_the_terminal_has_and_names_its_zone(site: Site, visit: Visitor) -> None:
+def test_page_shows_the_same_times_as_the_terminal_and_names_the_zone(site: Site, visit: Visitor) -> None:
     ask(site, "Geografía", 1, "--transaction-id", "clock")
-    told = aulario("explain", "clock", "--dir", site.cluster.directory).stdout
-    times = re.findall(r"  [\d-]+ ([\d:]+)  event", told)
+    explanation = aulario("explain", "clock", "--dir", site.cluster.directory).stdout
+    times = re.findall(r"  [\d-]+ ([\d:]+)  event", explanation)
     page = visit("/solicitudes?programa=geografia")
     page.get_by_role("link", name="Geografía").click()
     expect(page.locator(".story time")).to_have_text(times)

@@ -1,4 +1,4 @@
-"""/aulas: every room on one screen, live; who has one, since when, why, and who had it before (R12 to R14)."""
+"""/aulas: the live room map, and each room's current and earlier holders (R12 to R14)."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ STATES = ("free", "held", "taken", "taken mobile", "shared", "closed")
 
 @pytest.fixture(scope="module", autouse=True)
 def two_owners(site: Site) -> None:
-    """The first rooms were Física's, who gave them back, and are Química's now."""
+    """Allocate the first rooms to Física, release them, and allocate them to Química."""
     ask(site, "Física", "t1")
     site.run("release", "t1", "--faculty", 1, "--reason", "sin estudiantes")
     ask(site, "Química", "t2")
 
 
 def ask(site: Site, program: str, name: str) -> None:
-    """Somebody at a terminal asks for seven classrooms and two labs."""
+    """Request seven classrooms and two labs from the command line."""
     site.run("request", "--faculty", 1, program, 7, 2, "--transaction-id", name)
 
 
@@ -48,7 +48,7 @@ def test_the_chosen_room_stays_up_to_date_while_one_hour_is_shown(site: Site, vi
     expect(page.locator("#detail")).to_contain_text("Danza")
 
 
-def test_a_room_says_who_has_it_and_who_had_it_before(visit: Visitor) -> None:
+def test_room_detail_shows_current_and_earlier_holders(visit: Visitor) -> None:
     page = visit("/aulas")
     page.get_by_title("B01-C01,").click()
     detail = page.locator("#detail")
@@ -62,29 +62,35 @@ def test_a_room_says_who_has_it_and_who_had_it_before(visit: Visitor) -> None:
     expect(page.locator("#moment aside h2")).to_contain_text("para Química")
 
 
-def test_what_is_looked_for_stays_in_the_address(visit: Visitor) -> None:
+def test_search_and_filter_survive_a_reload(visit: Visitor) -> None:
     page = visit("/aulas")
     page.get_by_role("searchbox").fill("quimica")
-    found = page.locator("#plan .room:not(.away)")
-    expect(found).to_have_count(9)
+    matching_rooms = page.locator("#plan .room:not(.away)")
+    expect(matching_rooms).to_have_count(9)
     expect(page.locator("#summary")).to_have_text("No queda ninguna aula libre.")
     page.locator("[data-state=free]").click()
-    expect(found).to_have_count(0)
+    expect(matching_rooms).to_have_count(0)
     page.locator("[data-state=taken]").click()
-    expect(found).to_have_count(9)
+    expect(matching_rooms).to_have_count(9)
     page.reload()
-    expect(found).to_have_count(9)
+    expect(matching_rooms).to_have_count(9)
     expect(page.get_by_role("searchbox")).to_have_value("quimica")
     expect(page.locator("#summary")).to_have_text("No queda ninguna aula libre.")
 
 
-def test_all_rooms_are_one_stop_of_the_tab_key_and_arrows_lead_to_the_others(visit: Visitor) -> None:
+def test_room_map_is_one_tab_stop_with_arrow_key_navigation(visit: Visitor) -> None:
     page = visit("/aulas")
     expect(page.locator("#plan a[tabindex='0']")).to_have_count(1)
     page.locator("[data-state=mobile]").focus()
     page.keyboard.press("Tab")
-    ways = ("ArrowRight", "C02"), ("ArrowDown", "C27"), ("ArrowUp", "C02"), ("Home", "C01"), ("Alt+ArrowRight", "C01")
-    for key, room in ways:
+    key_presses = (
+        ("ArrowRight", "C02"),
+        ("ArrowDown", "C27"),
+        ("ArrowUp", "C02"),
+        ("Home", "C01"),
+        ("Alt+ArrowRight", "C01"),
+    )
+    for key, room in key_presses:
         page.keyboard.press(key)
         expect(page.locator("#plan a:focus")).to_have_attribute("title", re.compile(f"^B01-{room},"))
     page.keyboard.press("Enter")
@@ -93,18 +99,18 @@ def test_all_rooms_are_one_stop_of_the_tab_key_and_arrows_lead_to_the_others(vis
     expect(page.get_by_role("link", name="Ver como tabla")).to_be_focused()
 
 
-def test_drawing_table_and_file_hold_the_same(visit: Visitor) -> None:
+def test_map_table_and_csv_have_the_same_room_counts(visit: Visitor) -> None:
     page = visit("/aulas")
     states = {"free": "libre", "taken": "ocupada"}
-    drawn = {state: page.locator(f"#plan .{state}").count() for state in states}
+    map_counts = {state: page.locator(f"#plan .{state}").count() for state in states}
     page.get_by_role("link", name="Ver como tabla").click()
     rows = page.locator("#rooms tbody tr")
-    expect(rows).to_have_count(sum(drawn.values()))
-    assert {state: rows.filter(has_text=word).count() for state, word in states.items()} == drawn
+    expect(rows).to_have_count(sum(map_counts.values()))
+    assert {state: rows.filter(has_text=word).count() for state, word in states.items()} == map_counts
     with page.expect_download() as file:
         page.get_by_role("link", name="Descargar CSV").click()
     lines = file.value.path().read_text(encoding="utf-8-sig").splitlines()
-    assert len(lines) - 1 == sum(drawn.values())
+    assert len(lines) - 1 == sum(map_counts.values())
 
 
 def test_the_rooms_of_one_building_can_be_printed(visit: Visitor) -> None:
@@ -126,14 +132,16 @@ def test_states_can_be_told_apart_without_colours(site: Site, visit: Visitor) ->
         for state in STATES:
             cell.evaluate("(cell, state) => { cell.className = `room classroom ${state}`; }", state)
             greys[state] = greys_of(canvas, cell.screenshot())
-        for one, other in combinations(STATES, 2):
-            different = sum(abs(a - b) > 40 for a, b in zip(greys[one], greys[other], strict=True))
-            assert different > len(greys[one]) / 25, f"{one} and {other} look alike ({theme}, forced colours: {forced})"
+        for first_state, second_state in combinations(STATES, 2):
+            different = sum(abs(a - b) > 40 for a, b in zip(greys[first_state], greys[second_state], strict=True))
+            assert different > len(greys[first_state]) / 25, (
+                f"{first_state} and {second_state} look alike ({theme}, forced colours: {forced})"
+            )
     canvas.close()
 
 
 def greys_of(canvas: Page, picture: bytes) -> list[int]:
-    """How bright each point of a picture is, from 0 to 255."""
+    """Return the brightness of each pixel, from 0 to 255."""
     greys: list[int] = canvas.evaluate(
         """async (data) => {
             const image = await createImageBitmap(await (await fetch(data)).blob());

@@ -1,4 +1,4 @@
-"""Every screen in both languages, themes and widths: how it looks, who can use it, and what it says (R29 to R31)."""
+"""Layout, accessibility and translation of every screen, in both languages, themes and widths (R29 to R31)."""
 
 from __future__ import annotations
 
@@ -48,19 +48,19 @@ FIELDS: Final = re.compile(r"{\w+}")
 
 @pytest.fixture(scope="module", autouse=True)
 def numbers(site: Site) -> Mapping[str, int]:
-    """The numbers of a request that got rooms, and of one that got none. A group has a room by the hour."""
-    where = ("--dir", site.cluster.directory)
+    """Book one section, and return the numbers of a granted and a denied request."""
+    dir_option = ("--dir", site.cluster.directory)
     by_hour = ("Danza", 1, 0, "--when", "LMi 8-10", "--group", "02", "--seats", 30, "--need", "B02-C01")
     site.run("request", "--faculty", 1, *by_hour)
-    found = {}
+    request_numbers = {}
     for name, classrooms, code in (("granted", 7, 0), ("denied", 400, REFUSED)):
         site.run("request", "--faculty", 1, "Biología", classrooms, 2, "--transaction-id", name, code=code)
-        found[name] = json.loads(aulario("explain", name, *where, "-o", "json").stdout)["number"]
-    return found
+        request_numbers[name] = json.loads(aulario("explain", name, *dir_option, "-o", "json").stdout)["number"]
+    return request_numbers
 
 
 def texts(language: str) -> Mapping[str, str]:
-    """Every text by its dotted key."""
+    """Return every text of a language by its dotted key."""
     tables = tomllib.loads((Path(ops.__file__).parent / f"data/web.{language}.toml").read_text())
     return dict(_leaves(tables, ""))
 
@@ -74,7 +74,7 @@ def _leaves(table: Mapping[str, Any], prefix: str) -> Iterator[tuple[str, str]]:
 
 
 def words(text: str) -> set[str]:
-    """Words of three letters and more."""
+    """Return the words that have at least three letters."""
     return set(re.findall(r"[^\W\d_]{3,}", FIELDS.sub("", text).lower()))
 
 
@@ -83,7 +83,7 @@ def words(text: str) -> set[str]:
     for name, path in {**SCREENS, **SIGNED_OUT}.items()
     for language, quick in QUICK.items()
 ])  # fmt: skip
-def test_a_screen_can_be_seen_and_used_by_everybody(
+def test_screen_is_accessible_fits_its_window_and_is_translated(
     visit: Visitor, numbers: Mapping[str, int], name: str, path: str, language: str
 ) -> None:
     page = visit(path.format_map(numbers), language=language, signed_in=name in SCREENS)
@@ -91,15 +91,17 @@ def test_a_screen_can_be_seen_and_used_by_everybody(
         expect(page.locator("#live")).to_have_class("state live")
     visit.check_look(page, name)
 
-    said = words(page.evaluate("""() => {
+    page_words = words(page.evaluate("""() => {
         for (const one of document.querySelectorAll(".code, [lang]:not(html)")) one.remove();
         return document.body.innerText;
     }"""))  # fmt: skip
-    own, foreign = (words(" ".join(texts(one).values())) for one in (language, "en" if language == "es" else "es"))
-    assert said & (foreign - own) == set()
+    own_words, foreign_words = (
+        words(" ".join(texts(code).values())) for code in (language, "en" if language == "es" else "es")
+    )
+    assert page_words & (foreign_words - own_words) == set()
 
 
-def test_who_waits_can_ask_again_by_himself(visit: Visitor) -> None:
+def test_waiting_page_has_a_manual_retry_button(visit: Visitor) -> None:
     page = visit("/pedir")
     page.route("**/waiting.js", lambda route: route.fulfill(content_type="text/javascript", body=""))
     page.goto("/pedir/espera")
@@ -114,7 +116,7 @@ def test_texts_have_the_same_keys_and_fields_in_every_language() -> None:
         assert sorted(FIELDS.findall(text)) == sorted(FIELDS.findall(english[key])), key
 
 
-def test_the_language_is_the_browsers_or_the_chosen_one_and_the_address_stays(visit: Visitor) -> None:
+def test_switching_the_language_keeps_the_url(visit: Visitor) -> None:
     page = visit("/registro?evento=3", language="en")
     expect(page.locator("h1")).to_have_text("Log")
     page.get_by_role("button", name="Español").click()

@@ -1,4 +1,4 @@
-"""Signing in: a link that works once, a session that ends with its key, and what everybody else sees (R7, R9)."""
+"""Sign-in links, sessions, and the pages for signed-out users (R7, R9)."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ from tests.web.site import Site, Visitor
 HOW = "Pídalo a un operador de Aulario"
 
 
-def test_the_printed_address_opens_the_start_page_once_and_its_code_stays_nowhere(site: Site, visit: Visitor) -> None:
+def test_sign_in_link_works_once_and_its_code_is_removed_from_the_url(site: Site, visit: Visitor) -> None:
     link = site.cluster.ready["web"]["url"]
     page = visit(link, signed_in=False)
     page.wait_for_url("**/hoy")
     expect(page.locator("#live")).to_have_text("En vivo")
     assert "#" not in page.url
 
-    late = visit(link, signed_in=False)
-    expect(late.locator("#code-error")).to_contain_text("ya se usó")
-    assert "#" not in late.url
+    second_page = visit(link, signed_in=False)
+    expect(second_page.locator("#code-error")).to_contain_text("ya se usó")
+    assert "#" not in second_page.url
 
 
 def test_the_start_page_follows_requests_and_links_each_number_to_its_rooms(site: Site, visit: Visitor) -> None:
@@ -41,7 +41,7 @@ def test_the_start_page_follows_requests_and_links_each_number_to_its_rooms(site
     assert [page.request.get(f"/hoy?{query}").status for query in ("fecha=x", "periodo=x")] == [400, 404]
 
 
-def test_a_link_followed_in_an_open_page_and_a_code_typed_by_hand_sign_in_too(site: Site, visit: Visitor) -> None:
+def test_link_in_an_open_page_and_typed_code_both_sign_in(site: Site, visit: Visitor) -> None:
     page = visit("/sistema", signed_in=False)
     page.goto(f"{page.url}#{site.new_link().partition('#')[2]}")
     page.wait_for_url("**/sistema")
@@ -53,7 +53,7 @@ def test_a_link_followed_in_an_open_page_and_a_code_typed_by_hand_sign_in_too(si
 
 
 @pytest.mark.parametrize("path", ["/", "/aulas", "/registro?evento=1", "/nada"])
-def test_without_a_session_every_address_says_how_to_get_a_link(visit: Visitor, path: str) -> None:
+def test_signed_out_pages_explain_how_to_get_a_link(visit: Visitor, path: str) -> None:
     page = visit(path, signed_in=False)
     expect(page.locator("main")).to_contain_text(HOW)
     expect(page.locator("nav")).to_have_count(0)
@@ -72,10 +72,10 @@ def test_a_session_ends_when_its_key_is_revoked(site: Site, visit: Visitor) -> N
     assert (acts[-1]["who"], acts[-1]["act"]) == ("operator:ana", "signed in")
 
 
-def test_a_link_for_one_key_gives_no_other(site: Site, visit: Visitor) -> None:
+def test_link_for_one_principal_grants_only_its_permissions(site: Site, visit: Visitor) -> None:
     directory = site.cluster.directory
-    printed = aulario("web", "link", "--as", "auditor:local", "--dir", directory)
-    page = visit(printed.stdout.strip(), signed_in=False)
+    process = aulario("web", "link", "--as", "auditor:local", "--dir", directory)
+    page = visit(process.stdout.strip(), signed_in=False)
     page.wait_for_url("**/hoy")
     expect(page.locator("header")).to_contain_text("Auditoría")
     page.goto("/pedir")
@@ -86,7 +86,7 @@ def test_a_link_for_one_key_gives_no_other(site: Site, visit: Visitor) -> None:
     assert refused.returncode != 0 and "auditor:eva" in refused.stderr
 
 
-def test_who_signs_out_is_out(site: Site, visit: Visitor) -> None:
+def test_signing_out_ends_the_session(site: Site, visit: Visitor) -> None:
     page = visit(site.new_link(), signed_in=False)
     page.wait_for_url("**/hoy")
     page.get_by_role("button", name="Salir").click()
@@ -94,7 +94,7 @@ def test_who_signs_out_is_out(site: Site, visit: Visitor) -> None:
     expect(page.locator("main")).to_contain_text(HOW)
 
 
-def test_a_form_outlives_the_session_of_who_fills_it_in(site: Site, visit: Visitor) -> None:
+def test_form_input_survives_session_expiry(site: Site, visit: Visitor) -> None:
     page = visit("/pedir")
     page.get_by_label("Programa").fill("Teatro")
     page.get_by_text("Características de las aulas").click()
@@ -110,22 +110,22 @@ def test_a_form_outlives_the_session_of_who_fills_it_in(site: Site, visit: Visit
     expect(page.locator("#puestos-error")).to_be_visible()
 
 
-def test_a_chosen_file_waits_for_who_signs_in_in_another_tab(site: Site, visit: Visitor) -> None:
+def test_selected_file_survives_sign_in_in_another_tab(site: Site, visit: Visitor) -> None:
     page = visit("/periodos")
     page.locator("#archivo").set_input_files({"name": "aulas.csv", "mimeType": "", "buffer": b"Aula;Puestos\n101;40\n"})
     page.context.clear_cookies()
-    look = page.get_by_role("button", name="Vista previa")
-    look.click()
+    preview_button = page.get_by_role("button", name="Vista previa")
+    preview_button.click()
     expect(page.get_by_role("alert")).to_contain_text("No se envió nada")
-    with page.expect_popup() as other:
+    with page.expect_popup() as popup:
         page.get_by_role("link", name="Entrar").click()
-    other.value.goto(site.new_link())
-    other.value.wait_for_url("**/hoy")
-    look.click()
+    popup.value.goto(site.new_link())
+    popup.value.wait_for_url("**/hoy")
+    preview_button.click()
     expect(page.locator("h1")).to_contain_text("Un aula para el periodo")
 
 
-def test_without_scripts_a_lost_form_is_said_and_led_back_to(site: Site, visit: Visitor) -> None:
+def test_without_scripts_expired_session_reports_the_unsent_form_and_returns_to_it(site: Site, visit: Visitor) -> None:
     page = visit("/pedir", java_script_enabled=False)
     form = page.url
     page.get_by_label("Programa").fill("Teatro")

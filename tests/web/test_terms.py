@@ -1,4 +1,4 @@
-"""A registrar's acts on the pages: a term gets its rooms from a list, rooms are released, a term is closed."""
+"""A registrar's tasks in the browser: importing rooms, releasing rooms and closing a term."""
 
 from __future__ import annotations
 
@@ -126,7 +126,7 @@ def test_a_term_gets_its_rooms_from_a_list(visit: Visitor, tmp_path: Path) -> No
     expect(page.locator(".given li")).to_have_text(["Un aula nueva103", "Un aula eliminada102"])
 
 
-def test_a_room_is_kept_for_the_faculty_that_the_list_names(visit: Visitor, tmp_path: Path) -> None:
+def test_room_is_reserved_for_the_faculty_named_in_the_list(visit: Visitor, tmp_path: Path) -> None:
     page = visit("/periodos")
     rows = "Aula;Tipo;Cupo;Facultad\n101;Salón;40;\n201;Laboratorio;24;Facultad de Ingeniería\n202;Salón;9;Rectorado\n"
     hand_in(page, "2030-4", rows, tmp_path)
@@ -143,8 +143,8 @@ def test_a_room_is_kept_for_the_faculty_that_the_list_names(visit: Visitor, tmp_
 def test_sample_rooms_are_replaced_and_taken_ones_keep_their_programs(
     site: Site, visit: Visitor, tmp_path: Path
 ) -> None:
-    ask = "request", "Historia", 1, 0, "--faculty", 2, "--term", "2030-3"
-    site.run(*ask)
+    request = "request", "Historia", 1, 0, "--faculty", 2, "--term", "2030-3"
+    site.run(*request)
     page = visit("/periodos")
     hand_in(page, "2030-3", ROOMS, tmp_path)
     expect(page.locator("main")).to_contain_text("reemplazan las aulas de muestra: una solicitud pierde las suyas")
@@ -157,7 +157,7 @@ def test_sample_rooms_are_replaced_and_taken_ones_keep_their_programs(
     page.goto("/solicitudes?programa=Historia")
     page.get_by_role("link", name="Historia").first.click()
     expect(page.locator("main")).to_contain_text("las liberó: las aulas de muestra se reemplazaron")
-    site.run(*ask, "--new")
+    site.run(*request, "--new")
     page.goto("/periodos")
     hand_in(page, "2030-3", ROOMS.replace("101", "101 Turing"), tmp_path)
     expect(page.locator("fieldset")).to_contain_text("Un aula asignada no está en el archivo. ¿Cambió de nombre?")
@@ -199,21 +199,21 @@ def test_sheets_can_be_chosen(visit: Visitor, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "sentence"),
+    ("text", "message"),
     [
         (ROOMS.replace(";24", ";viele"), "Línea 6: puestos: debe ser un número de 0 a 10000, no 'viele'"),
         ("101;40\n102;40\n", "no se reconoce como encabezado"),
         ("", "el archivo está vacío"),
     ],
 )
-def test_a_list_with_a_problem_is_not_sent(visit: Visitor, tmp_path: Path, text: str, sentence: str) -> None:
+def test_a_list_with_a_problem_is_not_sent(visit: Visitor, tmp_path: Path, text: str, message: str) -> None:
     page = visit("/periodos")
     hand_in(page, "2030-2", text, tmp_path)
-    expect(page.locator("main")).to_contain_text(sentence)
+    expect(page.locator("main")).to_contain_text(message)
     expect(page.get_by_role("button", name="Usar estas aulas")).to_have_count(0)
 
 
-def test_sample_rooms_are_called_so_and_lead_to_where_a_term_gets_its_own(site: Site, visit: Visitor) -> None:
+def test_sample_rooms_notice_links_to_the_room_import(site: Site, visit: Visitor) -> None:
     term = site.cluster.config.term
     page = visit(f"/aulas?periodo={term}")
     expect(page.locator("main")).to_contain_text(f"El periodo {term} tiene aulas de muestra")
@@ -248,9 +248,9 @@ def test_rooms_are_released_with_a_reason(site: Site, visit: Visitor) -> None:
 
 
 def test_a_term_is_closed_when_its_name_is_typed(site: Site, visit: Visitor) -> None:
-    for more in ((), ("--when", "Mo 8-10", "--group", "01"), ("--when", "Tu 8-10", "--group", "02")):
-        ask = "request", "Física", 1, 0, "--faculty", 2, "--term", "2031-1"
-        site.run(*ask, *more)
+    for options in ((), ("--when", "Mo 8-10", "--group", "01"), ("--when", "Tu 8-10", "--group", "02")):
+        request = "request", "Física", 1, 0, "--faculty", 2, "--term", "2031-1"
+        site.run(*request, *options)
     page = visit("/periodos")
     expect(page.locator("tr", has_text="2031-1").locator("td.num")).to_have_text(["440", "2"])
     page.locator("tr", has_text="2031-1").get_by_role("link", name="Cerrar").click()
@@ -273,9 +273,9 @@ def test_a_term_is_closed_when_its_name_is_typed(site: Site, visit: Visitor) -> 
     expect(page.locator("#programa")).to_have_value("Física")
 
 
-def test_shares_and_files_say_what_the_rooms_say(site: Site, visit: Visitor, tmp_path: Path) -> None:
-    ask = "request", "Química", "--faculty", 2, "--term", "2032-1"
-    site.run(*ask, 3, 1)
+def test_shares_page_and_downloads_match_the_allocations(site: Site, visit: Visitor, tmp_path: Path) -> None:
+    request = "request", "Química", "--faculty", 2, "--term", "2032-1"
+    site.run(*request, 3, 1)
     page = visit("/reparto?periodo=2032-1")
     expect(page.locator("#shares tbody td")).to_have_text(["Ciencias", " 4", "3", "1", "0", "0"])
     page.goto("/aulas?periodo=2032-1")
@@ -284,19 +284,19 @@ def test_shares_and_files_say_what_the_rooms_say(site: Site, visit: Visitor, tmp
             page.get_by_role("link", name=link).click()
         assert download.value.suggested_filename == name
         download.value.save_as(tmp_path / name)
-        listed = read_rooms((tmp_path / name).read_bytes())
-        assert len(listed.rooms) == 440
-        assert not listed.problems
+        room_list = read_rooms((tmp_path / name).read_bytes())
+        assert len(room_list.rooms) == 440
+        assert not room_list.problems
     for group, when in (("01", "Mo 8-10"), ("02", "Tu 8-10")):
-        site.run(*ask, 1, 0, "--group", group, "--when", when)
+        site.run(*request, 1, 0, "--group", group, "--when", when)
     page.goto("/aulas/tabla?periodo=2032-1&estado=shared")
     rows = page.locator("#rooms tbody tr")
     expect(rows).to_have_text([re.compile(r"Química\s*Ciencias\s*01\s*Lu 8"), re.compile(r"Ciencias\s*02\s*Ma 8")])
     with page.expect_download() as download:
         page.get_by_role("link", name="Descargar para Excel").click()
     download.value.save_as(tmp_path / "shared.xlsx")
-    again = read_rooms((tmp_path / "shared.xlsx").read_bytes())
-    assert (len(again.rooms), again.problems) == (1, [])
+    shared_list = read_rooms((tmp_path / "shared.xlsx").read_bytes())
+    assert (len(shared_list.rooms), shared_list.problems) == (1, [])
 
 
 def test_a_feed_follows_corrections_until_it_is_revoked(site: Site, visit: Visitor) -> None:
@@ -317,10 +317,10 @@ def test_a_feed_follows_corrections_until_it_is_revoked(site: Site, visit: Visit
     first = subscriber.get(url)
     assert first.headers["content-type"] == "text/calendar; charset=utf-8"
     assert first.text().count(f"LOCATION:{room}") == 2
-    known = {"If-None-Match": first.headers["etag"]}
-    assert subscriber.get(url, headers=known).status == 304
+    cache_headers = {"If-None-Match": first.headers["etag"]}
+    assert subscriber.get(url, headers=cache_headers).status == 304
     site.run("room", "close", room, "--move", "--reason", "pintura", "--term", "2033-1")
-    moved = subscriber.get(url, headers=known).text()
+    moved = subscriber.get(url, headers=cache_headers).text()
     assert (moved.count("SEQUENCE:1"), room in moved) == (2, False)
 
     reader = visit("/entrar", signed_in=False)
@@ -332,16 +332,16 @@ def test_a_feed_follows_corrections_until_it_is_revoked(site: Site, visit: Visit
 
     page.get_by_role("button", name="Revocar").click()
     expect(page.locator("#feeds")).to_have_count(0)
-    assert subscriber.get(url, headers=known).status == 404
+    assert subscriber.get(url, headers=cache_headers).status == 404
     logs = [*site.cluster.directory.glob("logs/*"), site.cluster.directory / "web/acts.jsonl"]
     assert not any(Path(url).stem in log.read_text(encoding="utf-8") for log in logs)
 
 
-def test_a_week_is_a_calendar_and_a_spreadsheet_and_its_hours_are_counted(
+def test_week_can_be_downloaded_as_ics_and_xlsx_and_counts_toward_room_use(
     site: Site, visit: Visitor, tmp_path: Path
 ) -> None:
-    ask = "request", "Química", 1, 0, "--faculty", 2, "--term", "2032-2", "--seats", 30
-    site.run(*ask, "--group", "02", "--when", "Mo, We 8-10")
+    request = "request", "Química", 1, 0, "--faculty", 2, "--term", "2032-2", "--seats", 30
+    site.run(*request, "--group", "02", "--when", "Mo, We 8-10")
     page = visit("/aulas/semana?periodo=2032-2&programa=Química")
     with page.expect_download() as download:
         page.get_by_role("link", name="Descargar para Excel").click()

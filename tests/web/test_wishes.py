@@ -1,4 +1,4 @@
-"""Requests from a spreadsheet: what each would get is shown first, and sending twice asks for nothing twice."""
+"""Importing requests from a spreadsheet: the preview, and idempotent sending."""
 
 from __future__ import annotations
 
@@ -29,8 +29,10 @@ def hand_in(page: Page, tmp_path: Path) -> None:
     page.get_by_role("button", name="Vista previa").click()
 
 
-CROSS_LISTED = "Facultad;Curso;Grupo;Inscritos;Horario;XListings\nCiencias;Ecología;01;{};Ju 8-10;K1\n" \
+CROSS_LISTED = (
+    "Facultad;Curso;Grupo;Inscritos;Horario;XListings\nCiencias;Ecología;01;{};Ju 8-10;K1\n"
     "Ciencias;Botánica;02;12;Ju 8-10;K1\n"
+)
 
 
 def test_cross_listed_sections_get_one_room_and_keep_it_when_they_grow(site, visit, tmp_path):
@@ -50,8 +52,8 @@ def test_cross_listed_sections_get_one_room_and_keep_it_when_they_grow(site, vis
             visit.check_look(page, "cross-listed")
         page.get_by_role("button", name="Enviar una solicitud").click()
         expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
-    listed = aulario("allocations", "-o", "csv", "--dir", site.cluster.directory).stdout
-    assert sum("Botánica" in line or "Ecología" in line for line in listed.splitlines()) == 1, listed
+    allocations = aulario("allocations", "-o", "csv", "--dir", site.cluster.directory).stdout
+    assert sum("Botánica" in line or "Ecología" in line for line in allocations.splitlines()) == 1, allocations
     page.get_by_role("link", name="Deshacer los cambios").click()
     expect(page.locator("#placed td").first).to_contain_text("22 estudiantes")
 
@@ -70,21 +72,21 @@ def test_each_row_is_one_request_however_often_it_is_sent(site: Site, visit: Vis
     page = visit("/pedir")
     hand_in(page, tmp_path)
     expect(page.locator("main")).to_contain_text("Una no recibiría nada")
-    gets = page.locator("#rows td:last-child")
+    result_cells = page.locator("#rows td:last-child")
     nothing = "nada: no quedan aulas adecuadas"
-    expect(gets).to_have_text([re.compile(r"C\d+ \S+C\d+ \S+L\d+$"), re.compile(r"C\d+$"), nothing])
-    shown = gets.all_inner_texts()
+    expect(result_cells).to_have_text([re.compile(r"C\d+ \S+C\d+ \S+L\d+$"), re.compile(r"C\d+$"), nothing])
+    previewed = result_cells.all_inner_texts()
     visit.check_look(page, "wishes")
     page.get_by_role("button", name="Enviar 3 solicitudes").click()
     expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
-    expect(gets).to_have_text(shown)
+    expect(result_cells).to_have_text(previewed)
     hand_in(page, tmp_path)
     expect(page.locator("#rows")).to_contain_text("ya enviada")
     expect(page.locator("#rows td:nth-child(4)")).to_have_text(["", "", ""])
     page.get_by_role("button", name="Enviar una solicitud").click()  # the one that got nothing
     expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
-    listed = aulario("allocations", "-o", "csv", "--dir", site.cluster.directory)
-    assert len([line for line in listed.stdout.splitlines() if "Biología" in line or "Física" in line]) == 2
+    allocations = aulario("allocations", "-o", "csv", "--dir", site.cluster.directory)
+    assert len([line for line in allocations.stdout.splitlines() if "Biología" in line or "Física" in line]) == 2
 
 
 SECTIONS = """Facultad;Asignatura;Grupo;Cupo;Lunes;Miércoles;Prefiere
@@ -96,7 +98,7 @@ Ciencias;Tesis;01;1;;;
 """
 
 
-def test_sections_are_shown_as_understood_and_a_changed_row_replaces_its_room(
+def test_preview_shows_parsed_sections_and_a_changed_row_amends_its_request(
     site: Site, visit: Visitor, tmp_path: Path
 ) -> None:
     page, file = visit("/pedir/lista"), tmp_path / "secciones.csv"
@@ -128,9 +130,9 @@ def test_sections_are_shown_as_understood_and_a_changed_row_replaces_its_room(
     page.get_by_role("button", name="Reemplazar").click()
     page.get_by_role("button", name="Enviar 2 solicitudes").click()
     expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
-    listed = aulario("allocations", "-o", "csv", "--dir", site.cluster.directory).stdout
-    rows = [line for line in listed.splitlines() if "Cálculo I" in line and ",01," in line]
-    assert len(rows) == 1 and "MO 09:00-10:00" in rows[0] and "B02-C05" in rows[0], listed
+    allocations = aulario("allocations", "-o", "csv", "--dir", site.cluster.directory).stdout
+    rows = [line for line in allocations.splitlines() if "Cálculo I" in line and ",01," in line]
+    assert len(rows) == 1 and "MO 09:00-10:00" in rows[0] and "B02-C05" in rows[0], allocations
     address = page.get_by_role("link", name="Descargar su archivo con aulas").get_attribute("href")
     assert address is not None
     lines = page.request.get(address).body().decode("utf-8-sig").splitlines()
@@ -160,27 +162,25 @@ def test_sections_are_shown_as_understood_and_a_changed_row_replaces_its_room(
     page.get_by_role("button", name="Vista previa").click()
     page.get_by_role("button", name="Aplicar el cambio").click()
     expect(page.locator("#summary")).to_contain_text("Hecho.")
-    listed = aulario("allocations", "-o", "csv", "--dir", site.cluster.directory).stdout
-    rows = [line for line in listed.splitlines() if "Cálculo I" in line and ",02," in line]
-    assert len(rows) == 1 and "MO 09:00-11:00" in rows[0], listed
+    allocations = aulario("allocations", "-o", "csv", "--dir", site.cluster.directory).stdout
+    rows = [line for line in allocations.splitlines() if "Cálculo I" in line and ",02," in line]
+    assert len(rows) == 1 and "MO 09:00-11:00" in rows[0], allocations
     page.goto(before)
     expect(page.locator("#request p").first).to_contain_text("Lu 9:00–11:00")  # the same request, not a new one
 
 
-def test_the_rest_of_a_list_waits_if_a_row_gets_another_room_than_shown(
-    site: Site, visit: Visitor, tmp_path: Path
-) -> None:
-    ask = "request", "Coro", 1, 0, "--new", "--faculty", 1, "--term", "coros"
-    site.run(*ask)
+def test_import_pauses_when_a_row_gets_another_room_than_previewed(site: Site, visit: Visitor, tmp_path: Path) -> None:
+    request = "request", "Coro", 1, 0, "--new", "--faculty", 1, "--term", "coros"
+    site.run(*request)
     page, file = visit("/pedir/lista"), tmp_path / "otra.csv"
     file.write_text("Facultad;Programa;Salones\nCiencias;Danza;1\nCiencias;Piano;1\nCiencias;Canto;1\n")
-    there = page.locator("#periodo option", has_text="coros")
-    wait_for(lambda: page.reload() and there.count(), "the new term on the pages")
+    term_option = page.locator("#periodo option", has_text="coros")
+    wait_for(lambda: page.reload() and term_option.count(), "the new term on the pages")
     page.locator("#periodo").select_option("coros")
     page.locator("#archivo").set_input_files(file)
     page.get_by_role("button", name="Vista previa").click()
     expect(page.get_by_role("button", name="Enviar 3 solicitudes")).to_be_visible()
-    site.run(*ask)
+    site.run(*request)
     page.get_by_role("button", name="Enviar 3 solicitudes").click()
     expect(page.locator("#progress")).to_contain_text("Faltan por enviar 2 solicitudes")
     expect(page.locator("#progress")).to_contain_text("Fila 2, Danza: recibió")
@@ -190,7 +190,7 @@ def test_the_rest_of_a_list_waits_if_a_row_gets_another_room_than_shown(
     expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
 
 
-def test_dates_in_a_list_say_in_which_weeks_rooms_are_needed(visit: Visitor, tmp_path: Path) -> None:
+def test_dates_in_a_list_determine_the_booked_weeks(visit: Visitor, tmp_path: Path) -> None:
     page, file = visit("/pedir/lista"), tmp_path / "fechas.csv"
     rows = "".join(f"Ciencias;Taller de fechas;01;Lu;18-20;{day}\n" for day in ("03/08/2026", "17/08/2026"))
     file.write_text(f"Facultad;Asignatura;Grupo;Día;Horario;Fecha\n{rows}", encoding="utf-8-sig")
@@ -208,20 +208,20 @@ def test_missing_columns_are_chosen_without_uploading_the_file_again(visit: Visi
     rows = "Ciencias;Geología;1400;A;Lu;6:00;7:00\nCiencias;Geología;2300;A;Ma;6:00;7:00\n"
     file.write_text(f"Unidad;Asignatura;Serie;Grupo;Patrón;Inicio;Fin\n{rows}", encoding="utf-8")
     page.locator("#archivo").set_input_files(file)
-    look = page.get_by_role("button", name="Vista previa")
-    look.click()
+    preview_button = page.get_by_role("button", name="Vista previa")
+    preview_button.click()
     expect(page.get_by_role("alert")).to_contain_text("falta la columna de la facultad")
     visit.check_look(page, "choose-columns")
     page.get_by_label("Unidad").select_option(label="facultad")
-    look.click()
+    preview_button.click()
     expect(page.get_by_role("alert")).to_contain_text("falta la columna de los días")
     expect(page.get_by_label("Patrón")).to_have_value("days")
-    look.click()
+    preview_button.click()
     expect(page.locator("#warnings")).to_contain_text("podrían identificar un curso: Serie")
     visit.check_look(page, "merged-courses")
     page.get_by_role("link", name="Elegir columnas y hojas").click()
     page.get_by_label("Serie").select_option(label="programa")
-    look.click()
+    preview_button.click()
     expect(page.locator("#rows")).to_contain_text("Geología 2300 A")
     expect(page.locator("#warnings")).to_have_count(0)
 
@@ -236,9 +236,9 @@ def test_a_section_that_lost_its_leading_zero_is_not_sent_again(site: Site, visi
     page.get_by_role("button", name="Vista previa").click()
     expect(page.locator("#rows")).to_contain_text("ya enviada")
     address = page.get_by_role("link", name="Descargar su archivo con aulas").get_attribute("href")
-    printed = aulario("allocations", "--into", file, "--dir", site.cluster.directory).stdout
-    assert re.search(r"Topografía;1;Vi 6-7;B\d+-C\d+;$", printed)
-    assert page.request.get(address or "").text() == printed
+    output = aulario("allocations", "--into", file, "--dir", site.cluster.directory).stdout
+    assert re.search(r"Topografía;1;Vi 6-7;B\d+-C\d+;$", output)
+    assert page.request.get(address or "").text() == output
 
 
 def test_the_form_stays_as_it_was_when_a_file_is_refused(visit: Visitor, tmp_path: Path) -> None:
@@ -296,8 +296,8 @@ def test_a_list_is_planned_and_a_late_section_moves_another(site: Site, visit: V
     visit.check_look(page, "plan-moves")
     page.get_by_role("button", name="Enviar una solicitud y mover un grupo").click()
     expect(page.locator("#progress")).to_contain_text("Se movió una asignación")
-    listed = aulario("allocations", "-o", "json", "--term", "plan", "--dir", site.cluster.directory).stdout
-    allocated = {one["program"]: one["classrooms"] for one in map(json.loads, listed.splitlines())}
+    allocations = aulario("allocations", "-o", "json", "--term", "plan", "--dir", site.cluster.directory).stdout
+    allocated = {row["program"]: row["classrooms"] for row in map(json.loads, allocations.splitlines())}
     assert allocated == {"Historia": ["A-1"], "Redes": ["PC-1"], "Latín": ["A-1"], "Robótica": ["PC-1"]}
 
 
@@ -310,8 +310,8 @@ def test_row_order_has_priority_unless_it_is_ignored(site: Site, visit: Visitor,
     def rooms_with(flag: str) -> list[str]:
         site.run("term", "open", flag.strip("-"), "--rooms", rooms, "--yes")
         arguments = "--file", file, "--faculty", 1, "--term", flag.strip("-"), flag, "--yes", "-o", "json"
-        printed = aulario("request", *arguments, "--dir", directory).stdout
-        return ["".join(json.loads(line).get("aulas", ())) for line in printed.splitlines()]
+        output = aulario("request", *arguments, "--dir", directory).stdout
+        return ["".join(json.loads(line).get("aulas", ())) for line in output.splitlines()]
 
     assert rooms_with("--in-order") == ["PC-1", "", "A-1", "", ""]
     assert rooms_with("--ignore-order") == ["A-1", "PC-1", "", "A-1", "A-1"]
@@ -328,8 +328,8 @@ def test_row_order_has_priority_unless_it_is_ignored(site: Site, visit: Visitor,
     expect(page.locator("#progress")).to_contain_text("4 de 5 grupos reciben aula")
     page.get_by_role("button", name="Enviar 5 solicitudes").click()
     expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
-    listed = aulario("allocations", "-o", "json", "--term", "orden", "--dir", directory).stdout
-    assert {json.loads(line)["program"] for line in listed.splitlines()} == {"Arte", "Redes", "Coro", "Danza"}
+    allocations = aulario("allocations", "-o", "json", "--term", "orden", "--dir", directory).stdout
+    assert {json.loads(line)["program"] for line in allocations.splitlines()} == {"Arte", "Redes", "Coro", "Danza"}
 
 
 def test_an_operator_adds_the_faculties_of_a_file_with_one_button(site: Site, visit: Visitor, tmp_path: Path) -> None:
@@ -342,12 +342,12 @@ def test_an_operator_adds_the_faculties_of_a_file_with_one_button(site: Site, vi
     expect(page.locator("#new-faculties")).to_contain_text("Ciencia parece un error al escribir Ciencias")
     visit.check_look(page, "new-faculties")
 
-    other = visit("/entrar", signed_in=False)
-    other.goto(new_link(site.cluster.directory, site.cluster.config, "faculty:1"))
-    other.wait_for_url(lambda url: "/entrar" not in url)
-    other.goto(page.url)
-    expect(other.locator("#new-faculties")).to_contain_text("Solo un operador")
-    assert other.evaluate("fetch(location + '/facultades', {method: 'POST'}).then(reply => reply.status)") == 403
+    faculty_page = visit("/entrar", signed_in=False)
+    faculty_page.goto(new_link(site.cluster.directory, site.cluster.config, "faculty:1"))
+    faculty_page.wait_for_url(lambda url: "/entrar" not in url)
+    faculty_page.goto(page.url)
+    expect(faculty_page.locator("#new-faculties")).to_contain_text("Solo un operador")
+    assert faculty_page.evaluate("fetch(location + '/facultades', {method: 'POST'}).then(reply => reply.status)") == 403
     assert len(site.cluster.config.faculties) == 2
 
     page.get_by_label("Ciencia es otra facultad").check()

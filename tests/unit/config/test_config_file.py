@@ -84,13 +84,13 @@ def test_terms_are_listed_in_the_file_or_in_the_environment_and_go_round(tmp_pat
 
 def test_names_are_composed_however_they_are_typed(tmp_path: Path) -> None:
     """A file that was written on a system that decomposes is no other configuration."""
-    typed = '''term = "Otoño"
+    typed = """term = "Otoño"
 terms = ["Otoño", "Oton\u0303o", "Primavera"]
 [[faculties]]
 id = 1
 name = "Educación"
 programs = {1 = "Biología"}
-'''
+"""
     decomposed = read(tmp_path, normalize("NFD", typed))
     assert decomposed == read(tmp_path, typed)
     assert (decomposed.term, decomposed.terms) == ("Oto\u00f1o", ("Oto\u00f1o", "Primavera"))

@@ -244,7 +244,9 @@ def test_what_is_wrong_is_listed(cluster: Path) -> None:
     assert superseded.startswith("peers expect the newer key ")
     sentences = " ".join(problem for _, problem in told)
     for part in (
-        "server-b.toml is accessible to other users", "witness.toml is not a valid key file", "pipe: no such file"
+        "server-b.toml is accessible to other users",
+        "witness.toml is not a valid key file",
+        "pipe: no such file",
     ):
         assert part in sentences
 

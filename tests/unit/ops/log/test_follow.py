@@ -195,8 +195,8 @@ def test_a_log_that_is_gone_may_come_back_within_a_while(follower: Follower) -> 
     follower.now_s = 2 * GONE_MAX_S
     assert follower.news() == []
     gone, replaced, gone_again = follower.told
-    assert gone == gone_again == (
-        f"the log in {follower.directory} is gone: waiting {GONE_MAX_S:g} s for a replacement"
+    assert (
+        gone == gone_again == (f"the log in {follower.directory} is gone: waiting {GONE_MAX_S:g} s for a replacement")
     )
     assert "was replaced" in replaced
 

@@ -186,8 +186,7 @@ def test_a_configuration_of_another_cluster_says_nothing_about_the_log(history: 
     code, told = verify(history)
     assert (code, told["findings"]) == (1, [])
     assert told["unproven"] == [
-        "the configuration does not match the log: "
-        f"it is for cluster 'aulario', but the log is from {own!r}"
+        f"the configuration does not match the log: it is for cluster 'aulario', but the log is from {own!r}"
     ]
 
 

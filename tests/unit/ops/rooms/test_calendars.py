@@ -59,17 +59,17 @@ def weekly(campus, first=FALL.first, last=FALL.last, **filters):
     return events_of(weekly_calendar(select_sections(campus.history, TERM, **filters), first, last))
 
 
-def shown(events):
+def displayed_meetings(events):
     """Return the start and room of each meeting that a calendar application would show."""
-    found = []
+    meetings = []
     for event in events.values():
         starts = [parse(event["DTSTART"])]
         if "RRULE" in event:
             rule = "\n".join(f"{name}:{event[name]}" for name in ("RRULE", "EXDATE") if name in event)
             starts = rrulestr(rule, dtstart=starts[0])
         if event.get("STATUS") != "CANCELLED":
-            found += [(f"{start:%m-%d %H}", event.get("LOCATION")) for start in starts]
-    return sorted(found)
+            meetings += [(f"{start:%m-%d %H}", event.get("LOCATION")) for start in starts]
+    return sorted(meetings)
 
 
 def amend(campus, *hours):
@@ -90,7 +90,7 @@ def room_on(day):
 
 def test_each_date_is_an_event_in_utc_with_that_dates_room():
     events = dated(painted(), program="Algebra")
-    assert shown(events) == [(f"{day} {16 if day < '11' else 17}", room_on(day)) for day in MONDAYS]
+    assert displayed_meetings(events) == [(f"{day} {16 if day < '11' else 17}", room_on(day)) for day in MONDAYS]
     [moved] = (event for uid, event in events.items() if re.fullmatch(r"Algebra-\d+-20261012-1", uid))
     assert (moved["DTSTART"], moved["DTEND"], moved["SUMMARY"]) == ("20261012T160000Z", "20261012T170000Z", "Algebra A")
     assert not any("RRULE" in event for event in events.values())
@@ -98,20 +98,20 @@ def test_each_date_is_an_event_in_utc_with_that_dates_room():
 
 def test_the_weekly_format_excludes_holidays_and_gives_moved_dates_their_own_events():
     events = weekly(painted())
-    assert shown(events) == [(f"{day} 12", room_on(day)) for day in MONDAYS]
+    assert displayed_meetings(events) == [(f"{day} 12", room_on(day)) for day in MONDAYS]
     series, *_ = uids = sorted(events)
     assert re.fullmatch(r"Algebra-\d+-720-780", series)
     assert uids == [series, f"{series}-20261012", f"{series}-20261019"]
     assert events[series]["EXDATE"] == "20260907T120000,20261012T120000,20261019T120000"
 
 
-def test_in_a_term_with_dates_two_days_only_select_a_range():
+def test_from_and_to_only_limit_the_range_in_a_term_with_dates():
     campus = Campus(40)
     campus.book("Algebra", "MO 12:00-13:00")
     campus.book("Exam", "TU 09:00-10:00", weeks=["7"])
-    two_weeks = shown(weekly(campus, october(6), october(19)))
+    two_weeks = displayed_meetings(weekly(campus, october(6), october(19)))
     assert [start for start, _ in two_weeks] == ["10-12 12", "10-13 09", "10-19 12"]
-    assert shown(weekly(campus, date(2020, 1, 1), date(2030, 1, 1))) == shown(weekly(campus))
+    assert displayed_meetings(weekly(campus, date(2020, 1, 1), date(2030, 1, 1))) == displayed_meetings(weekly(campus))
     assert weekly(campus, date(2027, 1, 1), date(2027, 2, 1)) == {}
 
 
@@ -119,7 +119,9 @@ def test_in_a_term_with_dates_two_days_only_select_a_range():
 def test_a_rooms_calendar_has_only_the_dates_in_that_room(calendar):
     for room in ("A-1", "A-2"):
         events = calendar(painted(), room=room)
-        assert [start[:5] for start, _ in shown(events)] == [day for day in MONDAYS if room_on(day) == room]
+        assert [start[:5] for start, _ in displayed_meetings(events)] == [
+            day for day in MONDAYS if room_on(day) == room
+        ]
         assert not any("STATUS" in event for event in events.values())
 
 
@@ -139,7 +141,7 @@ def test_importing_the_file_after_each_change_leaves_exactly_the_current_meeting
         lambda: amend(campus, "FR 14:00-15:00"),
         lambda: amend(campus, *MO_WE),
     ):
-        before = shown(imported)
+        before = displayed_meetings(imported)
         change()
         for uid, event in calendar(campus).items():
             if uid not in imported or int(event["SEQUENCE"]) > int(imported[uid]["SEQUENCE"]):
@@ -150,7 +152,7 @@ def test_importing_the_file_after_each_change_leaves_exactly_the_current_meeting
             (f"{day:%m-%d} {start // 60 + in_utc * (4 if day.month < 11 else 5):02}", room)
             for day, start, _, room, _ in query.meetings(query.sections)
         ]
-        assert before != shown(imported) == expected
+        assert before != displayed_meetings(imported) == expected
 
 
 @pytest.mark.parametrize("calendar", [dated, weekly])
@@ -179,7 +181,7 @@ def test_a_meeting_without_a_room_has_no_location(calendar):
     campus = Campus(40)
     campus.book("Algebra", "MO 12:00-13:00")
     campus.close("A-1", TWO_WEEKS, allow_unplaced=True)
-    assert [start[:5] for start, room in shown(calendar(campus)) if room is None] == ["10-12", "10-19"]
+    assert [start[:5] for start, room in displayed_meetings(calendar(campus)) if room is None] == ["10-12", "10-19"]
 
 
 @pytest.mark.parametrize("calendar", [dated, weekly])
@@ -187,7 +189,7 @@ def test_a_room_for_the_whole_week_follows_a_closure(calendar):
     campus = Campus(40, 40)
     campus.book("Office")
     campus.close("A-1", FALL.periods(october(12), october(13)))
-    days = shown(calendar(campus))
+    days = displayed_meetings(calendar(campus))
     assert len(days) == 110
     assert [start for start, room in days if room != "A-1"] == ["10-12 00", "10-13 00"]
 
@@ -207,7 +209,9 @@ def test_a_feed_continues_into_the_next_term():
     campus.accept("next")
     assert len(events_of(dated_calendar(select_for_feed(campus.history, "room", "A-1")))) == 14
     campus.do(CloseTerm(TERM, ANA))
-    assert shown(events_of(dated_calendar(select_for_feed(campus.history, "room", "A-1")))) == [("01-12 13", "A-1")]
+    assert displayed_meetings(events_of(dated_calendar(select_for_feed(campus.history, "room", "A-1")))) == [
+        ("01-12 13", "A-1")
+    ]
 
 
 def in_zone(zone):
@@ -232,28 +236,28 @@ def test_a_new_cluster_records_the_machines_zone(tmp_path):
 
 def test_without_a_zone_the_file_is_written_with_a_warning(cluster):
     command = "room", "week", "--program", "algebra", "-o", "ics", "--term", TERM, "--dir", cluster
-    done = aulario(*command, environ=in_zone("UTC"))
-    assert (done.returncode, "warning: no time_zone" in done.stderr) == (0, True)
-    assert "DTSTART:20260831T120000Z" in done.stdout
-    done = aulario(*command, environ={"AULARIO_TIME_ZONE": "America/New_York"})
-    assert "DTSTART:20260831T160000Z" in done.stdout and "warning" not in done.stderr
+    process = aulario(*command, environ=in_zone("UTC"))
+    assert (process.returncode, "warning: no time_zone" in process.stderr) == (0, True)
+    assert "DTSTART:20260831T120000Z" in process.stdout
+    process = aulario(*command, environ={"AULARIO_TIME_ZONE": "America/New_York"})
+    assert "DTSTART:20260831T160000Z" in process.stdout and "warning" not in process.stderr
 
 
 def test_a_feed_is_created_listed_and_revoked_and_its_code_is_not_stored(cluster):
     def calendar(*words):
         return aulario("web", "calendar", *words, "--dir", cluster)
 
-    for wrong in ((), ("A-9",), ("A-1", "--building", "A")):
-        assert calendar("new", *wrong).returncode == 2
+    for invalid_arguments in ((), ("A-9",), ("A-1", "--building", "A")):
+        assert calendar("new", *invalid_arguments).returncode == 2
     [code] = re.findall(r"^http://127\.0\.0\.1:\d+/calendario/([0-9a-f]{32})\.ics\n\Z", calendar("new", "a-1").stdout)
-    [listed] = json_lines(calendar("list", "-o", "json").stdout)
-    assert (listed["id"], listed["kind"], listed["name"]) == find_feed(cluster, code)[:3]
-    assert listed["name"] == "A-1"
-    [stored] = (cluster / "web/calendars").iterdir()
-    assert code not in stored.name + stored.read_text()
-    assert calendar("revoke", listed["id"]).returncode == 0
+    [feed_row] = json_lines(calendar("list", "-o", "json").stdout)
+    assert (feed_row["id"], feed_row["kind"], feed_row["name"]) == find_feed(cluster, code)[:3]
+    assert feed_row["name"] == "A-1"
+    [feed_file] = (cluster / "web/calendars").iterdir()
+    assert code not in feed_file.name + feed_file.read_text()
+    assert calendar("revoke", feed_row["id"]).returncode == 0
     assert find_feed(cluster, code) is None
-    assert calendar("revoke", listed["id"]).returncode == 2
+    assert calendar("revoke", feed_row["id"]).returncode == 2
 
 
 def test_a_feed_is_unavailable_until_the_log_has_been_read(cluster, tmp_path):

@@ -38,12 +38,15 @@ def done(campus, command):
     answer = campus.do(command)
     assert isinstance(answer, TermChangeResult), answer
     sections = affected.after(command, answer.changes)
-    return [f"{one.name}: {text}" for one in sections for text in effects_in_words(one, EN)]
+    return [f"{section.name}: {text}" for section in sections for text in effects_in_words(section, EN)]
 
 
 def meetings(campus):
     query = campus.query
-    return sorted((one.day, one.start, one.section.program, one.room or "") for one in query.meetings(query.sections))
+    return sorted(
+        (meeting.day, meeting.start, meeting.section.program, meeting.room or "")
+        for meeting in query.meetings(query.sections)
+    )
 
 
 def reopened(campus, rooms, scope=CorrectionScope()):  # noqa: B008
@@ -51,7 +54,7 @@ def reopened(campus, rooms, scope=CorrectionScope()):  # noqa: B008
     return done(campus, corrections.reopen(rooms)._replace(changes=return_changes(corrections, rooms)))
 
 
-def test_a_closure_names_each_section_with_its_dates_and_those_without_a_room_first():
+def test_closure_lists_sections_with_dates_and_unplaced_sections_first():
     campus = Campus(60, 40)
     campus.book("Zoology", "TU 08:00-10:00", seats=50)
     campus.book("Biology", *MO_WE)
@@ -71,7 +74,7 @@ def test_a_swap_of_one_meeting_leaves_the_others():
     assert campus.days_in("Algebra", "A-2") == campus.days_in("Biology", "A-1") == [october(12)]
 
 
-def test_when_selects_by_the_meetings_in_that_room_and_moves_them_all():
+def test_when_option_selects_sections_by_meeting_and_moves_all_their_meetings():
     campus = Campus(40, 40, 40)
     campus.book("Algebra", *MO_WE)
     done(campus, term(campus, CorrectionScope(hours=hours_of(MO_WE[:1]))).move("A-1", "A-2"))
@@ -121,26 +124,26 @@ def test_a_meeting_does_not_return_to_a_room_that_is_partly_taken_or_still_close
 
 @pytest.mark.parametrize("seed", range(12))
 def test_previews_are_applied_exactly_and_reopening_restores_every_meeting(seed):
-    chance, campus = random.Random(seed), Campus(30, 40, 50, 60)
+    rng, campus = random.Random(seed), Campus(30, 40, 50, 60)
     for number in range(12):
-        start = chance.choice((8, 9, 10))
-        days = chance.sample(["MO", "TU", "WE"], chance.randint(1, 2))
+        start = rng.choice((8, 9, 10))
+        days = rng.sample(["MO", "TU", "WE"], rng.randint(1, 2))
         hours = [f"{day} {start:02}:00-{start + 1:02}:00" for day in days]
-        campus.book(f"S{number}", *hours, seats=chance.choice((20, 35)), weeks=chance.choice(((), ("1-4",))))
-    original, rooms = meetings(campus), chance.sample(["A-1", "A-2", "A-3"], 2)
-    first = date(2026, 9, 1) + timedelta(chance.randrange(9))
+        campus.book(f"S{number}", *hours, seats=rng.choice((20, 35)), weeks=rng.choice(((), ("1-4",))))
+    original, rooms = meetings(campus), rng.sample(["A-1", "A-2", "A-3"], 2)
+    first = date(2026, 9, 1) + timedelta(rng.randrange(9))
     by_date = CorrectionScope(first, first + timedelta(12))
     by_hour = CorrectionScope(hours=hours_of(["MO 08:30-09:30"]))
-    scope = chance.choice((CorrectionScope(), by_date, by_hour))
+    scope = rng.choice((CorrectionScope(), by_date, by_hour))
     close = term(campus, scope).close(rooms, move=True)._replace(allow_unplaced=True)
     answer, affected = tried(campus, close).answer, AffectedSections.of(campus.history, close)
     done(campus, as_previewed(close, answer))
-    shown = {
-        (one.day, one.start, section.name, move.to or "")
+    previewed = {
+        (occurrence.day, occurrence.start, section.name, move.to or "")
         for section in affected.after(close, answer.changes)
-        for move in section.moves for one in move.when.occurrences()
+        for move in section.moves for occurrence in move.when.occurrences()
     }  # fmt: skip
-    assert shown == set(meetings(campus)) - set(original)
+    assert previewed == set(meetings(campus)) - set(original)
     reopened(campus, rooms)
     assert meetings(campus) == original
 
@@ -174,12 +177,12 @@ def test_a_previewed_amendment_gets_the_room_shown_or_changes_nothing():
     assert done(campus, as_previewed(command, tried(campus, command).answer)) == ["Algebra: A-3 instead of A-1"]
 
 
-def test_a_conflict_has_both_states():
+def test_conflict_reports_the_previewed_and_the_current_state():
     campus = Campus(40, 40, 40)
     campus.book("Algebra", *MO_WE)
     campus.book("Biology", *MO_WE)
     stale, seq = term(campus).swap("A-1", "A-2"), campus.history.seq
     done(campus, term(campus, TWO_WEEKS).move("A-1", "A-3"))
-    [(shown, now)] = conflicts(campus.history, stale, seq)
-    assert state_in_words(shown, EN) == "A-1 (Mon Wed 8:00–10:00, 30 students)"
+    [(previewed_state, now)] = conflicts(campus.history, stale, seq)
+    assert state_in_words(previewed_state, EN) == "A-1 (Mon Wed 8:00–10:00, 30 students)"
     assert "; A-3, October 12 to 21 (" in state_in_words(now, EN)

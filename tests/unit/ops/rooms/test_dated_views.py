@@ -51,10 +51,10 @@ def run(campus, tmp_path_factory):
     log.close()
 
     def run(*words, code=0):
-        where = () if words[0] == "log" else ("--dir", directory)
-        done = aulario(*words, *where, cwd=directory)
-        assert done.returncode == code, done.stderr
-        return done
+        dir_option = () if words[0] == "log" else ("--dir", directory)
+        process = aulario(*words, *dir_option, cwd=directory)
+        assert process.returncode == code, process.stderr
+        return process
 
     return run
 
@@ -83,7 +83,7 @@ def test_allocations_name_each_room_with_its_dates(run, campus):
     algebra, botany, exam = json_lines(run("allocations", "-o", "json").stdout)
     assert (algebra["dates"], algebra["also"]) == (f"{ALGEBRA}; {UNPLACED}", ["Logic B"])
     assert exam["dates"] == "September 7" and not botany.keys() & {"dates", "placements", "also"}
-    days = {one["room"]: one["days"] for one in algebra["placements"]}
+    days = {placement["room"]: placement["days"] for placement in algebra["placements"]}
     assert days == {room: list(map(str, campus.days_in("Algebra", room))) for room in ("A-1", "A-2", None)}
     assert ALGEBRA in run("allocations", "--program", "logic").stdout
     [period] = json_lines(run("allocations", "--all", "--room", "A-2", "--program", "Algebra", "-o", "json").stdout)
@@ -153,7 +153,7 @@ def test_the_chat_announces_a_move_with_its_dates(campus, tmp_path):
 def test_the_grid_does_not_offer_closed_hours(campus):
     closure = limited_closures(campus.history, TERM)["A-2"]
     blocks = with_closure(blocks_of((), 480, 720), closure, 1, texts_of("en"))
-    assert [(one.start, one.end, one.closed) for one in blocks] == [
+    assert [(block.start, block.end, block.closed) for block in blocks] == [
         (480, 540, ""), (540, 570, "November 3"), (570, 720, ""),
     ]  # fmt: skip
 
@@ -165,4 +165,4 @@ def test_the_chat_schedule_has_the_rooms_of_the_next_seven_days(campus, today, r
     cache = ProgramScheduleCache(SimpleNamespace(chronicle=campus.history), SimpleNamespace(usual=TERM), ())
     cache._now = today, 0
     meetings = filter(None, map(cache._next_occurrence, week_of(campus.history, TERM, program="Algebra")))
-    assert Counter(one.room.id for one in meetings) == rooms
+    assert Counter(meeting.room.id for meeting in meetings) == rooms

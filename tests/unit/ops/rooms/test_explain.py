@@ -1,4 +1,4 @@
-"""`aulario explain`: one story, however it is asked for."""
+"""`aulario explain` for transactions, rooms and programs."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ MONDAY = hours_of(["MO 08:00-09:50"])
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A stopped cluster: B01-C01 was Sistemas', who gave it back, and is Física's now; Medicina was denied."""
+    """Create a stopped cluster: Sistemas released B01-C01, Física now has it, and Medicina was denied."""
     directory = tmp_path_factory.mktemp("c")
     assert aulario("init", "--dir", directory).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))
@@ -43,72 +43,72 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return directory
 
 
-def told(cluster: Path, what: str) -> str:
-    shown = aulario("explain", what, "--dir", cluster)
-    assert shown.returncode == 0, shown.stderr
-    return shown.stdout
+def explain(cluster: Path, subject: str) -> str:
+    process = aulario("explain", subject, "--dir", cluster)
+    assert process.returncode == 0, process.stderr
+    return process.stdout
 
 
 def test_a_room_is_explained_by_its_present_and_earlier_requests(cluster: Path) -> None:
-    about, newest, oldest = told(cluster, "b01-c01").strip().split("\n\n")
+    about, newest, oldest = explain(cluster, "b01-c01").strip().split("\n\n")
     assert about == "B01-C01 belongs to Física."
     assert newest.startswith("Física, Ingeniería, term 2025-2: confirmed\ntransaction  t2\nclassrooms   3: B01-C01")
     assert "(ana) released the rooms: the roof leaks" in oldest
-    assert told(cluster, "B05-C01") == "B05-C01 is free and has never been allocated.\n"
+    assert explain(cluster, "B05-C01") == "B05-C01 is free and has never been allocated.\n"
 
 
-def test_a_room_is_found_by_the_name_that_it_had(cluster: Path) -> None:
-    assert told(cluster, "101").startswith("101 Turing belongs to Historia.")
-    assert told(cluster, "101") == told(cluster, "101 Turing")
+def test_room_is_found_by_its_former_name(cluster: Path) -> None:
+    assert explain(cluster, "101").startswith("101 Turing belongs to Historia.")
+    assert explain(cluster, "101") == explain(cluster, "101 Turing")
 
 
-def test_a_transaction_and_its_program_tell_the_same(cluster: Path) -> None:
-    denied = told(cluster, "t3")
-    assert denied == told(cluster, "medicina")
+def test_transaction_and_its_program_give_the_same_explanation(cluster: Path) -> None:
+    denied = explain(cluster, "t3")
+    assert denied == explain(cluster, "medicina")
     assert "There were 376 classrooms and 60 labs left: 24 rooms short." in denied
-    others = denied.partition("Competing requests:")[2]
-    assert "Física: 3 classrooms, confirmed" in others
-    assert "Arte 01: one classroom on Monday 8:00–9:50, confirmed" in others
+    competitors = denied.partition("Competing requests:")[2]
+    assert "Física: 3 classrooms, confirmed" in competitors
+    assert "Arte 01: one classroom on Monday 8:00–9:50, confirmed" in competitors
     assert "Sistemas" not in denied, "it had released its rooms"
     assert re.search(r"B01-C01–B01-C03 +40 +all week +Física\s+B01-C04 +40 +Mon 8:00–9:50 +Arte 01", denied), denied
     assert denied.endswith("What would help now:\n  Request fewer rooms: 377 are free.\n")
 
 
 def test_labs_are_named_only_if_they_were_requested(cluster: Path) -> None:
-    granted = told(cluster, "t5")
+    granted = explain(cluster, "t5")
     assert "Among suitable rooms, there were 377 classrooms left, so the request was met in full." in granted
-    assert "lab" not in told(cluster, "t2")
-    assert "380 classrooms and 60 labs left" in told(cluster, "t1")
+    assert "lab" not in explain(cluster, "t2")
+    assert "380 classrooms and 60 labs left" in explain(cluster, "t1")
 
 
-def test_programs_get_every_field(cluster: Path) -> None:
-    [told] = json_lines(aulario("explain", "t3", "--dir", cluster, "-o", "json").stdout)
-    assert (told["transaction_id"], told["result"], told["reason"]["missing"]) == ("t3", "denied", 24)
-    assert [other["transaction_id"] for other in told["others"]] == ["t5", "t2", "t1"]
-    assert (told["others"][0]["fit"]["hours"], told["others"][0]["fit"]["group"]) == (["MO 08:00-09:50"], "01")
-    had = [(one["rooms"], [by["hours"] for by in one["by"]]) for one in told["reason"]["taken"]]
-    assert had == [(["B01-C01", "B01-C02", "B01-C03"], [[]]), (["B01-C04"], [["MO 08:00-09:50"]])]
+def test_json_output_has_every_field(cluster: Path) -> None:
+    [explain] = json_lines(aulario("explain", "t3", "--dir", cluster, "-o", "json").stdout)
+    assert (explain["transaction_id"], explain["result"], explain["reason"]["missing"]) == ("t3", "denied", 24)
+    assert [other["transaction_id"] for other in explain["others"]] == ["t5", "t2", "t1"]
+    assert (explain["others"][0]["fit"]["hours"], explain["others"][0]["fit"]["group"]) == (["MO 08:00-09:50"], "01")
+    taken_rooms = [(entry["rooms"], [by["hours"] for by in entry["by"]]) for entry in explain["reason"]["taken"]]
+    assert taken_rooms == [(["B01-C01", "B01-C02", "B01-C03"], [[]]), (["B01-C04"], [["MO 08:00-09:50"]])]
 
 
-def test_an_unknown_name_is_wrong_usage(cluster: Path) -> None:
-    shown = aulario("explain", "nothing", "--dir", cluster)
-    assert (shown.returncode, shown.stdout) == (2, "")
-    assert "no transaction, room or program is called 'nothing'" in shown.stderr
+def test_unknown_name_is_a_usage_error(cluster: Path) -> None:
+    process = aulario("explain", "nothing", "--dir", cluster)
+    assert (process.returncode, process.stdout) == (2, "")
+    assert "no transaction, room or program is called 'nothing'" in process.stderr
 
 
 def test_a_room_is_described_by_its_current_holders_whatever_its_name_or_term(tmp_path: Path) -> None:
-    def listed(name: str) -> tuple[Room, ...]:
-        singles = (Room(one, "classroom", "Campus", 40) for one in ("J1", "J2", name))
+    def rooms_with(name: str) -> tuple[Room, ...]:
+        singles = (Room(room_id, "classroom", "Campus", 40) for room_id in ("J1", "J2", name))
         return (*singles, Room("J1+J2", "classroom", "Campus", 80, parts=("J1", "J2")))
 
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
-    driver.do(OpenTerm("open", "2025-2", listed("A7"), "operator:ana"))
+    driver.do(OpenTerm("open", "2025-2", rooms_with("A7"), "operator:ana"))
     driver.allocate("t1", 1, 0, program_id=1, program="Algebra")
     driver.allocate("t2", 1, 0, program_id=2, program="Biology")
     driver.do(Correct("move", "2025-2", "operator:ana", "repair", (), (), (Change(1, "t2", "J2", "A7"),)))
-    driver.do(OpenTerm("rename", "2025-2", listed("Z7"), "operator:ana", (("A7", "Z7"),)))
-    driver.do(OpenTerm("summer", "2026-1", listed("A7"), "operator:ana"))
+    driver.do(OpenTerm("rename", "2025-2", rooms_with("Z7"), "operator:ana", (("A7", "Z7"),)))
+    driver.do(OpenTerm("summer", "2026-1", rooms_with("A7"), "operator:ana"))
     driver.allocate("t3", 1, 0, term="2026-1", program_id=3, program="Summer")
     driver.do(CloseTerm("2026-1", "operator:ana"))
     log = LmdbLog.create(tmp_path, NodeIdentity("test", "a", "a1"))

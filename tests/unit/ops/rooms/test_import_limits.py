@@ -18,7 +18,7 @@ def courses(number: int, faculty_id: int = 1) -> list[ImportedRequest]:
     return [ImportedRequest(n + 2, f"t{n}", faculty_id, f"Course {n}", 1, 0) for n in range(number)]
 
 
-def test_the_course_after_the_ten_thousandth_refuses_the_whole_file(tmp_path: Path) -> None:
+def test_file_with_more_than_10000_courses_is_refused(tmp_path: Path) -> None:
     """The cluster is not running, so an attempt to send would end with exit status 3."""
     assert aulario("init", "--dir", tmp_path, "--faculties", 1, "--base-port", free_base_port()).returncode == 0
     file = tmp_path / "courses.csv"

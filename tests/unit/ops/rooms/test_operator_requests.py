@@ -1,4 +1,4 @@
-"""`aulario release`, `term` and `allocations` without a cluster that runs: what they read, and what they say."""
+"""`aulario release`, `term` and `allocations` against a stopped cluster."""
 
 from __future__ import annotations
 
@@ -43,13 +43,15 @@ from tests.waiting import WITHIN_S
 IMPATIENT = {"AULARIO_TIMING_ANSWER_MS": "1200"}
 RECEIPT = Receipt(4, 19, "ab", 1)
 RELEASE, CLOSE = ReleaseRequest("t1", 3, "gotera"), CloseRequest("q1", "2025-2")
-TOLD = asking.ReplyOptions("again", "--dir d", "table")
+REPLY_OPTIONS = asking.ReplyOptions("again", "--dir d", "table")
 
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A stopped cluster: 2025-2 is closed, in 2026-1 t3 stands, t4 was released, t5 holds rooms. Server b lacks the
-    last of it."""
+    """Create a stopped cluster whose server b lags behind.
+
+    2025-2 is closed. In 2026-1, t3 is confirmed, t4 is released and t5 is held.
+    """
     directory = tmp_path_factory.mktemp("c")
     assert aulario("init", "--dir", directory, "--base-port", free_base_port()).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))
@@ -69,21 +71,21 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture
-def own(cluster: Path, tmp_path: Path) -> Path:
-    """A copy of it, to be spoilt."""
+def cluster_copy(cluster: Path, tmp_path: Path) -> Path:
+    """Return a copy of the cluster that a test may damage."""
     return Path(shutil.copytree(cluster, tmp_path / "own"))
 
 
 def ids(*options: object) -> list[str]:
-    done = aulario("allocations", *options, "-o", "json")  # type: ignore[arg-type]
-    assert done.returncode == 0, done.stderr
-    return [row["transaction_id"] for row in json_lines(done.stdout)]
+    process = aulario("allocations", *options, "-o", "json")  # type: ignore[arg-type]
+    assert process.returncode == 0, process.stderr
+    return [row["transaction_id"] for row in json_lines(process.stdout)]
 
 
-def test_allocations_are_those_that_stand_in_the_log_that_goes_furthest(cluster: Path) -> None:
+def test_allocations_come_from_the_longest_log(cluster: Path) -> None:
     at = ("--dir", cluster)
     assert ids(*at) == ["t3"]
-    assert ids(cluster / "server-b") == ["t3", "t4"], "as that server knows it"
+    assert ids(cluster / "server-b") == ["t3", "t4"], "server b lacks the release"
     assert ids(*at, "--all") == ["t1", "t3", "t4"]
     assert ids(*at, "--all", "--room", "B01-C01", "--term", "2026-1") == ["t3"]
     assert ids(*at, "--all", "--faculty", 2, "--program", 1) == ["t4"]
@@ -91,7 +93,7 @@ def test_allocations_are_those_that_stand_in_the_log_that_goes_furthest(cluster:
     assert ids(*at, "--all", "--program", "SISTEMAS") == ["t1", "t3", "t4"]
 
 
-def test_allocations_as_csv_and_as_a_table_say_the_same(cluster: Path) -> None:
+def test_allocations_agree_in_csv_json_and_table(cluster: Path) -> None:
     [row] = csv.DictReader(aulario("allocations", "--dir", cluster, "-o", "csv").stdout.splitlines())
     [line] = json_lines(aulario("allocations", "--dir", cluster, "-o", "json").stdout)
     assert row["labs"].split() == line["labs"] and row["seq"] == str(line["seq"])
@@ -100,7 +102,7 @@ def test_allocations_as_csv_and_as_a_table_say_the_same(cluster: Path) -> None:
     assert "B01-C01\N{EN DASH}B01-C07" in table
 
 
-def test_a_program_that_asked_under_another_name_is_shown_with_both(cluster: Path, tmp_path: Path) -> None:
+def test_program_requested_under_another_name_shows_both_names(cluster: Path, tmp_path: Path) -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate("t1", 1, 0)
@@ -119,14 +121,14 @@ def test_a_program_that_asked_under_another_name_is_shown_with_both(cluster: Pat
     assert "program Sistemas asked as Física" in aulario("log", "show", tmp_path, reserved_seq, "-o", "table").stdout
 
 
-def test_rooms_in_a_row_are_shortened() -> None:
+def test_consecutive_rooms_are_shortened_to_ranges() -> None:
     assert shortened([]) is None
     assert shortened(["A9", "A10", "A11", "B1", "B2", "Aula", "Aula", "C08", "C09", "C10", "C12"]) == (
         "A9\N{EN DASH}A11 B1 B2 Aula Aula C08\N{EN DASH}C10 C12"
     )
 
 
-def test_rooms_with_blanks_in_their_names_can_be_told_apart(tmp_path: Path) -> None:
+def test_room_names_with_spaces_are_separated_by_semicolons(tmp_path: Path) -> None:
     rooms = [Room(name, "classroom", "Main", 40) for name in ("Lab", "Lab 1", "Lab 2", "Lab 3", "Room 1")]
     driver = Driver(RoomsMachine(Catalog.of(rooms)))
     driver.begin_epoch()
@@ -142,7 +144,7 @@ def test_rooms_with_blanks_in_their_names_can_be_told_apart(tmp_path: Path) -> N
     assert "Lab 2 given back" in aulario("log", "tail", tmp_path).stdout
 
 
-def test_terms_say_how_much_of_them_is_taken(cluster: Path) -> None:
+def test_term_list_shows_allocated_and_total_rooms(cluster: Path) -> None:
     closed, opened = json_lines(aulario("term", "list", "--dir", cluster, "-o", "json").stdout)
     assert (closed["term"], closed["state"], closed["closed_by"]) == ("2025-2", "closed", "operator:ana")
     assert (closed["allocations"], closed["classrooms"], closed["labs"]) == (1, 7, 2)
@@ -152,17 +154,17 @@ def test_terms_say_how_much_of_them_is_taken(cluster: Path) -> None:
     assert "4 of 380" in aulario("term", "list", "--dir", cluster).stdout
 
 
-def test_what_is_not_there_is_said(cluster: Path) -> None:
-    for options, sentence in (
+def test_unknown_term_or_room_is_a_usage_error(cluster: Path) -> None:
+    for options, message in (
         (("--term", "2025-3"), "there is no term 2025-3; up to this point the log has: 2025-2, 2026-1"),
         (("--room", "B01-L99"), "there is no room B01-L99 in any term up to this point"),
     ):
-        done = aulario("allocations", "--dir", cluster, *options)
-        assert (done.returncode, done.stdout) == (2, "")
-        assert done.stderr.endswith(f"Error: {sentence}\n")
+        process = aulario("allocations", "--dir", cluster, *options)
+        assert (process.returncode, process.stdout) == (2, "")
+        assert process.stderr.endswith(f"Error: {message}\n")
 
 
-def test_what_stands_is_found_however_its_name_is_typed(tmp_path: Path) -> None:
+def test_filters_accept_decomposed_unicode(tmp_path: Path) -> None:
     driver = Driver(RoomsMachine(Catalog.of([Room("Biolog\u00eda", "classroom", "B01", 20)])))
     driver.begin_epoch()
     driver.allocate("t1", 1, 0, term="Oto\u00f1o")
@@ -172,52 +174,52 @@ def test_what_stands_is_found_however_its_name_is_typed(tmp_path: Path) -> None:
     assert ids(tmp_path, "--term", "Oton\u0303o", "--room", "Biologi\u0301a") == ["t1"]
 
 
-def test_what_is_typed_decomposed_is_asked_for_composed() -> None:
-    typed = ["matri\u0301cula", "--faculty", "1", "--reason", "gotera en Biologi\u0301a"]
-    given = registrar.release.make_context("release", typed).params
-    assert (given["transaction"], given["reason"]) == ("matr\u00edcula", "gotera en Biolog\u00eda")
+def test_decomposed_unicode_arguments_are_normalized() -> None:
+    arguments = ["matri\u0301cula", "--faculty", "1", "--reason", "gotera en Biologi\u0301a"]
+    params = registrar.release.make_context("release", arguments).params
+    assert (params["transaction"], params["reason"]) == ("matr\u00edcula", "gotera en Biolog\u00eda")
     assert registrar.close.make_context("close", ["Oton\u0303o"]).params["name"] == "Oto\u00f1o"
 
 
-def test_where_there_is_no_log_that_is_said(own: Path) -> None:
+def test_missing_logs_are_reported(cluster_copy: Path) -> None:
     for name in "ab":
-        (own / f"server-{name}" / "data.mdb").unlink()
-    done = aulario("allocations", "--dir", own)
-    assert (done.returncode, done.stderr.count("\n")) == (3, 1)
-    assert "no log of this cluster is on this machine" in done.stderr
+        (cluster_copy / f"server-{name}" / "data.mdb").unlink()
+    process = aulario("allocations", "--dir", cluster_copy)
+    assert (process.returncode, process.stderr.count("\n")) == (3, 1)
+    assert "no log of this cluster is on this machine" in process.stderr
 
 
-def test_a_damaged_log_is_an_integrity_error_and_the_sound_one_can_be_named(own: Path) -> None:
-    with (own / "server-a" / "data.mdb").open("r+b") as data:
+def test_damaged_log_is_an_integrity_error_that_suggests_the_intact_log(cluster_copy: Path) -> None:
+    with (cluster_copy / "server-a" / "data.mdb").open("r+b") as data:
         data.truncate(4096 * 3)
-    done = aulario("allocations", "--dir", own)
-    assert (done.returncode, done.stderr.count("\n")) == (4, 1)
-    assert str(own / "server-b") in done.stderr
-    assert ids(own / "server-b") == ["t3", "t4"]
+    process = aulario("allocations", "--dir", cluster_copy)
+    assert (process.returncode, process.stderr.count("\n")) == (4, 1)
+    assert str(cluster_copy / "server-b") in process.stderr
+    assert ids(cluster_copy / "server-b") == ["t3", "t4"]
 
 
-def test_which_log_was_read_and_how_far_it_goes_is_said(own: Path) -> None:
-    told = re.compile(r"from the log in (\S+), up to seq (\d+), [\d-]+ [\d:]+ UTC(.*)\n")
+def test_note_names_the_log_that_was_read_and_its_last_seq(cluster_copy: Path) -> None:
+    note_pattern = re.compile(r"from the log in (\S+), up to seq (\d+), [\d-]+ [\d:]+ UTC(.*)\n")
 
-    def note(*of: object) -> tuple[str, int, str]:
-        done = aulario("allocations", *of)  # type: ignore[arg-type]
-        match = told.fullmatch(done.stderr)
-        assert match is not None, done.stderr
+    def note(*arguments: object) -> tuple[str, int, str]:
+        process = aulario("allocations", *arguments)  # type: ignore[arg-type]
+        match = note_pattern.fullmatch(process.stderr)
+        assert match is not None, process.stderr
         return match[1], int(match[2]), match[3]
 
-    directory, furthest, more = note("--dir", own)
-    assert (directory, more) == (str(own / "server-a"), "")
-    directory, behind, more = note(own / "server-b")
-    assert (directory, more) == (str(own / "server-b"), "; a server's log on another machine may go further")
-    assert behind < furthest
-    shutil.rmtree(own / "server-a")
-    assert note("--dir", own) == (
-        str(own / "server-b"), behind, "; the log of server a, which is not here, may go further"
+    directory, newest_seq, suffix = note("--dir", cluster_copy)
+    assert (directory, suffix) == (str(cluster_copy / "server-a"), "")
+    directory, behind, suffix = note(cluster_copy / "server-b")
+    assert (directory, suffix) == (str(cluster_copy / "server-b"), "; a server's log on another machine may go further")
+    assert behind < newest_seq
+    shutil.rmtree(cluster_copy / "server-a")
+    assert note("--dir", cluster_copy) == (
+        str(cluster_copy / "server-b"), behind, "; the log of server a, which is not here, may go further"
     )  # fmt: skip
 
 
 @pytest.mark.parametrize(
-    ("arguments", "sentence"),
+    ("arguments", "message"),
     [
         (("release", "t1", "--faculty", 1, "--reason", " "), "--reason must be 1 to 200 printable characters"),
         (("release", "t1", "--faculty", 1, "--reason", "two\nlines"), "(U+000A is not printable), not 'two\\nlines'"),
@@ -230,10 +232,10 @@ def test_which_log_was_read_and_how_far_it_goes_is_said(own: Path) -> None:
         (("term", "close", "2025-2", "--as", "somebody"), "is not a principal"),
     ],
 )
-def test_what_no_server_would_take_is_wrong_usage(cluster: Path, arguments: tuple[str, ...], sentence: str) -> None:
-    done = aulario(*arguments, "--dir", cluster)
-    assert (done.returncode, done.stdout) == (2, "")
-    assert sentence in done.stderr
+def test_invalid_arguments_are_usage_errors(cluster: Path, arguments: tuple[str, ...], message: str) -> None:
+    process = aulario(*arguments, "--dir", cluster)
+    assert (process.returncode, process.stdout) == (2, "")
+    assert message in process.stderr
 
 
 @pytest.mark.parametrize(
@@ -247,10 +249,10 @@ def test_what_no_server_would_take_is_wrong_usage(cluster: Path, arguments: tupl
         (CLOSE, Res("q1", "INVALID", "UNKNOWN_TERM", "no"), 1, "INVALID (UNKNOWN_TERM) in 1.5 ms: no"),
     ],
 )  # fmt: skip
-def test_an_answer_in_lines_and_as_exit_status(
+def test_reply_is_formatted_and_mapped_to_an_exit_status(
     request_: ReleaseRequest | CloseRequest, answer: Res | TermClosedReply, code: int, first_line: str
 ) -> None:
-    lines = list(asking._lines(request_, answer, TOLD, 1.5))
+    lines = list(asking._lines(request_, answer, REPLY_OPTIONS, 1.5))
     assert lines[0] == first_line
     assert asking._exit_code(answer) == code
     assert (lines[-1] == "receipt      epoch 4, seq 19, 1 copy, hash ab") == (code == 0)
@@ -258,13 +260,13 @@ def test_an_answer_in_lines_and_as_exit_status(
         assert lines[1] == "ended        7 classrooms and 2 labs that were confirmed, and 1 proposal that held rooms"
 
 
-def test_a_key_that_is_not_let_in_says_where_to_look() -> None:
+def test_unauthorized_key_suggests_keys_list() -> None:
     refused = Res("t1", "UNAVAILABLE", NOT_LET_IN, "nothing was asked")
-    first, _, *_, last = asking._lines(RELEASE, refused, TOLD, 2_054.0)
+    first, _, *_, last = asking._lines(RELEASE, refused, REPLY_OPTIONS, 2_054.0)
     assert first == "UNAVAILABLE (NOT_LET_IN) in 2054.0 ms: nothing was asked"
     assert last.strip() == "aulario keys list --dir d"
     assert asking._exit_code(refused) == 3
-    assert "again" not in asking._fields(RELEASE, refused, TOLD.again), "that would be refused, too"
+    assert "again" not in asking._fields(RELEASE, refused, REPLY_OPTIONS.again), "that would be refused, too"
 
 
 def test_without_an_answer_the_command_to_repeat_is_printed() -> None:
@@ -272,8 +274,8 @@ def test_without_an_answer_the_command_to_repeat_is_printed() -> None:
     again = registrar._retry_command(request, "--dir d", asking.OPERATOR)
     assert again == """aulario release t3 --faculty 1 --reason 'it'"'"'s over' --dir d"""
     unknown = Res("t3", "UNKNOWN", None, "no server that leads answered operator:local")
-    told = TOLD._replace(again=again)
-    lines = [*asking._lines(request, unknown, told, 9.0)]
+    options = REPLY_OPTIONS._replace(again=again)
+    lines = [*asking._lines(request, unknown, options, 9.0)]
     assert (lines[0].startswith("UNKNOWN in "), lines[-1].splitlines()[-1].strip()) == (True, again)
     fields = asking._fields(request, unknown, again)
     assert (fields["status"], fields["transaction_id"], fields["faculty_id"]) == ("UNKNOWN", "t3", 1)
@@ -281,28 +283,33 @@ def test_without_an_answer_the_command_to_repeat_is_printed() -> None:
     assert asking._exit_code(unknown) == 3
 
 
-def test_where_no_server_runs_nothing_was_asked(cluster: Path) -> None:
+def test_request_is_reported_as_not_sent_when_no_server_runs(cluster: Path) -> None:
     release = ("release", "t3", "--faculty", 1, "--reason", "it's over", "--dir", cluster)
-    done = aulario(*release, environ=IMPATIENT)
-    assert (done.returncode, done.stdout.splitlines()[0].split(" in ")[0]) == (3, "UNAVAILABLE (NOT_REACHED)")
-    assert "the request was not sent" in done.stdout
-    assert f"aulario keys list --dir {cluster}" in done.stdout
-    done = aulario(*release, "-o", "json", environ=IMPATIENT)
-    [told] = json_lines(done.stdout)
-    assert (done.returncode, told["status"], told["transaction_id"], told["faculty_id"]) == (3, "UNAVAILABLE", "t3", 1)
-    assert "again" not in told
+    process = aulario(*release, environ=IMPATIENT)
+    assert (process.returncode, process.stdout.splitlines()[0].split(" in ")[0]) == (3, "UNAVAILABLE (NOT_REACHED)")
+    assert "the request was not sent" in process.stdout
+    assert f"aulario keys list --dir {cluster}" in process.stdout
+    process = aulario(*release, "-o", "json", environ=IMPATIENT)
+    [reply] = json_lines(process.stdout)
+    assert (process.returncode, reply["status"], reply["transaction_id"], reply["faculty_id"]) == (
+        3,
+        "UNAVAILABLE",
+        "t3",
+        1,
+    )
+    assert "again" not in reply
 
 
-def test_a_room_is_given_back_in_the_term_of_its_transaction(cluster: Path) -> None:
-    """The configured one is 2025-2."""
+def test_room_release_uses_the_term_of_its_transaction(cluster: Path) -> None:
+    """The transaction is in 2026-1, while the configured term is 2025-2."""
     release = ("release", "t3", "--faculty", 1, "--room", "B01-C01", "--reason", "canceled", "-o", "json")
-    [told] = json_lines(aulario(*release, "--dir", cluster).stdout)
-    assert (told["code"], told["semester"]) == ("NOT_REACHED", "2026-1")
+    [reply] = json_lines(aulario(*release, "--dir", cluster).stdout)
+    assert (reply["code"], reply["semester"]) == ("NOT_REACHED", "2026-1")
 
 
 @contextmanager
-def asked(cluster: Path, *command: object) -> Iterator[subprocess.Popen[str]]:
-    """A command that asks servers of which one takes its connection and says nothing."""
+def unanswered_command(cluster: Path, *command: object) -> Iterator[subprocess.Popen[str]]:
+    """Start a command against a server that accepts the connection but never replies."""
     host, port = config_in_force(cluster).server("a").requests.removeprefix("tcp://").split(":")
     arguments = [sys.executable, "-m", "ops.cli", *map(str, command), "--dir", str(cluster)]
     with tcp.create_server((host, int(port))) as server:
@@ -322,7 +329,7 @@ def asked(cluster: Path, *command: object) -> Iterator[subprocess.Popen[str]]:
     ids=["release", "close"],
 )  # fmt: skip
 def test_an_interrupted_command_prints_how_to_repeat_it(cluster: Path, command: tuple[str, ...], number: int) -> None:
-    with asked(cluster, *command, "--as", "faculty:1") as process:
+    with unanswered_command(cluster, *command, "--as", "faculty:1") as process:
         process.send_signal(number)
         out, err = process.communicate(timeout=WITHIN_S)
     first, *_, again = out.splitlines()
@@ -330,29 +337,29 @@ def test_an_interrupted_command_prints_how_to_repeat_it(cluster: Path, command: 
     assert shlex.split(again) == ["aulario", *command, "--dir", str(cluster), "--as", "faculty:1"]
 
 
-def test_an_interrupted_closing_has_a_result_in_json(cluster: Path) -> None:
-    with asked(cluster, "term", "close", "2026-1", "-o", "json") as process:
+def test_interrupted_term_close_prints_a_json_result(cluster: Path) -> None:
+    with unanswered_command(cluster, "term", "close", "2026-1", "-o", "json") as process:
         process.send_signal(signal.SIGINT)
         out, _ = process.communicate(timeout=WITHIN_S)
-    [told] = json_lines(out)
-    assert (process.returncode, told["tipo"], told["status"], told["semester"]) == (130, "RES", "UNKNOWN", "2026-1")
-    assert told["again"] == f"aulario term close 2026-1 --dir {cluster}"
+    [reply] = json_lines(out)
+    assert (process.returncode, reply["tipo"], reply["status"], reply["semester"]) == (130, "RES", "UNKNOWN", "2026-1")
+    assert reply["again"] == f"aulario term close 2026-1 --dir {cluster}"
 
 
 def test_signals_interrupt_only_while_the_command_waits(cluster: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    held: set[int] = set()
+    blocked_signals: set[int] = set()
 
     def ask_servers(*args: Any, **options: Any) -> NoReply:
-        held.update(signal.pthread_sigmask(signal.SIG_BLOCK, ()))
+        blocked_signals.update(signal.pthread_sigmask(signal.SIG_BLOCK, ()))
         return NoReply(1_500)
 
     monkeypatch.setattr(server_requests, "ask_servers", ask_servers)
     asking._send(config_in_force(cluster), RELEASE, asking.OPERATOR)
-    assert held >= {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
+    assert blocked_signals >= {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
 
 
-def closed_by_a_server(cluster: Path, term: str) -> subprocess.CompletedProcess[str]:
-    """What is said of a closing that a server, which believes everybody, says is done."""
+def close_term_on_fake_server(cluster: Path, term: str) -> subprocess.CompletedProcess[str]:
+    """Run `aulario term close` against an unauthenticated fake server that reports success."""
     context = sockets.context()
     router = sockets.request_router(context, config_in_force(cluster).server("a").requests, OPEN)
 
@@ -374,14 +381,14 @@ def closed_by_a_server(cluster: Path, term: str) -> subprocess.CompletedProcess[
         context.term()
 
 
-def test_who_closes_the_term_of_the_configuration_is_told_so(tmp_path: Path) -> None:
+def test_closing_the_configured_term_prints_a_note(tmp_path: Path) -> None:
     assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
-    own = config_in_force(tmp_path).term
-    done = closed_by_a_server(tmp_path, own)
-    [told] = json_lines(done.stdout)
-    assert (done.returncode, told["tipo"], told["semester"]) == (0, "CER", own)
-    assert done.stderr.splitlines()[-1] == (
-        f"note: {own} is the configured term: requests that name no term default to it and will now be refused"
+    term = config_in_force(tmp_path).term
+    process = close_term_on_fake_server(tmp_path, term)
+    [reply] = json_lines(process.stdout)
+    assert (process.returncode, reply["tipo"], reply["semester"]) == (0, "CER", term)
+    assert process.stderr.splitlines()[-1] == (
+        f"note: {term} is the configured term: requests that name no term default to it and will now be refused"
     )
-    done = closed_by_a_server(tmp_path, f"{own}-other")
-    assert (done.returncode, "note" in done.stderr) == (0, False), done.stderr
+    process = close_term_on_fake_server(tmp_path, f"{term}-other")
+    assert (process.returncode, "note" in process.stderr) == (0, False), process.stderr

@@ -14,7 +14,7 @@ from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.driver import Driver
 
 
-def test_each_program_is_listed_with_what_it_asked_for_and_what_it_has(tmp_path: Path) -> None:
+def test_program_list_shows_requested_and_allocated_rooms(tmp_path: Path) -> None:
     assert aulario("init", "--dir", tmp_path).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
@@ -30,12 +30,12 @@ def test_each_program_is_listed_with_what_it_asked_for_and_what_it_has(tmp_path:
     log = LmdbLog.open(tmp_path / "server-a")
     log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
-    listed = ("program", "list", tmp_path / "server-a", "--dir", tmp_path, "--term", "2025-2", "-o")
-    rows = json_lines(aulario(*listed, "json").stdout)
+    command = ("program", "list", tmp_path / "server-a", "--dir", tmp_path, "--term", "2025-2", "-o")
+    rows = json_lines(aulario(*command, "json").stdout)
     assert [tuple(row.values()) for row in rows] == [
         ("Ingeniería", "Sistemas", 2, 1, 407, 102, 7, 2, ["SISTEMAS"]),
         ("Ingeniería", "SISTEMAS", 3, 0, 3, 0, 2, 0, ["Sistemas"]),
         ("Ingeniería", "CIT1000 Física", 0, 0, 0, 0, 0, 0, []),
         ("Artes", "Sistemas", 2, 0, 2, 0, 2, 0, []),
     ], "a shared room counts once for each program"
-    assert "Artes,Sistemas,2,0,2,0,2,0,\n" in aulario(*listed, "csv").stdout, "no count is true or false"
+    assert "Artes,Sistemas,2,0,2,0,2,0,\n" in aulario(*command, "csv").stdout, "counts are not printed as booleans"

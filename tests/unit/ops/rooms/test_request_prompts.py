@@ -1,4 +1,4 @@
-"""Questions at a terminal about a slip, and the request that follows."""
+"""Terminal prompts after a probable typo or duplicate, and the resulting request."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from ops.rooms.request_prompts import request_instead
 
-ASKED = ProgramRequest("fisica", 2, 0, None, "t1", checks=True)
+REQUEST = ProgramRequest("fisica", 2, 0, None, "t1", checks=True)
 
 
 def refused(code: str, known: str) -> Res:
@@ -23,7 +23,7 @@ class _Terminal(io.StringIO):
 
 
 @pytest.mark.parametrize(
-    ("res", "typed", "program", "term", "checks"),
+    ("res", "user_input", "program", "term", "checks"),
     [
         (refused("SIMILAR_NAME", "Física"), "y\n", "Física", None, True),
         (refused("SIMILAR_NAME", "Física"), "n\n", "fisica", None, False),
@@ -31,17 +31,17 @@ class _Terminal(io.StringIO):
         (refused("REPEATED", "t0"), "y\n", "fisica", None, False),
     ],
 )
-def test_what_is_meant_is_asked_for_under_an_id_of_its_own(
-    monkeypatch: pytest.MonkeyPatch, res: Res, typed: str, program: str, term: str | None, checks: bool
+def test_answering_the_prompt_creates_a_request_with_a_new_id(
+    monkeypatch: pytest.MonkeyPatch, res: Res, user_input: str, program: str, term: str | None, checks: bool
 ) -> None:
-    monkeypatch.setattr(sys, "stdin", _Terminal(typed))
-    asked = request_instead(ASKED, res)
-    assert asked is not None
-    assert (asked.program, asked.term, asked.checks) == (program, term, checks)
-    assert asked.transaction_id != "t1"
+    monkeypatch.setattr(sys, "stdin", _Terminal(user_input))
+    new_request = request_instead(REQUEST, res)
+    assert new_request is not None
+    assert (new_request.program, new_request.term, new_request.checks) == (program, term, checks)
+    assert new_request.transaction_id != "t1"
 
 
-def test_who_wants_no_more_of_the_same_asks_for_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_declined_duplicate_or_denial_creates_no_new_request(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "stdin", _Terminal("\n"))
-    assert request_instead(ASKED, refused("REPEATED", "t0")) is None
-    assert request_instead(ASKED, Res("t1", "DENIED", "NOT_ENOUGH_ROOMS")) is None
+    assert request_instead(REQUEST, refused("REPEATED", "t0")) is None
+    assert request_instead(REQUEST, Res("t1", "DENIED", "NOT_ENOUGH_ROOMS")) is None

@@ -31,29 +31,29 @@ from tests.waiting import WITHIN_S
 ROWS = "Salón;Tipo;Cupo\n101;Aula;40\n102;Taller;24\n"
 
 
-def test_check_shows_how_a_list_is_understood(tmp_path: Path) -> None:
+def test_check_shows_the_parsed_rooms(tmp_path: Path) -> None:
     path = tmp_path / "salones.csv"
     path.write_text(ROWS)
-    shown = aulario("room", "check", path, "--kind", "taller=lab")
-    assert (shown.returncode, shown.stderr) == (0, "")
-    assert shown.stdout.startswith(f"{path}: 2 rooms\n")
-    found = json.loads(aulario("room", "check", path, "--kind", "taller=lab", "-o", "json").stdout)
-    assert [(room["id"], room["kind"]) for room in found["rooms"]] == [("101", "classroom"), ("102", "lab")]
+    process = aulario("room", "check", path, "--kind", "taller=lab")
+    assert (process.returncode, process.stderr) == (0, "")
+    assert process.stdout.startswith(f"{path}: 2 rooms\n")
+    report = json.loads(aulario("room", "check", path, "--kind", "taller=lab", "-o", "json").stdout)
+    assert [(room["id"], room["kind"]) for room in report["rooms"]] == [("101", "classroom"), ("102", "lab")]
 
 
-def test_check_names_what_is_wrong_and_the_option_that_helps(tmp_path: Path) -> None:
+def test_check_reports_problems_and_suggests_an_option(tmp_path: Path) -> None:
     path = tmp_path / "salones.csv"
     path.write_text(f"{ROWS}103;Aula;viele\n")
-    shown = aulario("room", "check", path)
-    assert shown.returncode == 1
-    assert shown.stdout.endswith("PROBLEM  line 4: seats must be a number from 0 to 10000, not 'viele'\n")
+    process = aulario("room", "check", path)
+    assert process.returncode == 1
+    assert process.stdout.endswith("PROBLEM  line 4: seats must be a number from 0 to 10000, not 'viele'\n")
     path.write_text("Sede;Edificio;Área\nNorte;A;101\n")
     refused = aulario("room", "check", path)
     assert (refused.returncode, refused.stdout) == (1, "")
     assert refused.stderr.endswith("; write room in its place in --columns -,building,-\n")
 
 
-def test_the_sheet_that_is_no_list_is_named_with_the_others(tmp_path: Path) -> None:
+def test_error_for_unrecognized_sheet_lists_the_other_sheets(tmp_path: Path) -> None:
     path = tmp_path / "plan.xlsx"
     path.write_bytes(workbook([["Curso", "Color"]], [["Aula", "Cupo"], ["1", 4]], names="Cursos,Aulas"))
     assert aulario("room", "check", path, "--sheet", "Aulas").returncode == 0
@@ -65,16 +65,16 @@ def test_the_sheet_that_is_no_list_is_named_with_the_others(tmp_path: Path) -> N
 def test_other_sheets_with_the_same_columns_are_named_and_read_on_request(tmp_path: Path) -> None:
     path = tmp_path / "aulas.xlsx"
     path.write_bytes(workbook([["Aula", "Cupo"], ["1", 4], ["2", 4]], [["Aula", "Cupo"], ["3", 4]], names="Norte,Sur"))
-    one = aulario("room", "check", path, "-o", "json")
-    assert len(json.loads(one.stdout)["rooms"]) == 2
-    assert one.stderr.endswith("are not read: Sur; add --all-sheets to read them\n")
-    both = aulario("room", "check", path, "--all-sheets", "-o", "json")
-    assert ([room["building"] for room in json.loads(both.stdout)["rooms"]], both.stderr) == (
+    first_sheet = aulario("room", "check", path, "-o", "json")
+    assert len(json.loads(first_sheet.stdout)["rooms"]) == 2
+    assert first_sheet.stderr.endswith("are not read: Sur; add --all-sheets to read them\n")
+    all_sheets = aulario("room", "check", path, "--all-sheets", "-o", "json")
+    assert ([room["building"] for room in json.loads(all_sheets.stdout)["rooms"]], all_sheets.stderr) == (
         ["Norte", "Norte", "Sur"], ""
     )  # fmt: skip
 
 
-def test_rooms_of_a_term_are_listed_with_who_has_them(history: Path) -> None:
+def test_room_list_shows_states_and_transactions(history: Path) -> None:
     rooms = json_lines(aulario("room", "list", "--dir", history, "--term", "2025-2", "--taken", "-o", "json").stdout)
     assert Counter((room["state"], room["kind"], room["transaction"]) for room in rooms) == {
         ("taken", "classroom", "t1"): 7, ("taken", "lab", "t1"): 2,
@@ -87,7 +87,7 @@ def test_rooms_of_a_term_are_listed_with_who_has_them(history: Path) -> None:
     ]
 
 
-def test_each_group_of_a_shared_room_has_a_line_and_the_list_can_be_read_again(tmp_path: Path) -> None:
+def test_shared_room_has_a_row_per_section_and_the_csv_can_be_reimported(tmp_path: Path) -> None:
     assert aulario("init", "--dir", tmp_path).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
@@ -97,55 +97,58 @@ def test_each_group_of_a_shared_room_has_a_line_and_the_list_can_be_read_again(t
     log = LmdbLog.open(tmp_path / "server-a")
     log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
-    listed = "room", "list", "--dir", tmp_path, "--term", "2026-1"
-    rows = json_lines(aulario(*listed, "-o", "json").stdout)
+    command = "room", "list", "--dir", tmp_path, "--term", "2026-1"
+    rows = json_lines(aulario(*command, "-o", "json").stdout)
     assert [(row["id"], row["state"], row["group"], row["hours"]) for row in rows] == [
         ("A", "shared", "01", ["MO 08:00-10:00"]), ("A", "shared", "02", ["TU 08:00-10:00"]), ("B", "free", None, []),
     ]  # fmt: skip
-    then = json_lines(aulario(*listed, "--when", "Tu 9-10", "-o", "json").stdout)
-    assert [(row["id"], row["group"]) for row in then] == [("A", "02"), ("B", None)]
-    found = read_rooms(aulario(*listed, "-o", "csv").stdout.encode())
-    assert ([room.id for room in found.rooms], found.problems) == (["A", "B"], [])
+    rows_at_hour = json_lines(aulario(*command, "--when", "Tu 9-10", "-o", "json").stdout)
+    assert [(row["id"], row["group"]) for row in rows_at_hour] == [("A", "02"), ("B", None)]
+    room_list = read_rooms(aulario(*command, "-o", "csv").stdout.encode())
+    assert ([room.id for room in room_list.rooms], room_list.problems) == (["A", "B"], [])
 
 
 def test_a_term_without_requests_has_the_configured_rooms(history: Path) -> None:
     (history / "rooms.csv").write_text("id;kind;building;seats;labels\n01402;lab;A;24;Projector, Mac\n")
     environ = {"AULARIO_CATALOG": str(history / "rooms.csv"), "AULARIO_TERM": "2031-1"}
-    shown = aulario("room", "list", "--dir", history, "--need", "mac", "-o", "csv", environ=environ)
-    assert shown.stdout.splitlines()[1] == '01402,lab,A,24,"Projector, Mac",free,,,'
+    process = aulario("room", "list", "--dir", history, "--need", "mac", "-o", "csv", environ=environ)
+    assert process.stdout.splitlines()[1] == '01402,lab,A,24,"Projector, Mac",free,,,'
     refused = aulario("room", "list", "--dir", history, "--term", "2031-2")
     assert (refused.returncode, refused.stderr.splitlines()[-1]) == (
-        2, "Error: there is no term 2031-2; up to this point the log has: 2025-2"
+        2,
+        "Error: there is no term 2031-2; up to this point the log has: 2025-2",
     )
 
 
-def opened(cluster: Path, term: str, rows: str, answers: bytes) -> subprocess.CompletedProcess[str]:
-    """What `aulario term open` asks at a terminal."""
+def open_term_in_terminal(cluster: Path, term: str, rows: str, answers: bytes) -> subprocess.CompletedProcess[str]:
+    """Run `aulario term open` on a pseudo-terminal with the given answers."""
     path = cluster / "salones.csv"
     path.write_text(rows)
     terminal, keyboard = os.openpty()
     os.write(terminal, answers)
     command = [sys.executable, "-m", "ops.cli", "term", "open", term, "--rooms", str(path), "--dir", str(cluster)]
-    asked = subprocess.run(command, stdin=keyboard, capture_output=True, text=True, timeout=WITHIN_S, check=False)
+    process = subprocess.run(command, stdin=keyboard, capture_output=True, text=True, timeout=WITHIN_S, check=False)
     os.close(keyboard)
     os.close(terminal)
-    return asked
+    return process
 
 
-def test_a_term_gets_no_rooms_before_the_question_is_answered(history: Path) -> None:
-    asked = opened(history, "2026-1", ROWS, b"n\n")
-    assert (asked.returncode, "Taller" in asked.stdout) == (1, True)
-    assert asked.stderr.startswith("Give term 2026-1 these 2 rooms? [y/N]: ")
-    assert asked.stderr.endswith("Error: canceled; nothing was changed\n")
+def test_declining_the_prompt_cancels_term_open(history: Path) -> None:
+    process = open_term_in_terminal(history, "2026-1", ROWS, b"n\n")
+    assert (process.returncode, "Taller" in process.stdout) == (1, True)
+    assert process.stderr.startswith("Give term 2026-1 these 2 rooms? [y/N]: ")
+    assert process.stderr.endswith("Error: canceled; nothing was changed\n")
 
 
-def test_who_would_lose_sample_rooms_is_told_first(history: Path) -> None:
-    asked = opened(history, "2025-2", ROWS, b"n\n")
-    told = "These rooms replace the sample rooms: 2 requests lose their rooms.\nGive term 2025-2 these 2 rooms? [y/N]: "
-    assert asked.stderr.startswith(told)
+def test_replacing_allocated_sample_rooms_warns_before_the_prompt(history: Path) -> None:
+    process = open_term_in_terminal(history, "2025-2", ROWS, b"n\n")
+    prompt = (
+        "These rooms replace the sample rooms: 2 requests lose their rooms.\nGive term 2025-2 these 2 rooms? [y/N]: "
+    )
+    assert process.stderr.startswith(prompt)
 
 
-def test_whether_a_taken_room_has_another_name_is_asked_first(tmp_path: Path) -> None:
+def test_term_open_asks_whether_allocated_rooms_were_renamed(tmp_path: Path) -> None:
     assert aulario("init", "--dir", tmp_path).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
@@ -154,61 +157,61 @@ def test_whether_a_taken_room_has_another_name_is_asked_first(tmp_path: Path) ->
     log = LmdbLog.open(tmp_path / "server-a")
     log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
-    one = opened(tmp_path, "2026-1", "Salón;Cupo\nA;40\nB Turing;40\n", b"y\nn\n")
+    one_renamed = open_term_in_terminal(tmp_path, "2026-1", "Salón;Cupo\nA;40\nB Turing;40\n", b"y\nn\n")
     questions = "Was the allocated room B renamed to B Turing?", "Give term 2026-1 these 2 rooms?"
-    assert one.stderr.startswith("".join(f"{question} [y/N]: " for question in questions))
-    both = opened(tmp_path, "2026-1", "Salón;Cupo\nA Gauss;40\nB Turing;40\n", b"n\n")
+    assert one_renamed.stderr.startswith("".join(f"{question} [y/N]: " for question in questions))
+    two_renamed = open_term_in_terminal(tmp_path, "2026-1", "Salón;Cupo\nA Gauss;40\nB Turing;40\n", b"n\n")
     question = "Were these 2 allocated rooms renamed as shown?"
-    assert both.stderr.startswith(f"  A -> A Gauss\n  B -> B Turing\n{question}")
-    assert both.stderr.endswith("Error: canceled; nothing was changed\n")
+    assert two_renamed.stderr.startswith(f"  A -> A Gauss\n  B -> B Turing\n{question}")
+    assert two_renamed.stderr.endswith("Error: canceled; nothing was changed\n")
 
 
-def written(history: Path, *command: object, **environ: str) -> bytes:
-    """The spreadsheet that a command writes."""
+def xlsx_output(history: Path, *command: object, **environ: str) -> bytes:
+    """Run a command with `-o xlsx` and return the workbook."""
     clean = {name: value for name, value in os.environ.items() if not name.startswith("AULARIO_")}
     words = [sys.executable, "-m", "ops.cli", *map(str, command), "--dir", str(history), "-o", "xlsx"]
     return subprocess.run(words, env=clean | environ, capture_output=True, check=True, timeout=WITHIN_S).stdout
 
 
-def test_a_list_that_was_written_as_a_spreadsheet_is_read_again(history: Path) -> None:
+def test_room_list_exported_as_xlsx_can_be_reimported(history: Path) -> None:
     path = history / "rooms.csv"
     path.write_text(
         "id,kind,building,seats,labels,kept_for\n01402,classroom,=A,45,Mac; Piano,Ciencias\n0003,lab,=A,0,,\n"
         "1+2,lab,A,9,,\n1,lab,A,4,,\n2,lab,A,5,,Ciencias; Ingeniería\n"
     )
-    sheet = written(history, "room", "list", AULARIO_CATALOG=str(path), AULARIO_TERM="2031-1")
+    sheet = xlsx_output(history, "room", "list", AULARIO_CATALOG=str(path), AULARIO_TERM="2031-1")
     faculties = {1: "Ingeniería", 2: "Ciencias"}
-    again = read_rooms(sheet, faculties=faculties).catalog
-    assert again is not None
-    assert again.rooms == load_catalog(path, faculties).rooms
-    assert list(map(str, again.rooms[-1].kept_for)) == ["Ingeniería", "Ciencias"]
+    reimported = read_rooms(sheet, faculties=faculties).catalog
+    assert reimported is not None
+    assert reimported.rooms == load_catalog(path, faculties).rooms
+    assert list(map(str, reimported.rooms[-1].kept_for)) == ["Ingeniería", "Ciencias"]
 
 
 def test_tables_explanations_and_spreadsheets_have_one_time_zone_and_name_it(history: Path) -> None:
     santiago = {"AULARIO_TIME_ZONE": "America/Santiago", "TZ": "Asia/Tokyo"}
     for command in (("allocations", "--dir", history), ("explain", "t1", "--dir", history)):
-        done = aulario(*command, environ=santiago)
-        assert "1969-12-31 21:00:01 America/Santiago" in done.stderr
-        assert "1969-12-31 21:00:01 " in done.stdout
-    sheet = BytesIO(written(history, "allocations", **santiago))
+        process = aulario(*command, environ=santiago)
+        assert "1969-12-31 21:00:01 America/Santiago" in process.stderr
+        assert "1969-12-31 21:00:01 " in process.stdout
+    sheet = BytesIO(xlsx_output(history, "allocations", **santiago))
     header, row = CalamineWorkbook.from_filelike(sheet).get_sheet_by_index(0).to_python()
     assert row[header.index("confirmed")] == datetime(1969, 12, 31, 21, 0, 1)  # noqa: DTZ001
     assert b"(America/Santiago)" in ZipFile(sheet).read("xl/styles.xml")
     [line] = json_lines(aulario("allocations", "--dir", history, "-o", "json", environ=santiago).stdout)
-    assert line["confirmed"] == 1_000_000, "that is UTC"
+    assert line["confirmed"] == 1_000_000, "JSON uses UTC"
 
 
-def test_a_log_that_is_named_has_the_time_zone_of_its_cluster(history: Path) -> None:
+def test_log_given_by_path_uses_its_clusters_time_zone(history: Path) -> None:
     path = history / "aulario.toml"
     settings = [line for line in path.read_text().splitlines() if not line.startswith("time_zone")]
     path.write_text("\n".join(['time_zone = "America/Santiago"', *settings]))
-    done = aulario("log", "tail", history / "server-a", "-n", 1)
-    assert "time (America/Santiago)" in done.stdout and "1969-12-31 21:00:01.000" in done.stdout
+    process = aulario("log", "tail", history / "server-a", "-n", 1)
+    assert "time (America/Santiago)" in process.stdout and "1969-12-31 21:00:01.000" in process.stdout
 
 
 def test_times_are_dates_in_a_spreadsheet(history: Path) -> None:
     header, row = CalamineWorkbook.from_filelike(
-        BytesIO(written(history, "allocations", TZ="America/Bogota"))
+        BytesIO(xlsx_output(history, "allocations", TZ="America/Bogota"))
     ).get_sheet_by_index(0).to_python()  # fmt: skip
     values = dict(zip(header, row, strict=True))
     assert (values["transaction_id"], values["confirmed"]) == ("t1", datetime(1969, 12, 31, 19, 0, 1))  # noqa: DTZ001

@@ -26,8 +26,11 @@ SUMMER_TIME = ("--from", "2026-03-04", "--to", "2026-04-30")
 
 @pytest.fixture(scope="module")
 def campus(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A1 and A2 are one program's on three days, A1 another one's on Mondays, and B1 all week. C1 is used in some weeks
-    only."""
+    """Create a cluster with four rooms.
+
+    One program uses A1 and A2 on three days, and another uses A1 on Mondays. B1 is allocated all week, and C1 in
+    some weeks only.
+    """
     directory = tmp_path_factory.mktemp("campus")
     assert aulario("init", "--dir", directory).returncode == 0
     driver = Driver(RoomsMachine(Catalog.of(Room(name, "classroom", name[0], 45) for name in ("A1", "A2", "B1", "C1"))))
@@ -36,8 +39,10 @@ def campus(tmp_path_factory: pytest.TempPathFactory) -> Path:
     driver.allocate("t,1", 2, 0, program=PROGRAM, fit=Requirements(45, hours=hours, group="02"))
     driver.allocate("t2", 1, 0, program_id=2, program="=Arte", fit=Requirements(hours=hours_of(["MO 09:50-12:00"])))
     driver.allocate("t3", 1, 0, program_id=3, program="Música")
-    some = Requirements(20, ("C1",), hours=hours_of(["TU 08:00-10:00", "TH 08:00-10:00"]), weeks=weeks_of(["2-3", "5"]))
-    driver.allocate("t4", 1, 0, program_id=4, program="Taller", fit=some)
+    requirements = Requirements(
+        20, ("C1",), hours=hours_of(["TU 08:00-10:00", "TH 08:00-10:00"]), weeks=weeks_of(["2-3", "5"])
+    )
+    driver.allocate("t4", 1, 0, program_id=4, program="Taller", fit=requirements)
     log = LmdbLog.open(directory / "server-a")
     log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
     log.close()
@@ -61,15 +66,15 @@ def test_the_week_of_a_room_is_listed_by_day_and_hour(campus: Path) -> None:
 
 def test_meetings_in_a_calendar_keep_their_time_when_clocks_change(campus: Path) -> None:
     text = week(campus, "A1", "-o", "ics", *SUMMER_TIME).stdout
-    found = []
+    meetings = []
     for event in Calendar.from_ical(text).walk("VEVENT"):
         length = event.decoded("dtend") - event.decoded("dtstart")
         repeated = rrulestr(event["rrule"].to_ical().decode(), dtstart=event.decoded("dtstart"))
-        found += [(start, start + length) for start in {event.decoded("dtstart"), *repeated}]
+        meetings += [(start, start + length) for start in {event.decoded("dtstart"), *repeated}]
     days = [date(2026, 3, 4) + timedelta(days) for days in range(58)]
     midnight = {day: datetime(day.year, day.month, day.day) for day in days}  # noqa: DTZ001
     expected = {0: [(480, 590), (590, 720)], 2: [(480, 590)], 4: [(1320, 1440)]}
-    assert sorted(found) == [
+    assert sorted(meetings) == [
         (midnight[day] + timedelta(minutes=start), midnight[day] + timedelta(minutes=end))
         for day in days for start, end in expected.get(day.weekday(), ())
     ]  # fmt: skip
@@ -78,13 +83,13 @@ def test_meetings_in_a_calendar_keep_their_time_when_clocks_change(campus: Path)
 def test_a_calendar_has_one_event_for_all_days_and_rooms_and_keeps_names(campus: Path) -> None:
     command = campus, "--program", PROGRAM, "-o", "ics"
     text = week(*command, *SUMMER_TIME).stdout
-    late, early = sorted(Calendar.from_ical(text).walk("VEVENT"), key=lambda one: str(one["uid"]))
+    late, early = sorted(Calendar.from_ical(text).walk("VEVENT"), key=lambda event: str(event["uid"]))
     assert early["summary"] == late["summary"] == f"{PROGRAM} 02"
     assert (early["location"], early["rrule"]["byday"], late["rrule"]["byday"]) == ("A1, A2", ["MO", "WE"], ["FR"])
     assert r"SUMMARY:Cálculo\; I\, ñ" in text
     assert max(len(line.encode()) for line in text.splitlines()) <= 75
     two_days = week(*command, "--from", "2026-03-03", "--to", "2026-03-05").stdout
-    assert [one["uid"] for one in Calendar.from_ical(two_days).walk("VEVENT")] == [early["uid"]]
+    assert [event["uid"] for event in Calendar.from_ical(two_days).walk("VEVENT")] == [early["uid"]]
     assert week(*command, "--from", "2026-03-03").returncode == 2
 
 
@@ -95,20 +100,20 @@ def test_a_room_for_the_whole_week_is_one_event_from_the_first_day_to_the_last(c
 
 
 @pytest.mark.parametrize("first_day", ["2026-08-05", "2026-08-02"])
-def test_what_is_in_some_weeks_only_is_so_in_a_calendar(campus: Path, first_day: str) -> None:
+def test_calendar_includes_only_the_booked_weeks(campus: Path, first_day: str) -> None:
     """The term begins on a Wednesday or on the Sunday before it, and ends on the last Wednesday with this class."""
     assert json_lines(week(campus, "C1", "-o", "json").stdout)[0]["weeks"] == "2-3, 5"
     text = week(campus, "C1", "-o", "ics", "--from", first_day, "--to", "2026-09-02").stdout
     [event] = Calendar.from_ical(text).walk("VEVENT")
     rule = "\n".join(f"{name}:{event[name].to_ical().decode()}" for name in ("rrule", "exdate"))
-    days = [one.strftime("%m-%d %H") for one in rrulestr(rule, dtstart=event.decoded("dtstart"))]
+    days = [start.strftime("%m-%d %H") for start in rrulestr(rule, dtstart=event.decoded("dtstart"))]
     assert days == ["08-11 08", "08-13 08", "08-18 08", "08-20 08", "09-01 08"]
 
 
-def test_the_use_of_rooms_is_shown_for_the_hours_that_count(campus: Path) -> None:
+def test_room_use_counts_only_the_selected_hours(campus: Path) -> None:
     use = "room", "use", "--dir", campus, "--term", "2025-2"
-    shown = aulario(*use)
-    assert "\n4 rooms: 30 % of the hours are used, and 86.3 % of their seats then\n" in shown.stderr
+    process = aulario(*use)
+    assert "\n4 rooms: 30 % of the hours are used, and 86.3 % of their seats then\n" in process.stderr
     row = "B1,B,classroom,45,12,12,100,,12\n"
     assert row in aulario(*use, "--by", "room", "--when", "Saturday 8-20", "-o", "csv").stdout
 

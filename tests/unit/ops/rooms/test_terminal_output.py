@@ -87,9 +87,9 @@ def test_release_without_a_log_sends_the_id_as_typed(tmp_path, typed, has_note):
     shutil.rmtree(tmp_path / "server-a")
     shutil.rmtree(tmp_path / "server-b")
     impatient = {"AULARIO_TIMING_ANSWER_MS": "1200"}
-    sent = aulario("release", typed, "--faculty", 1, "--reason", "leak", "--dir", tmp_path, environ=impatient)
-    assert f"transaction  {typed} of faculty 1" in sent.stdout
-    assert ("is taken as the complete id" in sent.stderr) == has_note
+    process = aulario("release", typed, "--faculty", 1, "--reason", "leak", "--dir", tmp_path, environ=impatient)
+    assert f"transaction  {typed} of faculty 1" in process.stdout
+    assert ("is taken as the complete id" in process.stderr) == has_note
 
 
 def test_following_the_log_prints_one_header_and_one_line_per_event(cluster):

@@ -26,9 +26,9 @@ def today(tmp_path_factory):
     log.close()
 
     def run(*options):
-        done = aulario("today", "--dir", directory, *options)
-        assert done.returncode == 0, done.stderr
-        return done.stdout
+        process = aulario("today", "--dir", directory, *options)
+        assert process.returncode == 0, process.stderr
+        return process.stdout
 
     return run
 
@@ -51,7 +51,7 @@ def test_free_counts_the_rooms_of_each_hour(today):
     ("2026-09-07", "Monday, September 7. Term 2025-2, week 2 of 16. Labor Day: no weekly classes."),
     ("2027-01-05", "Tuesday, January 5. Term 2025-2 ended on December 18, 2026."),
 ])  # fmt: skip
-def test_the_table_says_where_the_date_lies_in_the_term(today, day, heading):
+def test_heading_places_the_date_within_the_term(today, day, heading):
     assert today("--term", TERM, "--on", day).splitlines()[0] == heading
 
 

@@ -31,10 +31,10 @@ ALGEBRA = "Algebra,01,30,Mo We 8:00-10:00\n"
 def imported(campus, data, faculty_id=1, **options):
     """Send the requests of a file, and return their transaction ids."""
     data = data.encode() if isinstance(data, str) else data
-    found = read_requests(data, TERM, FACULTIES, faculty_id=faculty_id, details=TermDetails(FALL), **options)
-    for row in found.requests:
+    parsed_file = read_requests(data, TERM, FACULTIES, faculty_id=faculty_id, details=TermDetails(FALL), **options)
+    for row in parsed_file.requests:
         send(campus, row.transaction_id, row.program, row.fit, row.faculty_id, row.classrooms)
-    return [row.transaction_id for row in found.requests]
+    return [row.transaction_id for row in parsed_file.requests]
 
 
 def send(campus, transaction_id, program, fit, faculty_id=1, classrooms=1):
@@ -100,7 +100,7 @@ def test_cross_listed_sections_show_their_room_under_each_name():
     assert results(campus, HEADER + ALGEBRA + "Logic,B,30,Mo We 8:00-10:00\n") == expected
 
 
-def test_rows_that_were_requested_apart_and_parallel_classes_get_their_own_rooms():
+def test_separately_requested_rows_and_parallel_classes_get_their_own_rooms():
     campus = Campus(40, 50)
     campus.book("Other", "WE 08:00-10:00")
     text = HEADER + "Algebra,01,30,Mo 8:00-10:00\nAlgebra,01,30,We 8:00-10:00\n" + "Lab,,30,Fr 8:00-10:00\n" * 3
@@ -181,7 +181,7 @@ def test_a_workbook_keeps_its_other_parts_formulas_and_formats():
 
 
 @pytest.mark.parametrize("as_table", [False, True])
-def test_sorting_a_filter_or_table_takes_the_rooms_along(as_table):
+def test_autofilter_or_table_is_extended_to_the_added_columns(as_table):
     titles = ["Course", "Section", "Hours"]
 
     def add_filter(_book, sheet):
@@ -197,10 +197,14 @@ def test_sorting_a_filter_or_table_takes_the_rooms_along(as_table):
     assert part.find("{*}autoFilter").get("ref") == "A1:E2"
     if as_table:
         assert (part.get("ref"), part.find("{*}tableColumns").get("count")) == ("A1:E2", "5")
-        assert [one.get("name") for one in part.find("{*}tableColumns")] == [*titles, "Aulario room", "Aulario note"]
+        assert [column.get("name") for column in part.find("{*}tableColumns")] == [
+            *titles,
+            "Aulario room",
+            "Aulario note",
+        ]
 
 
-def test_each_sheet_gets_the_columns_after_its_own():
+def test_columns_are_added_after_each_sheets_last_column():
     first = [["Course", "Section", "Hours"], ["Algebra", "A", "Mo 8-10"]]
     second = [["Hours", "Course", "Section", "Students"], ["Mo 8-10", "Botany", "A", 20]]
     campus, data = Campus(40, 50), workbook(first, second, names="Science,Arts")

@@ -31,7 +31,7 @@ ONE_HOUR = Times.during(FALL.periods(date(2026, 10, 13), date(2026, 10, 13), hou
         (Times.during([Period(weeks=week_set([7, 8]))]), (), None, "weeks 7–8"),
     ],
 )
-def test_limited_times_are_named(times, hours, calendar, expected):
+def test_restricted_times_are_described_by_their_dates(times, hours, calendar, expected):
     assert dates_in_words(DatedTimes(times & Times.of(hours), hours, calendar), texts_of("en")) == expected
 
 

@@ -1,4 +1,4 @@
-"""Everything that the pages may say is there in each of their languages."""
+"""Every text of the pages exists in every language."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from projections.rooms.queries.room_status import STATES
 
 
 def fields(tables: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, frozenset[str]]]:
-    """Each text's key, and the fields that it fills in; of one that depends on a number, those of all its forms."""
+    """Yield each text's key and placeholders. The plural forms of a text count as one text."""
     for name, value in tables.items():
         if isinstance(value, dict) and not value.keys() <= {"none", "one", "other"}:
             yield from fields(value, f"{path}{name}.")
@@ -23,17 +23,17 @@ def fields(tables: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, fro
 
 
 def test_all_languages_have_the_same_texts_with_the_same_fields() -> None:
-    first, *others = (dict(fields(texts_of(language)._tables)) for language in LANGUAGES)
-    for other in others:
+    first, *other_languages = (dict(fields(texts_of(language)._tables)) for language in LANGUAGES)
+    for other in other_languages:
         assert other == first
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
-def test_whatever_is_said_of_a_list_is_said_on_the_pages(language: str) -> None:
+def test_every_import_remark_is_translated(language: str) -> None:
     assert texts_of(language).table("lists.remarks").keys() == SENTENCES.keys()
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
 @pytest.mark.parametrize("table", ["rooms.states", "rooms.legend", "log.became"])
-def test_every_state_of_a_room_has_its_words(language: str, table: str) -> None:
+def test_every_room_state_is_translated(language: str, table: str) -> None:
     assert texts_of(language).table(table).keys() >= set(STATES)

@@ -29,18 +29,18 @@ class Site:
         self.count += 1
         request, number = Request(scope), self.count
         await asyncio.sleep(0)
-        seen = {"person": repr(person_of(request)), "language": language_of(request), "cookies": request.cookies}
-        await JSONResponse(seen | {"number": number})(scope, receive, send)
+        viewer = {"person": repr(person_of(request)), "language": language_of(request), "cookies": request.cookies}
+        await JSONResponse(viewer | {"number": number})(scope, receive, send)
 
     async def get(self, person=ANA, path="/hoy", query=b"", method="GET", is_refresh=True, cookie="session=secret"):
         headers = [(b"host", b"localhost"), (b"cookie", cookie.encode())]
         headers += [(REFRESH_HEADER.lower().encode(), b"1")] * is_refresh
         scope = {"type": "http", "method": method, "scheme": "http", "path": path, "query_string": query}
         scope |= {"headers": headers, "state": {"people": None, "person": person}}
-        sent = asyncio.Queue()
-        await self.middleware(scope, None, sent.put)
-        sent.get_nowait()
-        return json.loads(sent.get_nowait()["body"])
+        messages = asyncio.Queue()
+        await self.middleware(scope, None, messages.put)
+        messages.get_nowait()
+        return json.loads(messages.get_nowait()["body"])
 
 
 @pytest.fixture(autouse=True)
@@ -48,7 +48,7 @@ def _kept_long(monkeypatch):
     monkeypatch.setattr(shared_refreshes, "KEPT_S", 3_600)
 
 
-def test_viewers_with_equal_permissions_share_a_page_that_knows_none_of_them():
+def test_viewers_with_equal_permissions_share_an_anonymous_rendering():
     async def main():
         site = Site()
         pages = [*await asyncio.gather(site.get(), site.get(ANA._replace(name="luis"))), await site.get()]

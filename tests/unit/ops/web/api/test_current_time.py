@@ -47,7 +47,7 @@ def call_at(campus, tmp_path, monkeypatch):
 def test_a_sign_follows_the_clock_and_the_log(campus, call_at):
     def sign(moment):
         day = call_at(moment, get_day, DayQuery("A-1", term=TERM))
-        return [one and one.start.isoformat() for one in (day.now, day.next)]
+        return [meeting and meeting.start.isoformat() for meeting in (day.now, day.next)]
 
     monday, wednesday = "2026-10-26T08:00:00-04:00", "2026-10-28T08:00:00-04:00"
     assert sign("2026-10-26 07:59:59") == [None, monday]

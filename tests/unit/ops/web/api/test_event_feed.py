@@ -1,4 +1,4 @@
-"""Events from anywhere in the log, and no answers before the log is read."""
+"""The event feed reads from any position, and the API refuses calls until the log is read."""
 
 import asyncio
 import json
@@ -32,21 +32,21 @@ def test_old_events_come_from_a_log_that_has_them_and_new_ones_from_memory(confi
         await follower.start(lambda _: None)
         try:
             await until(follower.has_caught_up)
-            last, known = follower.chronicle.seq, len(driver.batches)
+            last, stored_count = follower.chronicle.seq, len(driver.batches)
             assert last == driver.batches[-1].last_seq
-            tail, whole = await asyncio.gather(feed.read(last - 3, 10), feed.read(0, 1_000))
+            tail, all_events = await asyncio.gather(feed.read(last - 3, 10), feed.read(0, 1_000))
             driver.allocate("new", 1, 0)
-            store(config, "b", driver.batches[known:])
+            store(config, "b", driver.batches[stored_count:])
             await until(lambda: follower.chronicle.seq == driver.batches[-1].last_seq)
             monkeypatch.setattr(feed, "_data_dirs", [])
-            return last, tail, whole + await feed.read(last, 1_000)
+            return last, tail, all_events + await feed.read(last, 1_000)
         finally:
             await follower.stop()
 
-    last, tail, whole = asyncio.run(read())
+    last, tail, all_events = asyncio.run(read())
     exporter = EventExporter()
     exported = json.loads(json.dumps([event for batch in driver.batches for event in exporter.feed(batch)]))
-    assert list(map(json.loads, whole)) == exported
+    assert list(map(json.loads, all_events)) == exported
     assert list(map(json.loads, tail)) == exported[last - 3 : last]
 
 

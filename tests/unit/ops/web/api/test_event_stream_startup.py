@@ -26,9 +26,9 @@ def get(tmp_path_factory):
     def get(path, accept, token=valid_token):
         headers = [(b"accept", accept.encode()), (b"authorization", f"Bearer {token}".encode())]
         scope = {"type": "http", "method": "GET", "raw_path": path.encode(), "query_string": b"", "headers": headers}
-        sent = asyncio.Queue()
-        asyncio.run(Dispatcher(api, ENDPOINTS)(scope, asyncio.Queue().get, sent.put))
-        start, body = sent.get_nowait(), sent.get_nowait()
+        messages = asyncio.Queue()
+        asyncio.run(Dispatcher(api, ENDPOINTS)(scope, asyncio.Queue().get, messages.put))
+        start, body = messages.get_nowait(), messages.get_nowait()
         return start["status"], dict(start["headers"])[b"content-type"].decode(), body["body"].decode()
 
     return get

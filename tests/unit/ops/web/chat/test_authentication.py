@@ -1,4 +1,4 @@
-"""The pages of the messages without a browser: who is signed in, and which rooms a group is shown."""
+"""Chat pages without a browser: sign-in, and the rooms shown to a group."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ class Answer(NamedTuple):
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Site:
-    """The pages of a cluster and a messenger that do not run."""
+    """Build the web application for a stopped cluster and messenger."""
     directory: Path = tmp_path_factory.mktemp("campus")
     prepare(directory, base_port=21_000, faculties=1, overrides={})
     with (directory / "aulario.toml").open("a") as file:
@@ -66,17 +66,19 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Site:
     config = config_in_force(directory)
     make_missing(config.keys, principals_of(config))
     let_in(config_in_force(ensure_config(config, directory)).keys, PEOPLE)
-    follower, place = LogFollower(config), place_of(directory)
-    plans = RoomMapBuilder(follower, config)
-    rooms = ProgramScheduleCache(follower, plans, ["Biología"])
-    messages = part(SharedChatState(place, rooms, RoomAnnouncer(follower, plans, place), SendDeduplicator()))
+    follower, location = LogFollower(config), place_of(directory)
+    map_builder = RoomMapBuilder(follower, config)
+    rooms = ProgramScheduleCache(follower, map_builder, ["Biología"])
+    messages = part(
+        SharedChatState(location, rooms, RoomAnnouncer(follower, map_builder, location), SendDeduplicator())
+    )
     parts = [rooms_part.part(config, directory, follower), messages]
     app, _ = build(parts, UserSessions(config, directory), config.web.hosts)
     return Site(app, follower, config.term)
 
 
-def scope_of(path: str, user: str | None, cookies: str, **more: Any) -> dict[str, Any]:
-    """As the university's proxy asks."""
+def scope_of(path: str, user: str | None, cookies: str, **extra: Any) -> dict[str, Any]:
+    """Return the ASGI scope of a request from the university's proxy."""
     headers = {
         "host": "rooms.example.edu", "origin": "http://rooms.example.edu", "cookie": cookies,
         "content-type": "application/x-www-form-urlencoded", **({} if user is None else {"x-remote-user": user}),
@@ -84,34 +86,36 @@ def scope_of(path: str, user: str | None, cookies: str, **more: Any) -> dict[str
     return {
         "path": unquote(path), "raw_path": path.encode(), "query_string": b"", "root_path": "",
         "server": ("web.sock", None), "client": None, "http_version": "1.1",
-        "headers": [(name.encode(), value.encode()) for name, value in headers.items()], **more,
+        "headers": [(name.encode(), value.encode()) for name, value in headers.items()], **extra,
     }  # fmt: skip
 
 
 def ask(site: Site, path: str, user: str | None = None, cookies: str = "", **form: str) -> Answer:
-    sent: list[Any] = []
+    messages: list[Any] = []
 
     async def receive() -> dict[str, Any]:
         return {"type": "http.request", "body": urlencode(form).encode(), "more_body": False}
 
     async def send(message: Any) -> None:
-        sent.append(message)
+        messages.append(message)
 
     scope = scope_of(path, user, cookies, type="http", scheme="http", method="POST" if form else "GET")
     asyncio.run(site.app(scope, receive, send))  # type: ignore[arg-type]
-    headers = {name.decode(): value.decode() for name, value in sent[0]["headers"]}
-    return Answer(sent[0]["status"], headers, b"".join(one.get("body", b"") for one in sent[1:]).decode())
+    headers = {name.decode(): value.decode() for name, value in messages[0]["headers"]}
+    return Answer(
+        messages[0]["status"], headers, b"".join(message.get("body", b"") for message in messages[1:]).decode()
+    )
 
 
 @pytest.mark.parametrize(("user", "page"), [("luis@example.edu", "luis@example.edu"), ("José Ñandú", "José Ñandú")])
-def test_who_is_signed_in_by_the_university_is_signed_in_to_messages(site: Site, user: str, page: str) -> None:
-    led = ask(site, "/mensajes", user)
-    assert (led.status, led.headers["location"]) == (303, f"/chat/{quote(page, safe='')}/")
-    assert 'id="chat"' in ask(site, led.headers["location"], user).text
+def test_proxy_sign_in_also_signs_in_to_the_chat(site: Site, user: str, page: str) -> None:
+    redirect = ask(site, "/mensajes", user)
+    assert (redirect.status, redirect.headers["location"]) == (303, f"/chat/{quote(page, safe='')}/")
+    assert 'id="chat"' in ask(site, redirect.headers["location"], user).text
     assert 'id="sign-in"' in ask(site, "/chat/ana/", user).text
 
 
-def test_the_configuration_says_as_whom_else_a_person_takes_part(site: Site) -> None:
+def test_configuration_maps_a_proxy_user_to_a_chat_user(site: Site) -> None:
     assert 'href="/chat/ana/"' in ask(site, "/mensajes", "ana@example.edu").text
     assert 'id="chat"' in ask(site, "/chat/ana/", "ana@example.edu").text
     assert "no tiene cuenta de mensajería" in ask(site, "/mensajes", "../ana").text
@@ -119,10 +123,10 @@ def test_the_configuration_says_as_whom_else_a_person_takes_part(site: Site) -> 
 
 def test_an_operators_link_works_once_and_opens_a_session_of_30_days(site: Site) -> None:
     assert ask(site, "/mensajes", "luis@example.edu", persona="user:ana").status == 403
-    made = ask(site, "/mensajes", "ana@example.edu", persona="user:ana").text
-    path, code = made.split('command code">http://rooms.example.edu')[1].split("<")[0].split("#")
-    entered = ask(site, path, code=code)
-    [cookie] = SimpleCookie(entered.headers["set-cookie"]).values()
+    link_page = ask(site, "/mensajes", "ana@example.edu", persona="user:ana").text
+    path, code = link_page.split('command code">http://rooms.example.edu')[1].split("<")[0].split("#")
+    response = ask(site, path, code=code)
+    [cookie] = SimpleCookie(response.headers["set-cookie"]).values()
     assert cookie["max-age"] == str(30 * 24 * 3600)
     assert 'id="chat"' in ask(site, path, cookies=f"{cookie.key}={cookie.value}").text
     assert ask(site, path, code=code).status == 403
@@ -130,23 +134,23 @@ def test_an_operators_link_works_once_and_opens_a_session_of_30_days(site: Site)
 
 @asynccontextmanager
 async def running(site: Site) -> AsyncIterator[None]:
-    """What the server does before its first page and after its last one."""
-    asked: asyncio.Queue[Any] = asyncio.Queue()
-    done: asyncio.Queue[Any] = asyncio.Queue()
-    living = asyncio.create_task(site.app({"type": "lifespan"}, asked.get, done.put))  # type: ignore[arg-type]
-    asked.put_nowait({"type": "lifespan.startup"})
-    assert (await done.get())["type"] == "lifespan.startup.complete"
+    """Run the application's startup and shutdown hooks around the block."""
+    incoming: asyncio.Queue[Any] = asyncio.Queue()
+    outgoing: asyncio.Queue[Any] = asyncio.Queue()
+    lifespan_task = asyncio.create_task(site.app({"type": "lifespan"}, incoming.get, outgoing.put))  # type: ignore[arg-type]
+    incoming.put_nowait({"type": "lifespan.startup"})
+    assert (await outgoing.get())["type"] == "lifespan.startup.complete"
     yield
-    asked.put_nowait({"type": "lifespan.shutdown"})
-    await living
+    incoming.put_nowait({"type": "lifespan.shutdown"})
+    await lifespan_task
 
 
-def test_an_open_page_is_shown_which_rooms_its_program_has_now(site: Site) -> None:
+def test_open_page_receives_its_programs_current_rooms(site: Site) -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
 
     async def scenario() -> None:
-        asked: asyncio.Queue[Any] = asyncio.Queue()
+        incoming: asyncio.Queue[Any] = asyncio.Queue()
         frames: asyncio.Queue[Any] = asyncio.Queue()
 
         async def rooms() -> Any:
@@ -155,18 +159,18 @@ def test_an_open_page_is_shown_which_rooms_its_program_has_now(site: Site) -> No
                 if frame.get("tipo") == "ROOMS":
                     return frame["now"]
 
-        shown = json.dumps({"id": 1, "do": "show", "group": "Biología"})
-        asked.put_nowait({"type": "websocket.connect"})
-        asked.put_nowait({"type": "websocket.receive", "text": shown})
+        show_command = json.dumps({"id": 1, "do": "show", "group": "Biología"})
+        incoming.put_nowait({"type": "websocket.connect"})
+        incoming.put_nowait({"type": "websocket.receive", "text": show_command})
         scope = scope_of("/chat/ana/vivo", "ana@example.edu", "", type="websocket", scheme="ws", subprotocols=[])
         async with running(site), asyncio.timeout(WITHIN_S):
-            serving = asyncio.create_task(site.app(scope, asked.get, frames.put))  # type: ignore[arg-type]
+            socket_task = asyncio.create_task(site.app(scope, incoming.get, frames.put))  # type: ignore[arg-type]
             assert await rooms() == []
             driver.allocate("t1", 1, 0, program="Biología", term=site.term)
             for batch in driver.batches:
                 site.follower.chronicle.apply(batch)
             assert await rooms() == [["Toda la semana", [["", "B01-C01", ""]]]]
-            asked.put_nowait({"type": "websocket.disconnect", "code": 1001})
-            await serving
+            incoming.put_nowait({"type": "websocket.disconnect", "code": 1001})
+            await socket_task
 
     asyncio.run(scenario())

@@ -1,4 +1,4 @@
-"""Too many open pages of the messenger."""
+"""The limit on open chat pages."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from ops.web.chat.open_page_limit import PAGES_MAX, OpenPageLimiter
 ANA, EVA, LUIS = (Principal("user", name) for name in ("ana", "eva", "luis"))
 
 
-def test_who_is_in_stays_in(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_limit_refuses_new_users_but_not_connected_or_reloading_ones(monkeypatch: pytest.MonkeyPatch) -> None:
     assert PAGES_MAX == 1_000
     monkeypatch.setattr(open_page_limit, "PAGES_MAX", 2)
     pages = OpenPageLimiter()
@@ -22,7 +22,7 @@ def test_who_is_in_stays_in(monkeypatch: pytest.MonkeyPatch) -> None:
     pages.close(LUIS)
     pages.close(ANA)
     assert pages.open(EVA)
-    assert pages.open(ANA), "she has loaded her page anew"
+    assert pages.open(ANA), "a reload keeps its slot"
     pages.close(ANA)
     monkeypatch.setattr(open_page_limit, "KEPT_S", 0.0)
     assert not pages.open(ANA)

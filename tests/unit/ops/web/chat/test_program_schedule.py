@@ -1,4 +1,4 @@
-"""What a program's group is told of its rooms: above its messages, and in a message when they change."""
+"""The schedule above a program's chat, and the announcements of room changes."""
 
 from __future__ import annotations
 
@@ -46,18 +46,18 @@ def follow(driver: Driver, follower: LogFollower) -> None:
 
 @pytest.fixture
 def now(campus: tuple[Driver, LogFollower, ProgramScheduleCache]) -> Callable[[str], Sequence[ScheduleDay] | None]:
-    """The days that a group's page shows at once."""
+    """Return a function that gives the schedule days which a group's page shows unexpanded."""
 
-    def look(group: str) -> Sequence[ScheduleDay] | None:
+    def visible_days(group: str) -> Sequence[ScheduleDay] | None:
         driver, follower, rooms = campus
         follow(driver, follower)
-        shown = rooms.of(group, texts_of("en"))
-        return None if shown is None else shown.now
+        schedule = rooms.of(group, texts_of("en"))
+        return None if schedule is None else schedule.now
 
-    return look
+    return visible_days
 
 
-def test_a_program_has_the_rooms_that_it_has_now(
+def test_schedule_follows_allocations_corrections_and_releases(
     campus: tuple[Driver, LogFollower, ProgramScheduleCache], now: Callable[[str], Sequence[ScheduleDay] | None]
 ) -> None:
     driver = campus[0]
@@ -76,7 +76,7 @@ def test_a_program_has_the_rooms_that_it_has_now(
     assert now("Sistemas") == []
 
 
-def test_the_present_class_comes_first(
+def test_schedule_starts_with_the_current_class(
     campus: tuple[Driver, LogFollower, ProgramScheduleCache], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     driver, follower, rooms = campus
@@ -87,9 +87,9 @@ def test_the_present_class_comes_first(
 
     def days_at(hour: int, minute: int) -> tuple[Sequence[ScheduleDay], Sequence[ScheduleDay]]:
         monkeypatch.setattr(module, "local", lambda _: datetime(2025, 8, 4, hour, minute, tzinfo=UTC))
-        shown = rooms.of("Sistemas", texts_of("en"))
-        assert shown is not None
-        return shown.now, shown.later
+        schedule = rooms.of("Sistemas", texts_of("en"))
+        assert schedule is not None
+        return schedule.now, schedule.later
 
     first, second = ("7:00–8:00", "A1", "section 01"), ("8:00–9:50, weeks 1–7", "A1 A2", "section 02")
     assert days_at(7, 59)[0] == [("Today, Monday 4", [first, second]), ("Tuesday 5", [first, second])]
@@ -100,39 +100,39 @@ def test_the_present_class_comes_first(
     assert later[-1].lines == [first]
 
 
-def test_a_group_reads_of_each_change_in_the_readers_language(
+def test_each_change_is_announced_in_the_readers_language(
     campus: tuple[Driver, LogFollower, ProgramScheduleCache], tmp_path: Path
 ) -> None:
     driver, follower, _ = campus
-    place = ChatLocation(one_host(tmp_path, cluster_id="chat"), tmp_path, tmp_path)
-    announcer = RoomAnnouncer(follower, RoomMapBuilder(follower, one_host(tmp_path, cluster_id="campus")), place)
+    location = ChatLocation(one_host(tmp_path, cluster_id="chat"), tmp_path, tmp_path)
+    announcer = RoomAnnouncer(follower, RoomMapBuilder(follower, one_host(tmp_path, cluster_id="campus")), location)
 
-    def told(language: str = "en") -> Mapping[str, str]:
-        """What the groups read last."""
+    def announcements(language: str = "en") -> Mapping[str, str]:
+        """Return the latest announcement for each group."""
         follow(driver, follower)
         [event] = follower.log.events(types=ANNOUNCED_TYPES, limit=1)
         return announcer._messages(event, texts_of(language))
 
     for group, hours in (("01", "MO 08:00-09:50"), ("02", "TU 08:00-09:50"), ("03", "WE 08:00-09:50")):
         driver.allocate(group, 1, 0, fit=Requirements(hours=hours_of([hours]), group=group))
-    assert told() == {"Sistemas": "Sistemas 03 has A1, Wed 8:00–9:50"}
-    assert told("es") == {"Sistemas": "Sistemas 03 tiene A1, Mi 8:00–9:50"}
+    assert announcements() == {"Sistemas": "Sistemas 03 has A1, Wed 8:00–9:50"}
+    assert announcements("es") == {"Sistemas": "Sistemas 03 tiene A1, Mi 8:00–9:50"}
     driver.allocate("t2", 1, 1, program_id=2, program="Arte")
-    assert told() == {"Arte": "Arte has A2, 203 (Ciencias), all week"}
+    assert announcements() == {"Arte": "Arte has A2, 203 (Ciencias), all week"}
     driver.reserve("t3", 400, 0, program_id=2, program="Arte")
-    assert told() == {"Arte": "There were not enough rooms for Arte, all week"}
+    assert announcements() == {"Arte": "There were not enough rooms for Arte, all week"}
     moved = (Change(1, group, "A1", "A4") for group in ("01", "02", "03"))
     driver.do(Correct("c1", TERM, ANA, "flood", ("A1",), (), (*moved, Change(1, "t2", "A2", ""))))
-    assert told() == {
+    assert announcements() == {
         "Sistemas": "Sistemas 01, 02, 03: A4 instead of A1\nReason: flood",
         "Arte": "Arte: A2 released\nReason: flood",
     }
     driver.do(Release("01", 1, ANA, "canceled"))
-    assert told() == {"Sistemas": "Sistemas 01 no longer has A4, Mon 8:00–9:50\nReason: canceled"}
+    assert announcements() == {"Sistemas": "Sistemas 01 no longer has A4, Mon 8:00–9:50\nReason: canceled"}
     driver.allocate("t4", 1, 0, term="2026-1", fit=Requirements(group="Algebra 01"))
-    assert told() == {"Sistemas": "In term 2026-1:\nAlgebra 01 has A1, all week"}
+    assert announcements() == {"Sistemas": "In term 2026-1:\nAlgebra 01 has A1, all week"}
     driver.do(CloseTerm("2026-1", ANA))
-    assert told() == {"Avisos": "Term 2026-1 is over."}
+    assert announcements() == {"Avisos": "Term 2026-1 is over."}
 
     asyncio.run(announcer._warm_translations())  # as after a start
     for earlier, in_english in (

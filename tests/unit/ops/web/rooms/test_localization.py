@@ -88,17 +88,17 @@ def received(payload):
 
 @each_refusal
 def test_a_refusal_is_translated_from_its_code_and_values_whatever_its_text(command, code, values, spanish):
-    sent = json.loads(wire.encode(reply(allocated(), command), Encoding.JSON))
-    assert (sent["motivo"], sent["valores"]) == (code, values)
-    reworded = received(json.dumps(sent | {"reason": "reworded"}).encode())
+    fields = json.loads(wire.encode(reply(allocated(), command), Encoding.JSON))
+    assert (fields["motivo"], fields["valores"]) == (code, values)
+    reworded = received(json.dumps(fields | {"reason": "reworded"}).encode())
     assert in_words(reworded.reason, SPANISH) == spanish
     assert in_words(reworded.reason, texts_of("en")) == "reworded"
 
 
 @each_refusal
 def test_a_reply_without_the_new_fields_is_translated_from_its_text(command, code, values, spanish):
-    sent = fields_of(reply(allocated(), command))
-    old = server_answer({name: value for name, value in sent.items() if name not in NEW_FIELDS})
+    fields = fields_of(reply(allocated(), command))
+    old = server_answer({name: value for name, value in fields.items() if name not in NEW_FIELDS})
     assert type(old.reason) is str
     assert in_words(old.reason, SPANISH) == spanish
 
@@ -192,6 +192,6 @@ def test_an_unknown_code_or_unusable_values_have_no_translation(code, values):
     [("motivo", 7), ("valores", []), ("valores", {"room": "x" * 201}), ("valores", {"hours": [1]}), ("reason", 7)],
 )
 def test_a_malformed_field_is_named(field, value):
-    found = server_answer(fields_of(Res("t1", "INVALID", "NOT_FREE", "why")) | {field: value})
-    assert isinstance(found, InvalidMessage)
-    assert found.field == field
+    decoded = server_answer(fields_of(Res("t1", "INVALID", "NOT_FREE", "why")) | {field: value})
+    assert isinstance(decoded, InvalidMessage)
+    assert decoded.field == field

@@ -1,4 +1,4 @@
-"""The pages know what is committed in any log on this machine, whatever becomes of a log or of who reads it."""
+"""The log follower reads committed events from every local log, and survives damaged logs and killed readers."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def a_history(*transactions: str) -> Driver:
 
 def store(config: ClusterConfig, server: str, batches: list[Batch]) -> None:
     """Add committed batches to a server's log."""
-    path = next(one.data for one in config.servers if one.name == server)
+    path = next(entry.data for entry in config.servers if entry.name == server)
     is_new = not (path / DATA_FILE).exists()
     log = LmdbLog.create(path, NodeIdentity("campus", server, "7f3e")) if is_new else LmdbLog.open(path)
     log.write(LogWrite(batches, commit_seq=batches[-1].last_seq))
@@ -68,14 +68,14 @@ async def following(config: ClusterConfig) -> AsyncIterator[tuple[LogFollower, l
     assert active_children() == []
 
 
-async def until(fact: Callable[[], object]) -> None:
+async def until(condition: Callable[[], object]) -> None:
     deadline_s = time.monotonic() + WITHIN_S
-    while not fact():
+    while not condition():
         assert time.monotonic() < deadline_s
         await asyncio.sleep(0.02)
 
 
-def test_what_is_committed_in_either_log_comes_once(config: ClusterConfig) -> None:
+def test_event_committed_in_either_log_is_applied_once(config: ClusterConfig) -> None:
     driver = a_history("first")
     store(config, "a", driver.batches)
     store(config, "b", driver.batches[:2])
@@ -89,7 +89,7 @@ def test_what_is_committed_in_either_log_comes_once(config: ClusterConfig) -> No
             await until(lambda: follower.requests.with_id("second"))
             store(config, "a", driver.batches[before:])
             await until(lambda: follower.freshness().seq == driver.batches[-1].last_seq)
-            assert [one.transaction_id for one in follower.requests.search()] == ["second", "first"]
+            assert [lifecycle.transaction_id for lifecycle in follower.requests.search()] == ["second", "first"]
             assert follower.freshness()[2:] == (driver.batches[-1].last_seq,) * 2 + (None, {})
             assert changes[-1].terms == {"2025-2"}
             assert follower.requests.with_id("second")[0].number in changes[-1].requests
@@ -144,7 +144,7 @@ def test_reading_begins_after_the_newest_snapshot(config: ClusterConfig) -> None
     asyncio.run(test())
 
 
-def test_who_is_killed_reads_again_and_who_is_stopped_is_not_believed(config: ClusterConfig) -> None:
+def test_stopped_reader_is_not_live_and_killed_reader_is_restarted(config: ClusterConfig) -> None:
     driver = a_history("first")
     store(config, "a", driver.batches)
 
@@ -166,7 +166,7 @@ def test_who_is_killed_reads_again_and_who_is_stopped_is_not_believed(config: Cl
     asyncio.run(test())
 
 
-def test_a_damaged_log_ends_nobody_but_its_own_reader(config: ClusterConfig) -> None:
+def test_damaged_log_stops_only_its_own_reader(config: ClusterConfig) -> None:
     driver = a_history("first", "second")
     for server in "ab":
         store(config, server, driver.batches)
@@ -191,9 +191,11 @@ def test_logs_that_differ_are_not_mixed(config: ClusterConfig) -> None:
             await until(lambda: follower.freshness().is_live)
             store(config, "b", other.batches)
             await until(lambda: follower.freshness().differ_at_seq)
-            same = [one == two for one, two in zip(driver.batches, other.batches, strict=False)].index(False)
-            assert follower.freshness().differ_at_seq == other.batches[same].first_seq
-            assert [one.transaction_id for one in follower.requests.search()] == ["second", "first"]
+            first_difference = [
+                batch == other_batch for batch, other_batch in zip(driver.batches, other.batches, strict=False)
+            ].index(False)
+            assert follower.freshness().differ_at_seq == other.batches[first_difference].first_seq
+            assert [lifecycle.transaction_id for lifecycle in follower.requests.search()] == ["second", "first"]
 
     asyncio.run(test())
 

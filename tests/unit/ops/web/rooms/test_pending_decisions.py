@@ -30,7 +30,7 @@ def test_each_role_sees_its_own_sections_and_actions(who, actions):
     campus.close("A-2", campus.query.calendar.periods(october(12), october(15)))
     person = SignedInUser(None, "", (principal(who),))
     overview = overview_of(campus.history, TERM, october(13))
-    rows = [one.rows[0] for one in decision_groups(overview, person, own_faculties(person), "", 1, texts_of("en"))]
+    rows = [group.rows[0] for group in decision_groups(overview, person, own_faculties(person), "", 1, texts_of("en"))]
     assert [row.action for row in rows] == actions
     if who == "operator:ana":
         assert [row.detail for row in rows] == [

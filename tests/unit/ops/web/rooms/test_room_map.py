@@ -1,4 +1,4 @@
-"""Which term the pages mean."""
+"""The pages' default term."""
 
 from __future__ import annotations
 
@@ -14,22 +14,22 @@ from projections.rooms.machine import RoomsMachine
 from tests.unit.rooms.driver import Driver
 
 
-def test_pages_mean_the_configured_term_until_it_is_closed(tmp_path: Path) -> None:
+def test_default_term_is_the_configured_term_until_it_is_closed(tmp_path: Path) -> None:
     config = replace(one_host(tmp_path, cluster_id="campus"), term="2026-1")
     follower, driver = LogFollower(config), Driver(RoomsMachine(default_catalog()))
-    plans = RoomMapBuilder(follower, config)
+    map_builder = RoomMapBuilder(follower, config)
 
-    def meant() -> str:
+    def default_term() -> str:
         for batch in driver.batches:
             if batch.first_seq > follower.chronicle.seq:
                 follower.chronicle.apply(batch)
-        return plans.usual
+        return map_builder.usual
 
     driver.begin_epoch()
     driver.allocate("old", 1, 0, term="2025-2")
-    assert meant() == "2026-1", "it has no event yet"
+    assert default_term() == "2026-1", "it has no event yet"
     driver.allocate("new", 1, 0, term="2026-1")
     driver.allocate("next", 1, 0, term="2026-2")
-    assert meant() == "2026-1"
+    assert default_term() == "2026-1"
     driver.do(CloseTerm("2026-1", "operator:ana"))
-    assert meant() == "2026-2"
+    assert default_term() == "2026-2"

@@ -1,4 +1,4 @@
-"""How the week of a room is drawn, and said in words."""
+"""The layout of a room's week grid, and meeting times as text."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ def meeting(start: int, end: int, group: str, day: int | None = 0) -> Meeting:
     return Meeting(day, 60 * start, 60 * end, Room("A1", "classroom", "A", 45), "Física", group, 45, "Ciencias", 7)
 
 
-def drawn(block: GridBlock) -> tuple[object, ...]:
-    """From when to when, and the group, or those of each lane."""
-    lanes = [[drawn(one) for one in lane] for lane in block.lanes]
+def layout(block: GridBlock) -> tuple[object, ...]:
+    """Return a block's times with its group, or with the layouts of its lanes."""
+    lanes = [[layout(child) for child in lane] for lane in block.lanes]
     return block.times, block.meeting.group if block.meeting else lanes
 
 
-def test_meetings_that_coincide_stand_side_by_side() -> None:
+def test_overlapping_meetings_are_placed_in_lanes() -> None:
     meetings = [meeting(8, 11, "01"), meeting(9, 10, "02"), meeting(10, 12, "03"), meeting(13, 14, "04")]
-    assert [drawn(block) for block in blocks_of(meetings, 7 * 60, 15 * 60)] == [
+    assert [layout(block) for block in blocks_of(meetings, 7 * 60, 15 * 60)] == [
         ("7:00–8:00", []),
         ("8:00–12:00", [
             [("8:00–11:00", "01"), ("11:00–12:00", [])],
@@ -37,23 +37,23 @@ def test_meetings_that_coincide_stand_side_by_side() -> None:
     ]  # fmt: skip
 
 
-def test_who_has_a_room_all_week_fills_the_day() -> None:
-    assert [drawn(block) for block in blocks_of([meeting(0, 24, "01", day=None)], 480, 1080)] == [("8:00–18:00", "01")]
+def test_whole_week_allocation_fills_the_day() -> None:
+    assert [layout(block) for block in blocks_of([meeting(0, 24, "01", day=None)], 480, 1080)] == [("8:00–18:00", "01")]
 
 
-def test_the_usual_hours_are_drawn_and_all_at_which_there_are_meetings() -> None:
+def test_grid_covers_the_default_hours_and_every_meeting() -> None:
     assert hours_drawn(TimetableExtent(7 * 60 + 30, 1340, 2)) == (7 * 60, 1340, 5)
     assert hours_drawn(TimetableExtent(9 * 60, 11 * 60, 6)) == (8 * 60, 18 * 60, 6)
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
-def test_hours_in_words_can_be_typed_in_again(language: str) -> None:
+def test_formatted_hours_can_be_parsed_again(language: str) -> None:
     say = texts_of(language)
     texts = [f"{day} 08:05-09:50" for day in DAYS]
     for hours in (*(hours_of([text]) for text in texts), hours_of([*texts, "MO 14:00-24:00"]), hours_of(texts[1:4:2])):
         words = hours_in_words(hours, say)
-        for shown in (words, unbroken(words)):
-            assert MeetingTimeParser([shown]).read(shown) == hours, words
+        for variant in (words, unbroken(words)):
+            assert MeetingTimeParser([variant]).read(variant) == hours, words
     assert hours_in_words(hours_of(["MO 08:00-09:50", "WE 08:00-09:50", "FR 14:00-16:00"]), texts_of("es")) == (
         "Lu Mi 8:00–9:50, Vi 14:00–16:00"
     )
