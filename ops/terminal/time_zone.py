@@ -6,7 +6,7 @@ It is the configured `time_zone`, or else this machine's zone. JSON and CSV alwa
 from __future__ import annotations
 
 import time
-from datetime import UTC, date, datetime
+from datetime import UTC, date, datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from nodes.config.today import current_time
@@ -46,6 +46,17 @@ def with_zone(time: datetime) -> datetime:
     if time.tzinfo is not None:
         return time
     return time.astimezone() if _configured is None else time.replace(tzinfo=_configured)
+
+
+def local_interval(day: date, start_minute: int, end_minute: int) -> tuple[datetime, datetime]:
+    """Return the start and end of a meeting in the display zone. The end is always later than the start."""
+    midnight = datetime(day.year, day.month, day.day)  # noqa: DTZ001 - local time
+    start, end = (
+        with_zone(midnight + timedelta(minutes=minute)).astimezone(UTC) for minute in (start_minute, end_minute)
+    )
+    if end <= start:  # the start lies in the hour that is skipped when clocks go forward, and so is an hour later
+        end = start + timedelta(minutes=end_minute - start_minute)
+    return start.astimezone(_configured), end.astimezone(_configured)
 
 
 def zone_name() -> str:

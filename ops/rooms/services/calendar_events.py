@@ -1,7 +1,8 @@
 """Turn sections into calendar events: one for each meeting date, or weekly series.
 
 Calendar applications match events by UID, and keep an event that a newer file merely omits. Events are therefore
-derived from every version of a section, and a UID that only an earlier version has is reported as cancelled.
+derived from every version of a section, and a UID that only an earlier version has is reported as cancelled. An
+event carries the stamp of the last version that changed it, so a change from today leaves past events identical.
 """
 
 from __future__ import annotations
@@ -10,15 +11,23 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta
 from functools import lru_cache
-from itertools import groupby
 from typing import NamedTuple, TypeAlias
 
-from ops.rooms.services.calendar_sections import CalendarSection, SectionVersion, TermSections
+from ops.rooms.services.calendar_sections import CalendarSection, ChangeStamp, SectionVersion, TermSections
 from projections.rooms.domain.limits import WEEKS_MAX
-from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY, Weeks, each_week, meetings, weeks_in
+from projections.rooms.domain.meeting_times import (
+    DAYS,
+    SLOT_MINUTES,
+    SLOTS_A_DAY,
+    Weeks,
+    each_week,
+    is_weekly,
+    spans_of,
+    weeks_in,
+)
 from projections.rooms.domain.name_matching import in_order
-from projections.rooms.domain.periods import WHOLE_DAYS
-from projections.rooms.domain.term_calendar import TermCalendar, requested_times
+from projections.rooms.domain.periods import WHOLE_DAYS, Times
+from projections.rooms.domain.term_calendar import TermCalendar, occupied
 
 TimeOfDay: TypeAlias = tuple[int, int]
 """A start and an end, in minutes since local midnight."""
@@ -43,6 +52,8 @@ class CalendarEvent(NamedTuple):
     rooms: Rooms
     recurrence: Recurrence | None = None
     is_cancelled: bool = False
+    summary: str = ""
+    stamp: ChangeStamp = ChangeStamp(0, 0)
 
 
 class _WeeklyMeeting(NamedTuple):
@@ -54,7 +65,7 @@ class _WeeklyMeeting(NamedTuple):
 
 
 class _Series(NamedTuple):
-    """The meetings of a section that share a time of day. `usual_rooms` is their usual rooms."""
+    """The meetings of a section that share a time of day."""
 
     uid: str
     weekdays: frozenset[int]
@@ -67,13 +78,14 @@ def dated_events(term: TermSections, section: CalendarSection) -> list[CalendarE
     assert calendar is not None, "only a term with dates has meeting dates"
 
     def events_of(version: SectionVersion) -> Iterator[CalendarEvent]:
-        for _, same_day in groupby(_weekly_meetings(version, calendar), key=lambda meeting: meeting.weekday):
-            for position, meeting in enumerate(same_day, start=1):
-                time = meeting.time if version.hours else None
-                for day, rooms in meeting.rooms.items():
-                    yield CalendarEvent(f"{section.id}-{_compact(day)}-{position}", day, time, rooms)
+        positions: dict[date, int] = {}
+        for meeting in _weekly_meetings(version, calendar):
+            time = None if version.is_all_week else meeting.time
+            for day, rooms in meeting.rooms.items():
+                position = positions[day] = positions.get(day, 0) + 1
+                yield CalendarEvent(f"{section.id}-{_compact(day)}-{position}", day, time, rooms)
 
-    return _current_and_cancelled(map(events_of, section.versions), term.rooms)
+    return _in_rooms(_current_and_cancelled(section, map(events_of, section.versions)), term.rooms)
 
 
 def weekly_events(term: TermSections, section: CalendarSection, first: date, last: date) -> list[CalendarEvent]:
@@ -96,7 +108,7 @@ def weekly_events(term: TermSections, section: CalendarSection, first: date, las
             event for time, each_series in series.items()
             for event in _series_events(each_series, by_time[time], version, calendar, first, last)
         ])  # fmt: skip
-    return _current_and_cancelled(versions, term.rooms)
+    return _in_rooms(_current_and_cancelled(section, versions), term.rooms)
 
 
 @lru_cache(maxsize=1)
@@ -107,13 +119,13 @@ def _assumed_calendar(first: date, last: date) -> TermCalendar:
 
 
 def _weekly_meetings(version: SectionVersion, calendar: TermCalendar) -> Iterator[_WeeklyMeeting]:
-    requested = requested_times(calendar, version.hours)
+    requested = occupied(calendar, version.meetings, is_weekly(version.hours))
     placements = sorted(version.placements, key=lambda placement: in_order(placement[0]))
-    for start, end in meetings(version.hours or WHOLE_DAYS):
+    for start, end, meeting_weeks in spans_of(version.hours or WHOLE_DAYS):
         weekday, slot = divmod(start, SLOTS_A_DAY)
         placed = [(room, times.weeks_during(start, end)) for room, times in placements]
         rooms: dict[date, Rooms] = {}
-        weeks = requested.weeks_during(start, end)
+        weeks = meeting_weeks & requested.weeks_during(start, end)
         usual_rooms = tuple(dict.fromkeys(room for room, room_weeks in placed if room_weeks & weeks))
         is_constant = all(room_weeks & weeks in (0, weeks) for _, room_weeks in placed)
         for week, day in _dates(calendar.date_of(1, weekday), weeks):
@@ -164,7 +176,8 @@ def _series_events(
     last: date,
 ) -> Iterator[CalendarEvent]:  # fmt: skip
     """Yield the series in its usual rooms, one for each weekday that is always elsewhere, and other moved dates."""
-    time = same_time[0].time if version.hours else None
+    time = None if version.is_all_week else same_time[0].time
+    is_open_ended = not weeks_in(version.hours) and version.meetings == Times.of(version.hours)
     dates: defaultdict[tuple[str, Rooms], list[date]] = defaultdict(list)
     for meeting in same_time:
         is_constant = len(set(meeting.rooms.values())) == 1
@@ -178,22 +191,35 @@ def _series_events(
             else:
                 yield CalendarEvent(f"{series.uid}-{_compact(day)}", day, time, rooms)
     for (uid, rooms), days in dates.items():
-        start, until = min(days), max(days) if weeks_in(version.hours) else last
+        start, until = min(days), last if is_open_ended else max(days)
         weekdays, meeting_days = sorted({day.weekday() for day in days}), set(days)
         between = (start + timedelta(offset) for offset in range((min(until, calendar.last) - start).days + 1))
         excluded = [day for day in between if day.weekday() in weekdays and day not in meeting_days]
         yield CalendarEvent(uid, start, time, rooms, Recurrence(weekdays, until, excluded))
 
 
-def _current_and_cancelled(versions: Iterable[Iterable[CalendarEvent]], rooms: Rooms | None) -> list[CalendarEvent]:
-    """Return the events of the last version and, as cancelled, the others, optionally only those in some rooms."""
+def _current_and_cancelled(
+    section: CalendarSection, events_by_version: Iterable[Iterable[CalendarEvent]]
+) -> list[CalendarEvent]:
+    """Return the events of the last version and, as cancelled, the others, each with its summary and stamp."""
     current: dict[str, CalendarEvent] = {}
-    earlier: dict[str, CalendarEvent] = {}
-    for events in versions:
-        earlier |= current
-        current = {event.uid: event for event in events}
-    cancelled = (event._replace(is_cancelled=True) for uid, event in earlier.items() if uid not in current)
-    all_events = [*current.values(), *cancelled]
+    cancelled: dict[str, CalendarEvent] = {}
+    for version, events in zip(section.versions, events_by_version, strict=True):
+        previous, current = current, {}
+        stamp = max(version.stamp, section.term_stamp)
+        for uid, day, time, rooms, recurrence, *_ in events:
+            event = CalendarEvent(uid, day, time, rooms, recurrence, summary=version.summary, stamp=stamp)
+            old_event = previous.pop(uid, None)
+            is_unchanged = old_event is not None and old_event[:-1] == event[:-1]  # all but the stamp
+            current[uid] = old_event if old_event and is_unchanged else event
+            cancelled.pop(uid, None)
+        for uid, event in previous.items():
+            cancelled[uid] = event._replace(is_cancelled=True, stamp=stamp)
+    return [*current.values(), *cancelled.values()]
+
+
+def _in_rooms(all_events: list[CalendarEvent], rooms: Rooms | None) -> list[CalendarEvent]:
+    """Return the events in some rooms, without their other rooms. None selects all events."""
     if rooms is None:
         return all_events
     visible_rooms = {

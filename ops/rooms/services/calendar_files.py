@@ -15,9 +15,9 @@ from icalendar import Calendar, Timezone, TimezoneStandard, vDDDLists, vDDDTypes
 from icalendar.parser import Contentline
 
 from ops.rooms.services.calendar_events import CalendarEvent, dated_events, weekly_events
-from ops.rooms.services.calendar_sections import CalendarSection, TermSections
+from ops.rooms.services.calendar_sections import TermSections
 from ops.terminal.output import printable
-from ops.terminal.time_zone import with_zone
+from ops.terminal.time_zone import local_interval
 from projections.rooms.domain.meeting_times import DAYS
 
 _DAY: Final = timedelta(days=1)
@@ -26,14 +26,27 @@ _PLAIN_UID: Final = re.compile(rf"[A-Za-z0-9-]{{1,{_LINE_BYTES_MAX - len('UID:')
 _END: Final = b"END:VCALENDAR\r\n"
 
 
-def dated_calendar(terms: Iterable[TermSections], name: str | None = None) -> bytes:
-    """Return a calendar with one event for each meeting date. `name` is the title that a subscription gets.
+def dated_calendar(terms: Iterable[TermSections]) -> bytes:
+    """Return a calendar with one event for each meeting date.
 
     Times are in UTC, because some applications read times without a zone as UTC.
     """
-    writer = _EventWriter(in_utc=True)
-    sections = ((term, section) for term in terms for section in term.sections)
-    return _calendar((writer.write(section, dated_events(term, section)) for term, section in sections), name)
+    return _calendar(_EventWriter(in_utc=True).write(_all_dated_events(terms)))
+
+
+def feed_calendar(terms: Iterable[TermSections], name: str) -> bytes:
+    """Return `dated_calendar` for a subscription with the title `name`.
+
+    It omits cancelled events: a subscription drops what is missing, and some applications show them as ordinary ones.
+    """
+    events = (event for event in _all_dated_events(terms) if not event.is_cancelled)
+    return _calendar(_EventWriter(in_utc=True).write(events), name)
+
+
+def _all_dated_events(terms: Iterable[TermSections]) -> Iterator[CalendarEvent]:
+    for term in terms:
+        for section in term.sections:
+            yield from dated_events(term, section)
 
 
 def weekly_calendar(term: TermSections, first: date, last: date) -> bytes:
@@ -41,12 +54,12 @@ def weekly_calendar(term: TermSections, first: date, last: date) -> bytes:
 
     Times have no zone, so daylight saving changes do not shift a series.
     """
-    writer = _EventWriter(in_utc=False)
-    return _calendar(writer.write(section, weekly_events(term, section, first, last)) for section in term.sections)
+    events = (event for section in term.sections for event in weekly_events(term, section, first, last))
+    return _calendar(_EventWriter(in_utc=False).write(events))
 
 
 def _calendar(events: Iterable[bytes], name: str | None = None) -> bytes:
-    calendar, content = Calendar(), list(filter(None, events))
+    calendar, content = Calendar(), list(events)
     calendar.add("version", "2.0")
     calendar.add("prodid", "-//Aulario//Aulario//EN")
     if name is not None:
@@ -85,15 +98,14 @@ class _EventWriter:
         self._version = cache(_version_properties)
         self._start_and_end = cache(self._time_properties)
 
-    def write(self, section: CalendarSection, events: Iterable[CalendarEvent]) -> bytes:
-        version = self._version(section.changed_us // 1_000_000, section.sequence)
-        shared = version + self._text("SUMMARY", " / ".join(section.names))
-        return b"".join(line for event in events for line in self._lines(event, shared))
+    def write(self, events: Iterable[CalendarEvent]) -> Iterator[bytes]:
+        return (b"".join(self._lines(event)) for event in events)
 
-    def _lines(self, event: CalendarEvent, shared: bytes) -> Iterator[bytes]:
+    def _lines(self, event: CalendarEvent) -> Iterator[bytes]:
         yield self._text("BEGIN", "VEVENT")
         yield _uid_property(event.uid)
-        yield shared
+        yield self._version(event.stamp.changed_us // 1_000_000, event.stamp.sequence)
+        yield self._text("SUMMARY", event.summary)
         rule = event.recurrence
         if rule is None:
             yield self._start_and_end(event.day, event.day, event.time)
@@ -106,7 +118,7 @@ class _EventWriter:
             until = rule.until if event.time is None else datetime.combine(rule.until, time(23, 59, 59))
             yield _property("RRULE", _Rule(freq="WEEKLY", byday=[DAYS[day] for day in rule.weekdays], until=until))
             if rule.excluded:
-                starts = [day if event.time is None else self._moment(day, event.time[0]) for day in rule.excluded]
+                starts = [day if event.time is None else self._interval(day, event.time)[0] for day in rule.excluded]
                 yield _property("EXDATE", vDDDLists(starts))
         if event.rooms:
             yield self._text("LOCATION", ", ".join(event.rooms))
@@ -115,12 +127,15 @@ class _EventWriter:
         yield self._text("END", "VEVENT")
 
     def _time_properties(self, first: date, last: date, minutes: tuple[int, int] | None) -> bytes:
-        start, end = (first, last + _DAY) if minutes is None else (self._moment(first, minute) for minute in minutes)
+        start, end = (first, last + _DAY) if minutes is None else self._interval(first, minutes)
         return _property("DTSTART", vDDDTypes(start)) + _property("DTEND", vDDDTypes(end))
 
-    def _moment(self, day: date, minutes: int) -> datetime:
-        local = datetime.combine(day, time()) + timedelta(minutes=minutes)
-        return with_zone(local).astimezone(UTC) if self._in_utc else local
+    def _interval(self, day: date, minutes: tuple[int, int]) -> tuple[datetime, datetime]:
+        if self._in_utc:
+            start, end = local_interval(day, *minutes)
+            return start.astimezone(UTC), end.astimezone(UTC)
+        midnight = datetime.combine(day, time())
+        return midnight + timedelta(minutes=minutes[0]), midnight + timedelta(minutes=minutes[1])
 
 
 def _version_properties(changed_s: int, sequence: int) -> bytes:

@@ -5,39 +5,56 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.effects import Booking
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import spelling
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory, TermRoomHistory
+from projections.rooms.queries.effects import booking_at
 
 ROOM: Final = "room"
 BUILDING: Final = "building"
 PROGRAM: Final = "program"
 
 
+class ChangeStamp(NamedTuple):
+    """An event's position among those that affected a section, 0 for its confirmation, and its log time."""
+
+    sequence: int
+    changed_us: int
+
+
 class SectionVersion(NamedTuple):
-    """A section's meeting times (`Requirements.times`), and when it has each single room."""
+    """A section after one event.
+
+    hours        its meeting times (`Requirements.times`)
+    meetings     those that take place; fewer than `hours` after a release from some day on
+    placements   when it has each single room
+    summary      its names and title
+    """
 
     hours: Hours
+    meetings: Times
+    is_all_week: bool
     placements: tuple[tuple[str, Times], ...]
+    summary: str
+    stamp: ChangeStamp
 
 
 class CalendarSection(NamedTuple):
     """A confirmed request and its earlier versions.
 
     id           the transaction id and the request number, since a later term may reuse a transaction id
-    versions     the request as confirmed and after each correction
-    sequence     the number of later events that can affect it: its corrections, new term dates and new catalogs
-    changed_us   the log time of the last such event, or of the confirmation
+    versions     the request as confirmed, after each correction, and after its release
+    term_stamp   the last change of the term's dates or catalog, which can affect every meeting
     """
 
     id: str
-    names: tuple[str, ...]
     versions: tuple[SectionVersion, ...]
-    sequence: int
-    changed_us: int
+    term_stamp: ChangeStamp
 
 
 class TermSections(NamedTuple):
@@ -52,17 +69,16 @@ def select_sections(
     history: RequestHistory, term: str, *, room: str | None = None, building: str | None = None,
     program: str | None = None,
 ) -> TermSections:  # fmt: skip
-    """Return a term's confirmed sections, optionally filtered. A closed term is shown in its final state."""
+    """Return a term's confirmed sections, and the released ones that have met, optionally filtered.
+
+    A joined room stands for its parts. A closed term is shown in its final state.
+    """
     term_history = history.terms[term]
     seq, catalog = term_history.last_seq or history.seq, term_history.catalog
-    if room is not None and (position := term_history.position_of(room)) is not None:
-        room = catalog.ids[position]  # a feed may use a room's former name
     rooms = None
     positions: Iterable[int] = term_history.given
     if room is not None or building is not None:
-        rooms = tuple(
-            single.id for single in catalog.single if room in (None, single.id) and building in (None, single.building)
-        )
+        rooms = _single_rooms(term_history, room, building)
         positions = [
             index
             for index, candidate in enumerate(catalog.rooms)
@@ -73,6 +89,15 @@ def select_sections(
         if program is None or program in _programs(history, row)
     )  # fmt: skip
     return TermSections(term_history.calendar_at(seq), sections, rooms)
+
+
+def _single_rooms(term: TermRoomHistory, room: str | None, building: str | None) -> tuple[str, ...]:
+    candidates = [single.id for single in term.catalog.single if building in (None, single.building)]
+    if room is None:
+        return tuple(candidates)
+    position = term.position_of(room)  # a feed may use a room's former name
+    parts = () if position is None else term.catalog.rooms[position].parts or (term.catalog.ids[position],)
+    return tuple(candidate for candidate in candidates if candidate in parts)
 
 
 def select_for_feed(history: RequestHistory, kind: str, name: str) -> tuple[TermSections, ...]:
@@ -94,20 +119,20 @@ def find_subject(history: RequestHistory, kind: str, text: str, term_names: Iter
         rows = (row for term in terms for row in _confirmed_rows(history, term, term.given))
         names = {*history.programs.values(), *(name for row in rows for name in _programs(history, row))}
     else:
-        names = {room.id if kind == ROOM else room.building for term in terms for room in term.catalog.single}
+        names = {room.id if kind == ROOM else room.building for term in terms for room in term.catalog.offered}
     if text in names:
         return text
     return min((name for name in names if spelling(name) == spelling(text)), default=None)
 
 
 def _confirmed_rows(history: RequestHistory, term: TermRoomHistory, positions: Iterable[int]) -> list[int]:
-    """Return the confirmed, unreleased requests that have or once had one of the rooms at these catalog positions."""
+    """Return the confirmed requests with meetings that have or once had a room at one of these catalog positions."""
     seq = term.last_seq or history.seq
     marks: set[int] = set()
     for position in positions:
         marks.update(term.given.get(position, ()), (move.mark for move in term.moved.get(position, ())))
-    rows = {mark // 2 for mark in marks}
-    return sorted(row for row in rows if 0 < history.answered[row] <= seq and not 0 < history.ended[row] <= seq)
+    rows = sorted(row for row in {mark // 2 for mark in marks} if 0 < history.answered[row] <= seq)
+    return [row for row in rows if not 0 < history.ended[row] <= seq or history.past_placements(row, seq)]
 
 
 def _programs(history: RequestHistory, row: int) -> tuple[str, ...]:
@@ -117,24 +142,34 @@ def _programs(history: RequestHistory, row: int) -> tuple[str, ...]:
 
 
 def _section(history: RequestHistory, term: TermRoomHistory, row: int) -> CalendarSection:
-    confirmed, rooms = history.answered[row], term.catalog.rooms
-    corrections = [version.seq for version in history.versions.get(row, ())[1:]]
-    versions = tuple(
-        SectionVersion(
-            (history.wish_at(row, seq).fit or ANY).times,
-            tuple(
-                (part, placement.times) for placement in history.placements(row, seq)
-                for part in rooms[placement.room].parts or (rooms[placement.room].id,)
-            ),
-        )
-        for seq in (confirmed, *corrections)
-    )  # fmt: skip
-    changes = [seq for seq in (*corrections, *term.dated_seqs, *term.relisted_seqs) if seq > confirmed]
-    requirements = history.wish_of(row).fit or ANY
+    confirmed = history.answered[row]
+    own_seqs = [confirmed, *(version.seq for version in history.versions.get(row, ())[1:])]
+    if row in history.dated_releases:
+        own_seqs.append(history.ended[row])
+    term_seqs = [seq for seq in (*term.dated_seqs, *term.relisted_seqs) if seq > confirmed]
+    stamps = {
+        seq: ChangeStamp(sequence, history.ts_us(seq)) for sequence, seq in enumerate(sorted((*own_seqs, *term_seqs)))
+    }
     return CalendarSection(
         id=f"{history.transaction_id(row)}-{history.decided[row]}",
-        names=(f"{history.program_of(row)} {requirements.group}".strip(), *requirements.also),
-        versions=versions,
-        sequence=len(changes),
-        changed_us=history.ts_us(max(changes, default=confirmed)),
+        versions=tuple(_version(booking_at(history, row, seq), term.catalog, stamps[seq]) for seq in own_seqs),
+        term_stamp=stamps[max(term_seqs, default=confirmed)],
+    )
+
+
+def _version(booking: Booking, catalog: Catalog, stamp: ChangeStamp) -> SectionVersion:
+    """Describe a booking with the room names of `catalog`, which is the current one."""
+    requirements = booking.requirements
+    placements = []
+    for placement in booking.placements:
+        room = catalog.rooms[placement.room]
+        placements += [(part, placement.times) for part in room.parts or (room.id,)]
+    names = " / ".join((f"{booking.program} {requirements.group}".strip(), *requirements.also))
+    return SectionVersion(
+        hours=requirements.times,
+        meetings=Times.of(requirements.times) - booking.released,
+        is_all_week=not requirements.hours,
+        placements=tuple(placements),
+        summary=f"{names}: {requirements.title}" if requirements.title else names,
+        stamp=stamp,
     )

@@ -155,6 +155,11 @@ class Requirements(NamedTuple):
             text += f" in weeks {', '.join(week_texts(self.weeks))}"
         return text
 
+    @property
+    def title(self) -> str:
+        """The only detail that feeds, announcements and door signs show; empty if there is none."""
+        return dict(self.details).get("title", "")
+
     def seats_on(self, day: date) -> int:
         """Return the enrollment on a date."""
         return next((seats for until, seats in self.earlier_seats if str(day) < until), self.seats)

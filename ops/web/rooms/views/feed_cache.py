@@ -50,10 +50,10 @@ class FeedCache:
         return self._history.seq, _entity_tag(select_for_feed(self._history, feed.kind, feed.name), feed.name)
 
     def _write(self, feed: Feed) -> tuple[str, bytes]:
-        from ops.rooms.services.calendar_files import dated_calendar
+        from ops.rooms.services.calendar_files import feed_calendar
 
         terms = select_for_feed(self._history, feed.kind, feed.name)
-        return _entity_tag(terms, feed.name), dated_calendar(terms, feed.name)
+        return _entity_tag(terms, feed.name), feed_calendar(terms, feed.name)
 
 
 def load_calendar_writer() -> None:

@@ -1,0 +1,131 @@
+"""Calendars of part-term courses, listed dates, changes from today and released sections."""
+
+from __future__ import annotations
+
+from datetime import date
+
+import pytest
+
+from ops.rooms.services.calendar_files import dated_calendar, feed_calendar, weekly_calendar
+from ops.rooms.services.calendar_sections import find_subject, select_for_feed, select_sections
+from ops.terminal.time_zone import show_times_in
+from projections.rooms.commands import Release
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.history.store import RequestHistory
+from tests.unit.ops.rooms.test_calendars import events_of, shown
+from tests.unit.rooms.decisions import test_dated_bookings
+from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR, TERM, TODAY, Campus, on
+
+
+@pytest.fixture(autouse=True)
+def madrid():
+    show_times_in("Europe/Madrid")
+    yield
+    show_times_in(None)
+
+
+def dated(campus, **filters):
+    return events_of(dated_calendar([select_sections(RequestHistory.of(campus.batches), TERM, **filters)]))
+
+
+def weekly(campus):
+    sections = select_sections(RequestHistory.of(campus.batches), TERM)
+    return events_of(weekly_calendar(sections, date(2027, 1, 1), date(2027, 12, 31)))
+
+
+def feed(campus, room):
+    return events_of(feed_calendar(select_for_feed(RequestHistory.of(campus.batches), "room", room), room))
+
+
+def release(campus, name):
+    return campus.do(Release(name, 1, OPERATOR, "ended", since=TODAY))
+
+
+CHANGES = {
+    "enrollment that fits": lambda campus: campus.amend("algebra", FROM_TODAY, seats=18),
+    "move": lambda campus: campus.move("algebra", "A1", "A2", FROM_TODAY),
+    "move of one meeting": lambda campus: campus.move("algebra", "A1", "A2", on("2027-03-15")),
+    "new hours": lambda campus: campus.amend("algebra", FROM_TODAY, hours=hours_of(["MO 07:00-09:00"])),
+    "cancelled meeting": lambda campus: campus.amend("algebra", on("2027-03-15"), cancels=True),
+    "rescheduled meeting": lambda campus: campus.amend("algebra", on("2027-03-15"), dates=(("2027-03-16", 540, 600),)),
+    "private detail": lambda campus: campus.amend("algebra", FROM_TODAY, details=(("note", "keys"),)),
+    "release": lambda campus: release(campus, "algebra"),
+}
+
+
+@pytest.mark.parametrize("change", CHANGES.values(), ids=CHANGES)
+def test_change_from_today_leaves_past_events_identical_and_updates_imported_files(change):
+    campus = Campus()
+    campus.book("algebra", seats=15)
+    before, imported = dated(campus), weekly(campus)
+    batches_before = len(campus.batches)
+    change(campus)
+    assert len(campus.batches) > batches_before, "the change was refused"
+
+    def past(events):
+        return {uid: event for uid, event in events.items() if event["DTSTART"] < TODAY.replace("-", "")}
+
+    assert len(past(before)) == 3
+    assert past(dated(campus)) == past(feed(campus, "A1")) == past(before)
+    for uid, event in weekly(campus).items():
+        if uid not in imported or int(event["SEQUENCE"]) > int(imported[uid]["SEQUENCE"]):
+            imported[uid] = event
+    assert [f"{start}:00 {room}" for start, room in shown(imported)] == campus.meetings("algebra")
+    assert [(start[:5], room) for start, room in shown(dated(campus))] == [
+        (meeting[:5], meeting[-2:]) for meeting in campus.meetings("algebra")
+    ]
+
+
+@pytest.mark.parametrize(
+    ("fields", "starts"),
+    [
+        ({"first": "2027-03-09", "last": "2027-03-30"}, ["03-15 08", "03-29 08"]),
+        (
+            {"hours": (), "dates": (("2027-03-15", 480, 600), ("2027-03-22", 540, 660), ("2027-03-30", 480, 540))},
+            ["03-15 08", "03-22 09", "03-30 08"],
+        ),
+    ],
+)
+def test_part_term_course_and_listed_dates_have_only_their_own_meetings(fields, starts):
+    campus = Campus()
+    campus.book("seminar", **fields)
+    assert [start for start, _ in shown(weekly(campus))] == starts
+    assert [start[:5] for start, _ in shown(dated(campus))] == [start[:5] for start in starts]
+
+
+def test_file_cancels_the_meetings_of_a_released_section_and_feed_omits_them():
+    campus = Campus()
+    campus.book("algebra")
+    release(campus, "algebra")
+    cancelled = [event for event in dated(campus).values() if event.get("STATUS") == "CANCELLED"]
+    assert [(event["DTSTART"][4:8], event["SEQUENCE"]) for event in cancelled] == [
+        ("0315", "1"), ("0329", "1"), ("0405", "1"),
+    ]  # fmt: skip
+    assert [event["DTSTART"][4:8] for event in feed(campus, "A1").values()] == ["0222", "0301", "0308"]
+
+
+def test_feed_shows_the_title_and_no_other_detail():
+    campus = Campus()
+    campus.book("algebra", details=(("instructor", "Noether"), ("title", "Rings")))
+    events = feed(campus, "A1").values()
+    assert {event["SUMMARY"] for event in events} == {"Sistemas algebra: Rings"}
+    assert "Noether" not in str(list(events))
+
+
+def test_meeting_that_starts_in_the_skipped_hour_keeps_its_length():
+    campus = Campus()
+    campus.book("observatory", hours=(), dates=(("2027-03-28", 150, 195),))
+    [event] = dated(campus).values()
+    assert (event["DTSTART"], event["DTEND"]) == ("20270328T013000Z", "20270328T021500Z")
+
+
+def test_calendar_of_a_joined_room_has_the_meetings_in_it_and_in_its_parts(monkeypatch):
+    rooms = [Room(name, "classroom", "A", 30) for name in ("A1", "A2")]
+    joined = Room("A1+A2", "classroom", "A", 60, parts=("A1", "A2"))
+    monkeypatch.setattr(test_dated_bookings, "ROOMS", Catalog.listed([*rooms, joined]))
+    campus = Campus()
+    campus.book("large", seats=55)
+    campus.book("small", hours=hours_of(["TU 08:00-10:00"]), seats=20)
+    assert find_subject(RequestHistory.of(campus.batches), "room", "a1+a2", [TERM]) == "A1+A2"
+    assert {event["LOCATION"] for event in feed(campus, "A1+A2").values()} == {"A1\\, A2", "A1"}
