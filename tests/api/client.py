@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager
+from datetime import UTC, datetime
 from http.client import HTTPConnection, HTTPMessage, HTTPResponse
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -18,6 +19,9 @@ from ops.config.web_address import listen_port, page_url
 from ops.web.api.tokens import TokenStore
 from ops.web.authentication import UserSessions
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, cluster, wait_for
+
+NOW = datetime(2026, 8, 24, 10, tzinfo=UTC)
+"""The current time of the clusters and commands in these tests."""
 
 
 class Reply(NamedTuple):

@@ -5,7 +5,7 @@ from uuid import uuid4
 
 import pytest
 
-from tests.api.client import running_api
+from tests.api.client import NOW, running_api
 from tests.scheduling import API, group_of
 
 _open = ExitStack()
@@ -18,6 +18,13 @@ def api(tmp_path_factory):
         directory = tmp_path_factory.mktemp("c") / "c"
         _shared.append(_open.enter_context(running_api(directory, "--faculties", 2, "--profile", "slow")))
     return _shared[0]
+
+
+@pytest.fixture(scope="module", autouse=True)
+def current_date():
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("AULARIO_NOW", NOW.isoformat())
+        yield
 
 
 @pytest.fixture

@@ -1,14 +1,15 @@
 """The reading routes, compared with the commands that show the same."""
 
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from typing import NamedTuple
 from uuid import uuid4
 
 import pytest
 
+from tests.api.client import NOW
 from tests.unit.ops.command import REPOSITORY
 
-TODAY = datetime.now(UTC).date()
+TODAY = NOW.date()
 MONDAY = TODAY + timedelta(14 - TODAY.weekday())
 HOLIDAY, PAINTING = MONDAY + timedelta(7), MONDAY + timedelta(14)
 ROOMS = REPOSITORY / "docs/examples/rooms.csv"
@@ -70,10 +71,9 @@ def test_a_door_sign_shows_the_meetings_of_each_date(api, campus):
 
 
 def test_a_door_sign_shows_the_current_and_the_next_meeting(api, campus):
-    before = datetime.now(UTC)
     sign = api.get("/day", term=campus.term, room="A-104")
     start, end = (datetime.fromisoformat(sign["now"][name]) for name in ("start", "end"))
-    assert start <= datetime.now(UTC) and before < end == start + timedelta(1)
+    assert start <= NOW < end == start + timedelta(1)
     assert (sign["classes"], sign["next"]["start"]) == ([sign["now"]], sign["now"]["end"])
 
 

@@ -151,6 +151,41 @@ def test_a_correction_is_applied_once_and_its_id_cannot_be_reused(writer):
     assert writer.last_seq() == last
 
 
+def test_changes_in_a_running_term_apply_from_today_and_name_their_meetings(api, writer):
+    section = {"faculty_id": 1, "transaction_id": writer.request("a")["id"]}
+    api.run("term", "dates", writer.term, "2026-08-10", "2026-09-11")
+
+    def meetings(result):
+        [effect] = result["sections"]
+        return {
+            name: [(group.get("to", group["room"]), *group["meetings"]) for group in effect[name]]
+            for name in ("moves", "added", "removed") if effect[name]
+        }  # fmt: skip
+
+    mondays = [f"2026-{day} 08:00-10:00" for day in ("08-10", "08-17", "08-24", "08-31", "09-07")]
+    larger, last_seq = {"amendments": [section | {"seats": 50}]}, writer.last_seq()
+    preview = writer.correct("grow", dry_run=True, **larger)
+    assert meetings(writer.correct("grow", dry_run=True, whole_term=True, **larger)) == {"moves": [("A-3", *mondays)]}
+    assert meetings(preview) == {"moves": [("A-3", *mondays[2:])]} and writer.last_seq() == last_seq
+    assert writer.correct("grow", **larger)["sections"] == preview["sections"]
+    assert writer.correct("grow", whole_term=True, status=409, **larger)["code"] == "CONFLICT"
+
+    move = {"on": "2026-08-31", "amendments": [section | {"dates": ["2026-09-01 10:00-12:00"]}]}
+    for _ in range(2):
+        assert meetings(writer.correct("move", **move)) == {
+            "added": [("A-3", "2026-09-01 10:00-12:00")], "removed": [("A-3", mondays[3])],
+        }  # fmt: skip
+
+    path = writer.path("a") + "?reason=ill"
+    assert writer.call("DELETE", f"{path}&on=2026-09-08", status=422)["field"] == "on"
+    cancelled, repeated = (writer.call("DELETE", f"{path}&on=2026-09-07") for _ in range(2))
+    assert (cancelled["status"], meetings(cancelled)) == ("ACCEPTED", {"removed": [("A-3", mondays[4])]})
+    assert (repeated["status"], repeated["sections"]) == ("ACCEPTED", [])
+    preview, released = (writer.call("DELETE", path + query) for query in ("&dry_run=true", ""))
+    assert meetings(preview) == meetings(released) == {"removed": [("A-3", mondays[2], "2026-09-01 10:00-12:00")]}
+    assert (released["status"], preview["receipt"]) == ("CANCELED", None)
+
+
 def test_of_concurrent_corrections_with_one_id_only_the_applied_one_succeeds(api, writer):
     def close(room):
         body = {"term": writer.term, "reason": "repairs", "closes": [room]}
