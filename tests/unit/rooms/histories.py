@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 from hypothesis import strategies as st
@@ -39,8 +40,8 @@ COMMANDS: st.SearchStrategy[Any] = st.one_of(
     ),
     st.builds(Answer, IDS, FACULTIES | st.none(), st.booleans()),
     st.builds(Answer, IDS, FACULTIES, st.just(True)),
-    st.builds(Release, IDS, st.just(1), st.sampled_from(["faculty:1", "operator:ana"]), st.just("roof")),
-    st.builds(Release, IDS, st.just(2), st.sampled_from(["faculty:2", "operator:ana"]), st.just("roof")),
+    st.builds(partial(Release, reason="roof"), IDS, st.just(1), st.sampled_from(["faculty:1", "operator:ana"])),
+    st.builds(partial(Release, reason="roof"), IDS, st.just(2), st.sampled_from(["faculty:2", "operator:ana"])),
     st.builds(RaiseAlert, st.just("OVERLOAD"), TERMS | st.none()),
 )  # fmt: skip
 CLOSINGS = st.builds(CloseTerm, TERMS, st.just("operator:ana"))
