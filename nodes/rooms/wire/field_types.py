@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from functools import lru_cache
 from typing import Annotated, Any, Final, Literal, NamedTuple
 
 from msgspec import Meta
@@ -83,10 +84,14 @@ def _read_labels(value: Any) -> tuple[str, ...]:
     return tuple(value)
 
 
+_cached_hours_of: Final = lru_cache(maxsize=4_096)(hours_of)
+"""A term's requests repeat few patterns of hours, and each is decoded several times."""
+
+
 def _read_hours(value: Any) -> Hours:
     if type(value) is not list or not all(type(text) is str for text in value):
         raise ValueError(HOURS_RULE)
-    return hours_of(value)
+    return _cached_hours_of(tuple(value))
 
 
 def _read_weeks(value: Any) -> Weeks:

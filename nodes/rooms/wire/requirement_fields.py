@@ -195,7 +195,7 @@ _RESOLVED: Final = declare(Requirements, None, *_BASIC_FIELDS, added=(*_ADDED_FI
 def _read_requirements(schema: MessageSchema, fields: Mapping[str, Any]) -> Requirements | None:
     if schema.names.isdisjoint(fields):
         return None
-    requirements: Requirements = read(schema, {name: fields[name] for name in fields.keys() & schema.names})
+    requirements: Requirements = read(schema, {name: fields[name] for name in schema.names.intersection(fields)})
     if requirements.weeks and not requirements.hours:
         raise FieldError("semanas", "can only be given together with hours (horario)")
     return None if requirements == ANY else requirements

@@ -41,7 +41,8 @@ def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[
         def _new(cls: Any, *values: Any, **keywords: Any) -> Any:
             if len(values) == length and not keywords:
                 return tuple.__new__(cls, values)
-            return shortest(cls, create(cls, *values, **keywords))
+            is_complete = len(values) in omissible and not keywords
+            return shortest(cls, values if is_complete else create(cls, *values, **keywords))
 
         def _make(cls: Any, values: Iterable[Any]) -> Any:
             values = tuple(values)
