@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 from itertools import chain
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import click
 from click.core import ParameterSource
@@ -39,7 +39,7 @@ from ops.terminal.options import DIRECTORY, FILE_THERE, config_option, configura
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json
 from ops.terminal.streams import telling
 from projections.chat.checker import MembershipChecker
-from projections.rooms.audit.checker import Seen, check_rooms
+from projections.rooms.audit.checker import Seen, audit_rooms
 
 VIOLATIONS_SHOWN_MAX = 20
 
@@ -66,7 +66,8 @@ def check(
     """Check the logs in DATA_DIRS against the rules, against each other and against saved receipts.
 
     The check verifies that rooms are conserved and never granted twice, that every transaction has one outcome and
-    every epoch one primary, and that the logs are equal up to the end of the shortest.
+    every epoch one primary, and that the logs are equal up to the end of the shortest. A room that two terms with
+    overlapping dates use at the same time is only a warning, because older releases allowed it.
 
     With --receipts, every receipt must match its event, including its rooms or counts, and every refusal saved without
     a receipt must appear in a log. A receipt may be beyond the end of one log if another log contains it. Fields that
@@ -209,6 +210,15 @@ def broken_rules(log: LmdbLog, observed: Iterable[Seen] = (), commit_seq: int | 
 
     Events are checked up to `commit_seq`, by default the log's own commit point.
     """
+    return _audit_log(log, observed, commit_seq).violations
+
+
+class _LogAudit(NamedTuple):
+    violations: list[BrokenRule]
+    collisions: Callable[[], list[str]]
+
+
+def _audit_log(log: LmdbLog, observed: Iterable[Seen], commit_seq: int | None) -> _LogAudit:
     checkers = LogInvariantChecker(), MembershipChecker()
     violations: list[BrokenRule] = []
 
@@ -218,7 +228,8 @@ def broken_rules(log: LmdbLog, observed: Iterable[Seen] = (), commit_seq: int | 
                 violations.extend(checker.broken_by(batch))
             yield batch
 
-    return [*check_rooms(batches(), observed), *violations]
+    rooms = audit_rooms(batches(), observed)
+    return _LogAudit([*rooms.violations, *violations], rooms.collisions)
 
 
 def check_logs(
@@ -232,6 +243,7 @@ def check_logs(
     differ_at_seq     the first event at which the logs differ; absent if they are equal
     not_here          the servers with logs on other machines
     receipts          counts and violations of `results`; absent without them
+    warnings          the rooms that two open terms use at the same time; absent if there are none
 
     A receipt beyond the end of every log is a violation, unless a log is on another machine. Events up to `common_seq`
     count as committed even beyond a log's own commit point (see `held_by_all`). Raise LogError or PermissionError.
@@ -242,10 +254,13 @@ def check_logs(
     longest = max(data_dirs, key=commit_seqs.__getitem__)
     differ_at = first_difference(data_dirs)
     violations: dict[Path, list[BrokenRule]] = {}
+    warnings: list[str] = []
     for path in (longest,) if differ_at is None else data_dirs:  # equal logs break the same rules
         with opened(path) as log:
             end = commit_seqs[path]
-            violations[path] = broken_rules(log, [result for result in saved.seen if result.seq <= end], end)
+            violations[path], collisions = _audit_log(log, [result for result in saved.seen if result.seq <= end], end)
+            if path == longest:
+                warnings = collisions()
             if saved.refusals:
                 outcomes.take(committed(log, commit_seq=end))
     logs = [_log_findings(path, end, violations.get(path, violations[longest])) for path, end in commit_seqs.items()]
@@ -259,6 +274,7 @@ def check_logs(
         "logs": logs,
         "not_here": list(not_here),
         **({} if differ_at is None else {"differ_at_seq": differ_at}),
+        **({"warnings": warnings} if warnings else {}),
         **({} if results is None else {"receipts": receipts}),
     }
 
@@ -322,6 +338,11 @@ def _print_findings(findings: dict[str, Any], not_here: Mapping[str, str]) -> No
         if receipts["beyond"] and findings["not_here"]:
             lie = "lies" if receipts["beyond"] == 1 else "lie"
             click.echo(f"{count(receipts['beyond'], 'receipt')} {lie} beyond the logs that are here: not checked")
+    warnings = findings.get("warnings", [])
+    for warning in warnings[:VIOLATIONS_SHOWN_MAX]:
+        click.echo(f"warning: {warning}")
+    if len(warnings) > VIOLATIONS_SHOWN_MAX:
+        click.echo(f"{count(len(warnings), 'warning')} in all; -o json lists them")
 
 
 def _receipts_summary(receipts: dict[str, Any]) -> str:

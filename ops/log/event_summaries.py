@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
-from typing import Any
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any, Final
 
 from es.codec import Batch
 from ops.terminal.output import count, in_a_row, time_text
@@ -18,6 +18,7 @@ from projections.rooms.history.export import EventExporter
 
 COLUMNS = ("seq", "time", "epoch", "actor", "type", "what")
 ROOM_LISTS = ("classrooms", "labs", "mobile")
+OMITTED_FIELDS = frozenset(("policy", "catalog_id", "faculty_id", "program_id", "schedule"))
 
 
 def with_calendars(exporter: EventExporter, batch: Batch) -> Iterator[dict[str, Any]]:
@@ -63,10 +64,7 @@ def brief_row(event: Mapping[str, Any], short_ids: Mapping[str, str]) -> dict[st
 def _request(body: Mapping[str, Any]) -> str:
     """Describe a Reserved or Denied event."""
     parts = [f"{body['program']} {body.get('group') or ''}".rstrip()]
-    if body.get("hours"):
-        parts.append(hours_in_short(hours_of(body["hours"])))
-    if body.get("weeks"):
-        parts.append(f"weeks {','.join(body['weeks'])}")
+    parts += _meeting_times(body)
     rooms = shortened([room for name in ROOM_LISTS for room in body.get(name, ())])
     requested = [count(number, kind.removesuffix("s")) for kind, number in body["asked"].items() if number]
     if not rooms and body.get("hours") and requested == ["1 classroom"]:
@@ -74,39 +72,64 @@ def _request(body: Mapping[str, Any]) -> str:
     return f"{', '.join(parts)}: {rooms or 'requested ' + ' and '.join(requested)}"
 
 
+def _meeting_times(body: Mapping[str, Any]) -> list[str]:
+    if dates := body.get("dates"):
+        return [dates[0] if len(dates) == 1 else f"{len(dates)} dates from {dates[0].split()[0]}"]
+    parts = [hours_in_short(hours_of(body["hours"]))] if body.get("hours") else []
+    first, last = body.get("first") or body.get("since"), body.get("last")
+    if days := " ".join(f"{word} {day}" for word, day in (("from", first), ("until", last)) if day):
+        parts.append(days)
+    if body.get("weeks") and not (first and last):
+        parts.append(f"weeks {','.join(body['weeks'])}")
+    return parts
+
+
 def _words(body: Mapping[str, Any], calendar: TermCalendar | None) -> list[str]:
-    words = []
+    omitted = OMITTED_FIELDS
+    if "since" in body:  # a release's periods repeat its day
+        omitted |= {"at"}
+    if body.keys() & {"schedule", "skips_breaks"}:  # its weeks alone do not give the dates of such a request
+        calendar = None
+    words: list[str] = []
     for name, value in body.items():
-        if value is None or value in ("", [], False):
+        if not value or name in omitted:
             continue
-        if isinstance(value, list) and name == "rooms":
-            words.append(f"{len(value)} rooms")
-        elif isinstance(value, list) and name in ROOM_LISTS:
-            words.append(f"{name} {shortened(value)}")
-        elif name == "deadline":
-            words.append(f"until {local(value):%H:%M:%S}")
-        elif name == "asked":
-            words.append("asked " + "+".join(str(number) for number in value.values()))
-        elif name == "changes":
-            words += (_change(one, calendar) for one in value)
-        elif name == "at":
-            words.append(f"only {_when(value, calendar)}")
+        if name in _ITEM_WORDS:
+            words += (_ITEM_WORDS[name](item, calendar) for item in value)
         elif name == "weeks" and calendar is not None:
             words.append(f"weeks {in_a_row(value)} ({_when([body], calendar)})")
-        elif name == "closures":
-            for one in value:
-                words.append(f"{one['room']} {'closed' if one['closed'] else 'open'} {_when([one], calendar)}")
-        elif name == "amendments":
-            words += (f"amended {' '.join(_words(one, calendar))}" for one in value)
-        elif name == "pauses":
-            words += (f"break {one['first']}..{one['last']} {one['name']}" for one in value)
-        elif name == "asked_as":
-            words.append(f"asked as {value}")
-        elif name == "transaction_id":
-            words.append(f"tx {value}")
-        elif name not in ("policy", "catalog_id", "faculty_id", "program_id"):
-            words.append(f"{name} {in_a_row(value) if isinstance(value, list) else value}")
+        elif name == "at":
+            words.append(f"only {_when(value, calendar)}")
+        else:
+            words.append(_field(name, value))
     return words
+
+
+def _field(name: str, value: Any) -> str:
+    match name, value:
+        case "rooms", list():
+            return f"{len(value)} rooms"
+        case _, list() if name in ROOM_LISTS:
+            return f"{name} {shortened(value)}"
+        case "deadline", _:
+            return f"until {local(value):%H:%M:%S}"
+        case "asked", _:
+            return "asked " + "+".join(map(str, value.values()))
+        case "asked_as", _:
+            return f"asked as {value}"
+        case "transaction_id", _:
+            return f"tx {value}"
+        case "skips_breaks" | "by_import", _:
+            return name.replace("_", " ")
+        case _, dict():
+            return f"{name} {', '.join(f'{key}={text}' for key, text in value.items())}"
+        case _, list() | tuple():
+            return f"{name} {in_a_row(value)}"
+    return f"{name} {value}"
+
+
+def _closure(closure: Mapping[str, Any], calendar: TermCalendar | None) -> str:
+    return f"{closure['room']} {'closed' if closure['closed'] else 'open'} {_when([closure], calendar)}"
 
 
 def _change(change: Mapping[str, Any], calendar: TermCalendar | None) -> str:
@@ -119,5 +142,16 @@ def _when(periods: Iterable[Mapping[str, Any]], calendar: TermCalendar | None) -
     from ops.text.dates import meetings_in_words
     from ops.text.translations import texts_of
 
-    times = Times.during((hours_of(one.get("hours", ())), weeks_of(one.get("weeks", ()))) for one in periods)
+    times = Times.during((hours_of(period.get("hours", ())), weeks_of(period.get("weeks", ()))) for period in periods)
     return meetings_in_words(DatedTimes(times, (), calendar), texts_of("en")) or "the whole term"
+
+
+_ITEM_WORDS: Final[Mapping[str, Callable[[Any, TermCalendar | None], str]]] = {
+    "changes": _change,
+    "closures": _closure,
+    "amendments": lambda amendment, calendar: f"amended {' '.join(_words(amendment, calendar))}",
+    "dismissed": lambda request, _: f"dismissed tx {request['transaction_id']}",
+    "earlier_seats": lambda step, _: f"{step[1]} seats before {step[0]}",
+    "pauses": lambda pause, _: f"break {pause['first']}..{pause['last']} {pause['name']}",
+}
+"""For each field that holds a list, the function that describes one item."""

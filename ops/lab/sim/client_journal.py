@@ -157,7 +157,7 @@ class ClientJournal:
             for (faculty_id, transaction_id), (result, seq) in self.results.items()
             if result.status == commands.ACCEPTED and seq is not None
         ]
-        for violation in check_rooms(log.batches(), observations):
+        for violation in check_rooms(log.batches(), observations, across_terms=True):
             raise InvariantViolation("I9", f"{violation.rule} at seq {violation.seq}: {violation.sentence}")
         self._check_receipts(log)
         self._check_holds(log)

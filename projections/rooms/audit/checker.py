@@ -9,12 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Set
 from dataclasses import dataclass, field
 from functools import lru_cache
+from itertools import islice
 from typing import Any, NamedTuple
 
 from es.codec import Batch, LogEntry
 from es.replication import events as kernel
 from es.replication.log_invariants import BrokenRule
 from projections.rooms import events
+from projections.rooms.audit import date_rules
 from projections.rooms.audit.client_observations import EVENTS_OF_ENDINGS as EVENTS_OF_ENDINGS
 from projections.rooms.audit.client_observations import SETTLED, ReceiptMatchKey, name_of, what_was_seen
 from projections.rooms.audit.client_observations import ObservedAllocation as ObservedAllocation
@@ -24,8 +26,10 @@ from projections.rooms.audit.client_observations import ObservedTermClose as Obs
 from projections.rooms.audit.client_observations import Seen as Seen
 from projections.rooms.audit.client_observations import Transaction as Transaction
 from projections.rooms.audit.client_observations import sentence_of as sentence_of
-from projections.rooms.audit.dated_occupancy import CheckedBooking, DatedOccupancy, times_of
+from projections.rooms.audit.dated_occupancy import CheckedBooking, DatedOccupancy
+from projections.rooms.audit.term_collisions import collisions_between
 from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.events import NAME
 from projections.rooms.upcast import record_of
@@ -41,6 +45,8 @@ _FACULTY_EVENTS = frozenset({
     events.ProgramRegistered,
 })  # fmt: skip
 """Events whose actor must be the faculty that they name."""
+
+_REQUEST_START = events.Reserved._fields.index("seats")
 
 
 class _CheckerCatalog(NamedTuple):
@@ -75,8 +81,8 @@ class _Allocation:
     deadline_us: int
     slots: frozenset[int] = frozenset()
     weeks: frozenset[int] = frozenset()
-    times: tuple[tuple[int, ...], int] = (), 0
-    """The hours and weeks as requested."""
+    request: tuple[Any, ...] = ()
+    """The stored fields of the requirements, as requested."""
     granted: int = 0
     single_classrooms: list[str] = field(default_factory=list)
     single_labs: list[str] = field(default_factory=list)
@@ -90,8 +96,10 @@ class _Allocation:
         return not in_different_weeks and bool(self.slots & other.slots)
 
     def booking(self) -> CheckedBooking:
-        rooms = dict.fromkeys((*self.classrooms, *self.labs, *self.mobile), times_of(*self.times))
-        return CheckedBooking(*self.times, self.granted, rooms, {*self.labs, *self.mobile})
+        request = Requirements.from_stored(self.request)
+        booking = CheckedBooking(request.hours, request.weeks, self.granted, {}, {*self.labs, *self.mobile}, request)
+        booking.rooms = dict.fromkeys((*self.classrooms, *self.labs, *self.mobile), booking.times)
+        return booking
 
     def by_kind(self) -> tuple[tuple[str, ...], ...]:
         return self.classrooms, self.labs, self.mobile
@@ -140,10 +148,11 @@ class _Term:
     held: _Allocations = field(default_factory=_Allocations)
     confirmed: _Allocations = field(default_factory=_Allocations)
     ended: set[Transaction] = field(default_factory=set)
+    denied: set[Transaction] = field(default_factory=set)
     names: dict[str, str] = field(default_factory=dict)
     """Current room names by former name."""
     dated: DatedOccupancy | None = None
-    """Replaces `free`, `closed` and `shared` once the term has dates or a correction in version 2."""
+    """Replaces `free`, `closed` and `shared` once the term has dates, a schedule or a correction in version 2."""
 
     def active_allocations(self) -> list[_Allocation]:
         return [*self.held.values(), *self.confirmed.values()]
@@ -177,21 +186,32 @@ class _ReceiptEvent(NamedTuple):
     names: Mapping[str, str]
 
 
-def check_rooms(batches: Iterable[Batch], observed: Iterable[Seen] = ()) -> list[BrokenRule]:
+def check_rooms(
+    batches: Iterable[Batch], observed: Iterable[Seen] = (), *, across_terms: bool = False
+) -> list[BrokenRule]:
     """Check a committed log, and the results that clients `observed`, and return the rule violations.
 
     Violations within the log come first, in log order, followed by the observed results that the log contradicts. The
-    rules are named conservation, double-grant, one-outcome, receipt, expiry, actor, calendar and reference.
+    rules are named conservation, double-grant, one-outcome, receipt, expiry, actor, calendar, past, limit and
+    reference. With `across_terms`, a room that two terms ever use at once is a double grant too; that is slow, and
+    the logs of older releases may fail it.
     """
+    return audit_rooms(batches, observed, across_terms=across_terms).violations
+
+
+def audit_rooms(batches: Iterable[Batch], observed: Iterable[Seen] = (), *, across_terms: bool = False) -> RoomsChecker:
+    """Check a log like `check_rooms`, but return the checker, which also knows the `collisions` at the log's end."""
     observations = list(observed)
     checker = RoomsChecker({observation.seq for observation in observations})
     for batch in batches:
         checker.broken_by(batch)
+        if across_terms and not checker.violations:
+            checker.violations += (BrokenRule(checker.seq, "double-grant", text) for text in checker.collisions())
         if len(checker.violations) >= VIOLATIONS_MAX:
-            return checker.violations
+            return checker
     for observation in observations:
         checker.check_seen(observation)
-    return checker.violations
+    return checker
 
 
 class RoomsChecker:
@@ -210,6 +230,11 @@ class RoomsChecker:
         self._term_by_transaction: dict[Transaction, _Term] = {}
         self._receipts = receipts
         self._opened_seq = 0
+        self._keeps_dates = False
+        """Whether the log has `Reserved` or `Denied` 6, `Released` 2 or `Corrected` 3.
+
+        Servers that let new term dates drop a booking halt at these events, so they wrote none of the later ones.
+        """
         self._receipt_events: dict[int, _ReceiptEvent] = {}
 
     def broken_by(self, batch: Batch) -> list[BrokenRule]:
@@ -229,6 +254,11 @@ class RoomsChecker:
                 self._extend_deadlines(entry.body[0])
         return self.violations[first_new:]
 
+    def collisions(self) -> list[str]:
+        """Describe the rooms that two open terms currently use at the same time, up to VIOLATIONS_MAX."""
+        terms = {term.name: term.dated for term in self._terms.values() if term.dated is not None}
+        return list(islice(collisions_between(terms), VIOLATIONS_MAX))
+
     def _apply(self, record: events.Record, entry: LogEntry, batch: Batch) -> None:
         if not self._is_authorized(entry, record):
             self._report("actor", f"{entry.type} was caused by {entry.actor!r}, who is not authorized")
@@ -245,10 +275,13 @@ class RoomsChecker:
                 self._relist(record)
                 self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
             case events.TermDated():
-                self._dated_occupancy(self._terms[record.number]).set_dates(record)
+                self._dated_occupancy(self._terms[record.number]).set_dates(record, keeps_dates=self._keeps_dates)
                 self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
             case events.Corrected():
                 term = self._terms[record.number]
+                if entry.version > 2:
+                    self._keeps_dates = True
+                    self._check_dismissals(term, record)
                 if entry.version == 1 and term.dated is None:
                     self._correct(record)
                 else:
@@ -265,12 +298,18 @@ class RoomsChecker:
         if type(record) is events.Corrected and entry.version > 1 and not events.is_operator(entry.actor):
             term = self._terms[record.number]
             arrivals = [(change[0], term.rooms.order[to]) for change in record.changes if (to := change[3]) is not None]
+            items = (*record.changes, *record.amendments, *record.dismissed)
             return (
-                all(entry.actor == events.faculty_actor(change[0]) for change in (*record.changes, *record.amendments))
+                all(entry.actor == events.faculty_actor(item[0]) for item in items)
                 and not (record.closed or record.reopened or record.closures)
                 and all(_is_open_to(term, room, faculty_id) for faculty_id, room in arrivals)
             )
         return _may_cause(entry.actor, record)
+
+    def _check_dismissals(self, term: _Term, correction: events.Corrected) -> None:
+        for faculty_id, request_id in correction.dismissed:
+            if (transaction := (faculty_id, transaction_id_of(request_id))) not in term.denied:
+                self._report("one-outcome", f"{name_of(transaction)} is dismissed but was not denied")
 
     def _dated_occupancy(self, term: _Term) -> DatedOccupancy:
         if term.dated is None:
@@ -321,21 +360,13 @@ class RoomsChecker:
         term.closed = {names.get(room, room) for room in term.closed} & rooms.kinds.keys()
         term.shared = {names.get(room, room): slots for room, slots in term.shared.items()}
         term.free = rooms.kinds.keys() - term.closed
+        changed_rooms = _changed_rooms(old_catalog, rooms, names)
         if term.dated is not None:
+            term.dated.forget_released(changed_rooms)
             term.dated.relist(names, rooms.parts, rooms.kinds)
         for allocation in term.active_allocations():
             for room in (*allocation.classrooms, *allocation.labs, *allocation.mobile):
-                new_name = names.get(room, room)
-                old_definition = (
-                    old_catalog.kinds.get(room),
-                    _renamed(old_catalog.parts.get(room, ()), names),
-                    old_catalog.order.index(room),
-                )
-                if new_name not in rooms.order or old_definition != (
-                    rooms.kinds.get(new_name),
-                    rooms.parts.get(new_name, ()),
-                    rooms.order.index(new_name),
-                ):
+                if room in changed_rooms:
                     self._report("conservation", f"room {room} is in use but changed or missing in the new catalog")
             allocation.rename(names)
             term.free.difference_update(allocation.single_rooms())
@@ -376,7 +407,7 @@ class RoomsChecker:
                 deadline_us=previous.deadline_us,
                 slots=previous.slots,
                 weeks=previous.weeks,
-                times=previous.times,
+                request=previous.request,
                 granted=previous.granted,
             )
             self._occupy(term, transaction, allocation)
@@ -416,21 +447,59 @@ class RoomsChecker:
         else:
             term = self._term_by_transaction[transaction]
         if kind is events.Reserved:
-            self._reserve(term, transaction, record, batch.ts_us + record.hold_ms * 1_000)
+            request = record[_REQUEST_START:] if entry.version <= 5 else self._dated_request(term, transaction, record)
+            self._reserve(term, transaction, record, request, batch.ts_us + record.hold_ms * 1_000)
         elif kind is events.Denied:
+            if entry.version > 5:
+                self._dated_request(term, transaction, record)
             self._mark_ended(term, transaction)
+            term.denied.add(transaction)
             self._remember_for_receipt(batch, ReceiptMatchKey("Denied", transaction))
         elif kind is not events.Released:
             self._close_hold(term, transaction, record, batch)
-        elif (released_allocation := term.confirmed.take(transaction)) is None:
-            self._report("one-outcome", f"{name_of(transaction)} is released but not confirmed")
         else:
-            term.free_rooms_of(transaction, released_allocation)
-            self._remember_for_receipt(batch, ReceiptMatchKey("Released", transaction))
+            self._keeps_dates |= entry.version > 1
+            self._release(term, transaction, record, batch)
         if kind is not events.Confirmed and kind is not events.Denied:  # these neither take nor free a room
             self._check_conservation(term)
 
-    def _reserve(self, term: _Term, transaction: Transaction, reserved: events.Reserved, deadline_us: int) -> None:
+    def _dated_request(
+        self, term: _Term, transaction: Transaction, record: events.Reserved | events.Denied
+    ) -> Requirements:
+        """Check the dates and details of a request in version 6, and return its requirements."""
+        self._keeps_dates, request = True, events.fit_of(record) or ANY
+        if problem := date_rules.oversized_field(request):
+            self._report("limit", f"{name_of(transaction)} {problem}")
+        if problem := date_rules.malformed_dates(request):
+            request = Requirements(hours=request.hours, weeks=request.weeks)
+        else:
+            booking = CheckedBooking(request.hours, request.weeks, 0, {}, set(), request)
+            problem = date_rules.misstated_days(booking, None if term.dated is None else term.dated.calendar)
+        if problem:
+            self._report("calendar", f"{name_of(transaction)} {problem}")
+        if request.schedule:
+            self._dated_occupancy(term)
+        return request
+
+    def _release(self, term: _Term, transaction: Transaction, released: events.Released, batch: Batch) -> None:
+        if transaction not in term.confirmed:
+            self._report("one-outcome", f"{name_of(transaction)} is released but not confirmed")
+            return
+        if released.since or released.at is not None:
+            self._dated_occupancy(term).release_from(transaction, released)
+        else:
+            term.free_rooms_of(transaction, term.confirmed[transaction])
+        term.confirmed.take(transaction)
+        self._remember_for_receipt(batch, ReceiptMatchKey("Released", transaction))
+
+    def _reserve(
+        self,
+        term: _Term,
+        transaction: Transaction,
+        reserved: events.Reserved,
+        request: tuple[Any, ...],
+        deadline_us: int,
+    ) -> None:
         catalog, positions = term.rooms, reserved.classrooms + reserved.labs + reserved.mobile
         if positions and min(positions) < 0:
             raise IndexError(f"room index {min(positions)}")
@@ -438,7 +507,7 @@ class RoomsChecker:
         labs_from, mobile_from = len(reserved.classrooms), len(positions) - len(reserved.mobile)
         allocation = _Allocation(
             term.number, rooms[:labs_from], rooms[labs_from:mobile_from], rooms[mobile_from:], deadline_us,
-            _slots_of(reserved.hours), _weeks_of(reserved.weeks), (reserved.hours, reserved.weeks), len(rooms),
+            _slots_of(reserved.hours), _weeks_of(reserved.weeks), request, len(rooms),
         )  # fmt: skip
         self._occupy(term, transaction, allocation)
         if term.dated is not None:
@@ -597,6 +666,18 @@ def _catalog_of(event: events.CatalogAdopted) -> _CheckerCatalog:
         labels=labels,
         owners=owners,
     )
+
+
+def _changed_rooms(old: _CheckerCatalog, new: _CheckerCatalog, names: Mapping[str, str]) -> set[str]:
+    """Return the old ids of the rooms that a new catalog lacks, or lists with another position, kind or parts."""
+    positions = {room: position for position, room in enumerate(new.order)}
+    changed_rooms = set()
+    for position, room in enumerate(old.order):
+        name = names.get(room, room)
+        definition = position, old.kinds.get(room), _renamed(old.parts.get(room, ()), names)
+        if definition != (positions.get(name), new.kinds.get(name), new.parts.get(name, ())):
+            changed_rooms.add(room)
+    return changed_rooms
 
 
 def _resolve_strings(event: events.CatalogAdopted, texts: Iterable[Any]) -> list[str]:

@@ -72,6 +72,7 @@ Seen: TypeAlias = ObservedAllocation | ObservedResult | ObservedTermClose | Obse
 
 EVENTS_OF_ENDINGS: Final[Mapping[tuple[str, str | None], str]] = {
     (commands.DENIED, commands.NOT_ENOUGH_ROOMS): "Denied",
+    (commands.INVALID, commands.NO_SUCH_ROOM): "Denied",
     (commands.CANCELED, commands.REJECTED): "Rejected",
     (commands.CANCELED, commands.ACK_TIMEOUT): "Expired",
     (commands.CANCELED, commands.RELEASED): "Released",

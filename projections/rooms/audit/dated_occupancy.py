@@ -1,64 +1,25 @@
 """The checker's model of a term that has dates, limited corrections or amendments.
 
-It shares no code with the decisions. A set of times is one integer with a bit for every five-minute slot of every week,
-and dates are counted day by day.
+It shares no code with the decisions. Sets of times are those of `checked_calendar`.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
-from datetime import date, timedelta
-from functools import lru_cache
+from collections.abc import Callable, Iterable, Mapping, Sequence, Set
+from dataclasses import replace
+from datetime import date
 from typing import Any, Final
 
 from projections.rooms import events
+from projections.rooms.audit import date_rules
+from projections.rooms.audit.checked_booking import CheckedBooking as CheckedBooking
+from projections.rooms.audit.checked_calendar import EVERYTHING, CheckedCalendar, times_of_periods
+from projections.rooms.audit.checked_calendar import times_of as times_of
 from projections.rooms.audit.client_observations import Transaction, name_of
 from projections.rooms.domain.transaction_ids import transaction_id_of
 
-_DAY: Final = 288
-_WEEK: Final = 7 * _DAY
-_WEEKS: Final = 53
 _BREAKS: Final = 40
-_EVERYTHING: Final = (1 << _WEEKS * _WEEK) - 1
-
-
-@dataclass(slots=True)
-class CheckedBooking:
-    """A proposal or allocation. `rooms` has the times of each room, and `as_labs` the rooms that serve as labs."""
-
-    hours: tuple[int, ...]
-    weeks: int
-    granted: int
-    rooms: dict[str, int]
-    as_labs: set[str]
-
-    @property
-    def times(self) -> int:
-        return times_of(self.hours, self.weeks)
-
-    def meetings(self) -> set[tuple[int, int]]:
-        return set(zip(self.hours[::2], self.hours[1::2], strict=True))
-
-    def touched_by(self, scope: int) -> int:
-        """Return the whole meetings that overlap `scope`, or `scope` itself for a request without hours."""
-        if not self.hours:
-            return scope
-        touched_times = 0
-        for week in range(_WEEKS):
-            in_week = scope >> week * _WEEK & (1 << _WEEK) - 1
-            meeting_masks = ((1 << end) - (1 << start) for start, end in self.meetings())
-            touched_times |= sum(meeting for meeting in meeting_masks if meeting & in_week) << week * _WEEK
-        return touched_times & self.times
-
-
-@lru_cache(maxsize=1_024)
-def times_of(hours: tuple[int, ...], weeks: int) -> int:
-    """Return the bits of weekly hours in a bit set of weeks. No hours means all hours, and no weeks all weeks."""
-    edges = hours or (0, _WEEK)
-    week = sum((1 << end) - (1 << start) for start, end in zip(edges[::2], edges[1::2], strict=True))
-    return sum(week << number * _WEEK for number in range(_WEEKS) if not weeks or weeks >> number & 1)
 
 
 class DatedOccupancy:
@@ -67,12 +28,12 @@ class DatedOccupancy:
     def __init__(self, parts: Mapping[str, Sequence[str]], closed: Iterable[str], report: Callable[[str, str], None]):
         self.parts = parts
         self.bookings: dict[Transaction, CheckedBooking] = {}
-        self._closed = dict.fromkeys(closed, _EVERYTHING)
+        self._closed = dict.fromkeys(closed, EVERYTHING)
         self._users: defaultdict[str, set[Transaction]] = defaultdict(set)
         """The transactions that may use each single room; entries are not removed."""
         self._report = report
-        self._week_one: date | None = None
-        self._term_days = self._class_days = _EVERYTHING
+        self.calendar: CheckedCalendar | None = None
+        self._term_days = self._class_days = EVERYTHING
 
     def add(self, transaction: Transaction, booking: CheckedBooking) -> None:
         self.bookings[transaction] = booking
@@ -88,50 +49,104 @@ class DatedOccupancy:
             booking.as_labs = {names.get(room, room) for room in booking.as_labs}
             self._index(transaction)
 
-    def set_dates(self, dated: events.TermDated) -> None:
+    def release_from(self, transaction: Transaction, released: events.Released) -> None:
+        """Release a booking from a day on. Its earlier meetings keep their rooms."""
+        booking, scope = self.bookings[transaction], times_of_periods(released.at or ())
+        days = {} if self.calendar is None else {str(day): day for day in self.calendar.dates()}
+        if self.calendar is None or released.since not in days:
+            self._report("past", f"{name_of(transaction)} is released from a day that is not within its term")
+        elif scope != self.calendar.days(days[released.since]):
+            self._report("past", f"{name_of(transaction)} is released for other days than from {released.since} on")
+        booking.set_rooms({room: times & ~scope for room, times in booking.rooms.items()})
+        booking.is_released = True
+        if not booking.rooms:
+            del self.bookings[transaction]
+
+    def forget_released(self, rooms: Set[str]) -> None:
+        """Drop the past meetings of released bookings in rooms that a new catalog removes or changes."""
+        for transaction, booking in list(self.bookings.items()):
+            if booking.is_released:
+                booking.set_rooms({room: times for room, times in booking.rooms.items() if room not in rooms})
+                if not booking.rooms:
+                    del self.bookings[transaction]
+
+    def uses(self) -> dict[str, dict[Transaction | None, int]]:
+        """Return the times at which each transaction uses each single room. Those of None are the room's closures."""
+        uses = defaultdict[str, dict[Transaction | None, int]](dict)
+        for room, times in self._closed.items():
+            uses[room][None] = times & self._term_days
+        for transaction, booking in self.bookings.items():
+            for room, times in booking.rooms.items():
+                for part in self._singles(room):
+                    uses[part][transaction] = uses[part].get(transaction, 0) | self._in_use(booking, times)
+        return dict(uses)
+
+    def set_dates(self, dated: events.TermDated, *, keeps_dates: bool = False) -> None:
+        """Apply new dates. With `keeps_dates`, no booking for specific dates may lose a meeting."""
         first, last = date.fromisoformat(dated.first), date.fromisoformat(dated.last)
         breaks = [(date.fromisoformat(start), date.fromisoformat(end)) for start, end, _ in dated.pauses]
-        week_one = first
-        while week_one.isoweekday() not in ((7,) if first.isoweekday() == 7 else (1,)):
-            week_one -= timedelta(1)
-        is_valid = first <= last < week_one + timedelta(weeks=_WEEKS) and len(breaks) <= _BREAKS
+        calendar = CheckedCalendar(first, last, breaks[:_BREAKS])
+        is_valid = first <= last < calendar.end and len(breaks) <= _BREAKS
         if not is_valid or not all(first <= start <= end <= last for start, end in breaks):
             self._report("calendar", f"the dates {first} to {last} and their breaks do not form a calendar")
             return
-        if self._week_one not in (None, week_one) and self._has_limited_corrections():
+        moves_week_one = self.calendar is not None and self.calendar.week_one != calendar.week_one
+        if moves_week_one and self._has_limited_corrections():
             self._report("calendar", "week 1 is moved although there are limited corrections")
-        is_any_dated = any(booking.weeks and booking.times & self._term_days for booking in self.bookings.values())
-        if self._week_one not in (None, week_one) and is_any_dated:
+        if keeps_dates:
+            for transaction, booking in self.bookings.items():
+                if not booking.is_released:
+                    self._check("calendar", transaction, date_rules.lost_dates(booking, self.calendar, calendar))
+        elif moves_week_one and any(
+            booking.weeks and booking.times & self._term_days for booking in self.bookings.values()
+        ):
             self._report("calendar", "week 1 is moved although there are bookings for certain weeks")
-        self._week_one, self._term_days, self._class_days = week_one, 0, 0
-        for day in map(date.fromordinal, range(first.toordinal(), last.toordinal() + 1)):
-            bits = ((1 << _DAY) - 1) << (day - week_one).days // 7 * _WEEK + day.weekday() * _DAY
-            self._term_days |= bits
-            if not any(start <= day <= end for start, end in breaks):
-                self._class_days |= bits
+        self.calendar, self._term_days, self._class_days = calendar, calendar.term_days, calendar.class_days
         self._check_rooms(list(self._users))
+
+    def _check(self, rule: str, transaction: Transaction, problem: str | None) -> None:
+        if problem is not None:
+            self._report(rule, f"{name_of(transaction)} {problem}")
 
     def _has_limited_corrections(self) -> bool:
         is_split = any(times != booking.times for booking in self.bookings.values() for times in booking.rooms.values())
-        return is_split or any(times not in (0, _EVERYTHING) for times in self._closed.values())
+        return is_split or any(times not in (0, EVERYTHING) for times in self._closed.values())
 
     def correct(self, corrected: events.Corrected, order: Sequence[str]) -> set[Transaction]:
         """Apply a correction, and return the transactions that it changes. `order` lists the room ids by position."""
-        scope = _EVERYTHING if corrected.at is None else 0
-        for hours, weeks in corrected.at or ():
-            scope |= times_of(hours, weeks)
+        scope = EVERYTHING if corrected.at is None else times_of_periods(corrected.at)
         if corrected.at is not None and not (corrected.at and all(map(any, corrected.at))):
             self._report("calendar", "a correction is limited to an empty set of times")
-        amended_transactions = set()
-        for faculty_id, request_id, _, hours, weeks, *_ in corrected.amendments:
-            transaction = faculty_id, transaction_id_of(request_id)
-            amended_transactions.add(transaction)
-            _reschedule(self.bookings[transaction], hours, weeks)
+        unamended = dict(self._amend(events.Amended(*fields)) for fields in corrected.amendments)
         changes = defaultdict[Transaction, list[Any]](list)
         for faculty_id, request_id, *change in corrected.changes:
             changes[faculty_id, transaction_id_of(request_id)].append(change)
         for transaction, room_changes in changes.items():
             self._move(transaction, room_changes, scope, order)
+        if corrected.at is not None and self.calendar is not None:
+            for transaction, old in unamended.items():
+                problem = date_rules.changed_past(old, self.bookings[transaction], scope, self.calendar)
+                self._check("past", transaction, problem)
+        closed = self._apply_closures(corrected, scope, order)
+        changed_transactions = {*unamended, *changes}
+        self._check_rooms(
+            {*closed, *(room for transaction in changed_transactions for room in self._index(transaction))}
+        )
+        return changed_transactions
+
+    def _amend(self, amended: events.Amended) -> tuple[Transaction, CheckedBooking]:
+        """Apply an amendment, and return its transaction and the booking as it was before."""
+        transaction = amended.faculty_id, transaction_id_of(amended.request_id)
+        booking = self.bookings[transaction]
+        old, request = replace(booking, rooms=dict(booking.rooms)), amended.applied_to(booking.request)
+        self._check("limit", transaction, date_rules.oversized_field(request))
+        if (problem := date_rules.malformed_dates(request)) is None:
+            booking.amend(request)
+        self._check("calendar", transaction, problem)
+        return transaction, old
+
+    def _apply_closures(self, corrected: events.Corrected, scope: int, order: Sequence[str]) -> list[str]:
+        """Close and reopen rooms, and return the single rooms that may now be closed while in use."""
         closed, reopened = (
             [single_room for position in positions for single_room in self._singles(order[position])]
             for positions in (corrected.closed, corrected.reopened)
@@ -143,11 +158,7 @@ class DatedOccupancy:
                 times, closed_times = times_of(hours, weeks), self._closed.get(room, 0)
                 self._closed[room] = closed_times | times if closes else closed_times & ~times
                 closed.append(room)
-        changed_transactions = {*amended_transactions, *changes}
-        self._check_rooms(
-            {*closed, *(room for transaction in changed_transactions for room in self._index(transaction))}
-        )
-        return changed_transactions
+        return closed
 
     def _move(self, transaction: Transaction, changes: Sequence[Any], scope: int, order: Sequence[str]) -> None:
         booking, arrivals = self.bookings[transaction], []
@@ -164,8 +175,7 @@ class DatedOccupancy:
                 booking.rooms[room] &= ~times
             if to is not None:
                 arrivals.append((order[to], times, as_lab))
-        booking.rooms = {room: times for room, times in booking.rooms.items() if times}
-        booking.as_labs &= booking.rooms.keys()
+        booking.set_rooms(booking.rooms)
         for room, times, as_lab in arrivals:
             if as_lab and room not in booking.rooms:
                 booking.as_labs.add(room)
@@ -185,7 +195,7 @@ class DatedOccupancy:
         return singles
 
     def _in_use(self, booking: CheckedBooking, times: int) -> int:
-        return times & (self._class_days if booking.hours and not booking.weeks else self._term_days)
+        return times & (self._class_days if booking.skips_breaks else self._term_days)
 
     def _check_rooms(self, singles: Iterable[str]) -> None:
         for single_room in sorted(singles):
@@ -204,26 +214,12 @@ class DatedOccupancy:
                     occupied_times |= times
 
 
-def _reschedule(booking: CheckedBooking, hours: tuple[int, ...], weeks: int) -> None:
-    """Give a booking new times. A room that it had only for some meetings keeps those that did not change."""
-    old_times, meetings = booking.times, booking.meetings()
-    if (hours, weeks) != (booking.hours, booking.weeks):
-        booking.hours, booking.weeks = hours, weeks
-        unchanged_times = sum(times_of(meeting, weeks) for meeting in meetings & booking.meetings())
-        rooms = {
-            room: booking.times if times == old_times else times & unchanged_times
-            for room, times in booking.rooms.items()
-        }
-        booking.rooms = {room: times for room, times in rooms.items() if times}
-        booking.as_labs &= booking.rooms.keys()
-
-
 def _levels(sets: Iterable[int]) -> list[int]:
     """Return the times that are in at least one, two, three … of the sets, without the empty results."""
     levels: list[int] = []
     for times in sets:
         levels = [
             same_level | lower_level & times
-            for same_level, lower_level in zip([*levels, 0], [_EVERYTHING, *levels], strict=True)
+            for same_level, lower_level in zip([*levels, 0], [EVERYTHING, *levels], strict=True)
         ]
     return [level for level in levels if level]

@@ -131,6 +131,7 @@ class AllocationsFromExport:
             weeks=proposal.get("weeks", ()),
             also=tuple(proposal.get("also", ())),
         )
+        self._placements[allocation.term].confirm(proposal)
         self._active_allocations[_transaction(proposal)] = allocation
         self.terms[allocation.term].allocations.append(allocation)
 

@@ -2,16 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any, Final
 
 from projections.rooms.correction_results import allocations_after
 from projections.rooms.domain.catalog import LAB
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
-from projections.rooms.domain.meeting_times import Hours, Weeks, hour_texts, hours_of, week_texts, weeks_of
+from projections.rooms.domain.meeting_times import (
+    SLOT_MINUTES,
+    Hours,
+    Span,
+    Weeks,
+    hour_texts,
+    hours_of,
+    week_texts,
+    weeks_of,
+)
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import Placement, Placements
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import DatedSpan, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.events import Amended, Corrected, PlacementMoved
 from projections.rooms.queries.allocations import Allocation
@@ -26,6 +35,7 @@ class ExportedPlacements:
     def __init__(self, rooms: Sequence[_Body]) -> None:
         self._kinds: dict[str, str] = {}
         self._calendar: TermCalendar | None = None
+        self._requirements: dict[tuple[int, Any], Requirements] = {}
         self.relist(rooms, {})
 
     def relist(self, rooms: Sequence[_Body], renamed: Mapping[str, str]) -> None:
@@ -33,6 +43,11 @@ class ExportedPlacements:
         self._kinds = listed_kinds | {
             room: kind for room, kind in self._kinds.items() if room not in {*listed_kinds, *renamed}
         }
+
+    def confirm(self, proposal: _Body) -> Requirements:
+        """Record and return the requirements of a confirmed request, given the body of its `Reserved` event."""
+        requirements = self._requirements[_key(proposal)] = Requirements(**_requirement_values(proposal))
+        return requirements
 
     def set_dates(self, body: _Body, allocations: Iterable[Allocation]) -> None:
         breaks = [(term_break["first"], term_break["last"], term_break["name"]) for term_break in body["pauses"]]
@@ -61,15 +76,12 @@ class ExportedPlacements:
             for change in body["changes"]
         )
         at = tuple(map(_period, body["at"])) if "at" in body else None
-        amendments = tuple(
-            Amended(*_key(amendment), amendment["seats"], *_period(amendment))
-            for amendment in body.get("amendments", ())
-        )
+        amendments = tuple(map(_amended, body.get("amendments", ())))
         event = Corrected(number=0, changes=changes, closed=(), reopened=(), reason="", at=at, amendments=amendments)
         for key, (requirements, placements, _) in allocations_after(
-            event, lambda key: _requirements_and_placements(active[key], index)
+            event, lambda key: (self._requirements[key], _placements(active[key], self._requirements[key], index))
         ).items():
-            allocation = active[key]
+            allocation, self._requirements[key] = active[key], requirements
             allocation.hours, allocation.weeks = (
                 hour_texts(requirements.hours) or (),
                 week_texts(requirements.weeks) or (),
@@ -94,11 +106,52 @@ def _period(body: _Body) -> tuple[Hours, Weeks]:
     return hours_of(body.get("hours", ())), weeks_of(body.get("weeks", ()))
 
 
-def _requirements_and_placements(allocation: Allocation, index: Mapping[str, int]) -> tuple[Requirements, Placements]:
-    requirements = Requirements(hours=hours_of(allocation.hours), weeks=weeks_of(allocation.weeks))
+def _amended(body: _Body) -> Amended:
+    values = _requirement_values(body)
+    seats, hours, weeks = (values.pop(name) for name in ("seats", "hours", "weeks"))
+    return Amended(*_key(body), seats, hours, weeks, tuple(values.items()))
+
+
+def _requirement_values(body: _Body) -> dict[str, Any]:
+    """Reverse `Requirements.told` for the fields that a body has. An empty value means the default."""
+    return {
+        name: _PARSERS.get(name, _frozen)(value) if value else Requirements._field_defaults[name]
+        for name, value in body.items()
+        if name in Requirements._fields
+    }
+
+
+def _frozen(value: Any) -> Any:
+    """Convert JSON arrays, and objects as their pairs, to tuples."""
+    if isinstance(value, dict):
+        return tuple(value.items())
+    return tuple(map(_frozen, value)) if isinstance(value, list | tuple) else value
+
+
+def _span(text: str) -> Span:
+    meeting, _, weeks = text.rpartition(" ")
+    start, end = hours_of([meeting])
+    return start, end, sum(weeks_of([run]) for run in weeks.split(","))
+
+
+def _dated_span(text: str) -> DatedSpan:
+    day, times = text.split()
+    start, end = hours_of([f"MO {times}"])
+    return day, start * SLOT_MINUTES, end * SLOT_MINUTES
+
+
+_PARSERS: Final[Mapping[str, Callable[[Any], Any]]] = {
+    "hours": hours_of,
+    "weeks": weeks_of,
+    "schedule": lambda texts: tuple(map(_span, texts)),
+    "dates": lambda texts: tuple(map(_dated_span, texts)),
+}
+
+
+def _placements(allocation: Allocation, requirements: Requirements, index: Mapping[str, int]) -> Placements:
     times_by_room = {room: dated_times.stored for room, dated_times in allocation.placements}
     rooms = sorted((*allocation.classrooms, *allocation.labs, *allocation.mobile), key=index.__getitem__)
     all_times = Times.of(requirements.times)
-    return requirements, tuple(
+    return tuple(
         Placement(index[room], times_by_room.get(room, all_times), room not in allocation.classrooms) for room in rooms
     )

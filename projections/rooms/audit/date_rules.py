@@ -1,0 +1,110 @@
+"""The audit's rules for the dates and details of one booking.
+
+Each function returns a problem, worded to follow the name of the transaction, or None.
+"""
+
+from __future__ import annotations
+
+from datetime import date
+from typing import Final
+
+from projections.rooms.audit.checked_booking import CheckedBooking
+from projections.rooms.audit.checked_calendar import ALL_WEEKS, DAY, SLOT_MINUTES, WEEK, CheckedCalendar, times_of
+from projections.rooms.domain.requirements import Requirements
+
+_TEXT_LIMITS: Final = {"details": (8, 1_024), "origin": (32, 4_096)}
+"""The maximum number of named texts in each field, and their total size in bytes."""
+
+
+def oversized_field(request: Requirements) -> str | None:
+    for name, (count_max, bytes_max) in _TEXT_LIMITS.items():
+        pairs = getattr(request, name)
+        if len(pairs) > count_max or sum(len(text.encode()) for pair in pairs for text in pair) > bytes_max:
+            return f"has more than {count_max} texts or {bytes_max} bytes in its {name}"
+    return None
+
+
+def malformed_dates(request: Requirements) -> str | None:
+    """Check that a request's dates and meetings are well-formed, which the other rules assume."""
+    named_days = filter(None, (request.since, request.first, request.last, request.term_start))
+    for text in (*named_days, *(day for day, _, _ in request.dates)):
+        try:
+            date.fromisoformat(text)
+        except ValueError:
+            return f"has the invalid date {text[:20]!r}"
+    if not all(0 <= start < end <= DAY * SLOT_MINUTES for _, start, end in request.dates):
+        return "lists a date with invalid times"
+    if not all(0 <= start < end <= WEEK and 0 < weeks <= ALL_WEEKS for start, end, weeks in request.schedule):
+        return "has an invalid meeting in its schedule"
+    return None
+
+
+def misstated_days(booking: CheckedBooking, term_calendar: CheckedCalendar | None) -> str | None:
+    """Check that a new booking meets exactly on the days that its request states."""
+    request = booking.request
+    calendar = term_calendar or _senders_calendar(request)
+    first, last = (date.fromisoformat(day) if day else None for day in (request.first or request.since, request.last))
+    listed = [(date.fromisoformat(day), start, end) for day, start, end in request.dates]
+    expected = times_of(request.hours, request.weeks)
+    if stated_days := [day for day in (first, last, *(day for day, _, _ in listed)) if day is not None]:
+        if calendar is None or not all(day in calendar for day in stated_days):
+            return "states a day that is not within its term"
+        if listed and booking.skips_breaks:
+            return "lists its dates, but skips breaks"
+        expected = 0 if listed else expected & calendar.days(first, last)
+        for meeting in listed:
+            expected |= calendar.meeting(*meeting)
+    return None if booking.times == expected else "has a schedule that differs from the days that it states"
+
+
+def changed_past(old: CheckedBooking, new: CheckedBooking, scope: int, calendar: CheckedCalendar) -> str | None:
+    """Check that an amendment limited to `scope` leaves the times, rooms and enrollment of earlier meetings alone.
+
+    It may add an earlier meeting only by stating its date, its week or a first day. Bookings that have no meeting
+    times, or have not met yet, are amended as a whole.
+    """
+    first_day = next(calendar.dates(scope), None)
+    if first_day is None or not old.hours:
+        return None
+    earlier_days = ~calendar.days(first_day)
+    old_days, new_days = (_days_in_effect(booking, calendar) & earlier_days for booking in (old, new))
+    past, new_past = old.times & old_days, new.times & new_days
+    if not past:
+        return None
+    changed = past & ~new_past
+    if (old.weeks, old.request.first, old.request.dates) == (new.weeks, new.request.first, new.request.dates):
+        changed |= new_past & ~past
+    for room in old.rooms.keys() | new.rooms.keys():
+        changed |= (old.rooms.get(room, 0) ^ new.rooms.get(room, 0)) & past
+    for day in calendar.dates(past | changed):
+        if calendar.on_day(changed, day) or old.seats_on(day) != new.seats_on(day):
+            return f"is amended from {first_day} on, but its meeting on {day} changes"
+    return None
+
+
+def lost_dates(booking: CheckedBooking, term_calendar: CheckedCalendar | None, new: CheckedCalendar) -> str | None:
+    """Check that new term dates neither shift nor drop a booking for specific dates.
+
+    A series follows the term's first and last day, unless it has its own.
+    """
+    request = booking.request
+    old = term_calendar or _senders_calendar(request)
+    if old is None or not (booking.weeks or request.schedule):
+        return None
+    if old.week_one != new.week_one:
+        return "is shifted to other dates by the term's new dates" if booking.times & old.term_days else None
+    lost = booking.times & _days_in_effect(booking, old) & ~new.term_days
+    if booking.skips_breaks or not booking.hours:
+        lost &= new.days(None if request.first else new.first, None if request.last or booking.weeks else new.last)
+    listed_days = (date.fromisoformat(day) for day, _, _ in request.dates)
+    day = min((*old.dates(lost), *(day for day in listed_days if day not in new)), default=None)
+    return None if day is None else f"loses its meeting on {day} to the term's new dates"
+
+
+def _senders_calendar(request: Requirements) -> CheckedCalendar | None:
+    """Return the calendar by which the sender counted weeks in a term without dates."""
+    return CheckedCalendar(date.fromisoformat(request.term_start)) if request.term_start else None
+
+
+def _days_in_effect(booking: CheckedBooking, calendar: CheckedCalendar) -> int:
+    return calendar.class_days if booking.skips_breaks else calendar.term_days
