@@ -179,24 +179,24 @@ def test_commands_in_a_running_term_change_only_the_meetings_that_they_name(runn
         )
 
     monkeypatch.setenv("AULARIO_NOW", "2026-09-15")
-    (tmp_path / "rooms.csv").write_text(ROOMS_CSV)
+    (tmp_path / "rooms.csv").write_text("Room,Seats\nM1,30\nM2,30\n")
     run("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes")
     run("request", "Art", 1, 0, "--faculty", 1, "--term", term, "--when", "Mo 8-10", "--transaction-id", term)
     run("term", "dates", term, "2026-09-07", "2026-10-09")
     change, release = ("request", "--change", term), ("release", term, "--faculty", 1, "--reason", "ill")
 
-    assert "Art: now meets October 12, 8:00–10:00, in A1" in run("term", "dates", term, "2026-09-07", "2026-10-16")
+    assert "Art: now meets October 12, 8:00–10:00, in M1" in run("term", "dates", term, "2026-09-07", "2026-10-16")
     assert "no longer meets October 5" in run("term", "dates", term, "--pause", "2026-10-05 Fair", "--dry-run")
-    assert "A2 instead of A1, September 21 to October 12" in run(
-        "room", "move", "A1", "A2", "--term", term, *release[4:]
+    assert "M2 instead of M1, September 21 to October 12" in run(
+        "room", "move", "M1", "M2", "--term", term, *release[4:]
     )
-    assert "now meets September 21, 10:00–12:00, in A2" in run(*change, "--on", "2026-09-21", "--when", "10-12")
+    assert "now meets September 21, 10:00–12:00, in M2" in run(*change, "--on", "2026-09-21", "--when", "10-12")
     assert "did you mean 2026-09-28?" in run(*release, "--on", "2026-09-27", expected=1)
     for _ in range(2):
         assert "no longer meets September 28" in run(*release, "--on", "2026-09-28", "--transaction-id", f"{term}-28")
     [section] = json.loads(run(*change, "--until", "2026-10-09", "-o", "json"))["sections"]
     assert section["removed"][0]["meetings"] == ["2026-10-12 08:00-10:00"]
     assert "instructor is now “Ruiz”" in run(*change, "--detail", "instructor=Ruiz", "--dry-run")
-    assert meetings() == ["0907T08 A1", "0914T08 A1", "0921T10 A2", "1005T08 A2"]
+    assert meetings() == ["0907T08 M1", "0914T08 M1", "0921T10 M2", "1005T08 M2"]
     assert run(*release).count("no longer meets") == 2
-    assert meetings() == ["0907T08 A1", "0914T08 A1"]
+    assert meetings() == ["0907T08 M1", "0914T08 M1"]

@@ -6,7 +6,7 @@ from uuid import uuid4
 
 import pytest
 
-from nodes.rooms.wire.schema import DatesRequest, OpenRequest
+from nodes.rooms.wire.schema import CloseRequest, DatesRequest, OpenRequest
 from nodes.transport.sockets import context
 from ops.rooms.operator_requests import OPERATOR
 from ops.rooms.services.server_requests import ask_primary
@@ -60,4 +60,6 @@ def open_term(api, term):
 @pytest.fixture
 def writer(api, term):
     open_term(api, term)
-    return Writer(api, term)
+    yield Writer(api, term)
+    with context() as sockets:  # the next test's term has the same dates, and would share these rooms
+        ask_primary(api.cluster.config, CloseRequest(str(uuid4()), term), OPERATOR, sockets)

@@ -54,6 +54,13 @@ def site(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
         yield started
 
 
+@pytest.fixture(autouse=True)
+def current_date(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Give commands the same current date as the module's cluster."""
+    if now := (getattr(request.module, "SETTINGS", None) or {}).get("AULARIO_NOW"):
+        monkeypatch.setenv("AULARIO_NOW", now)
+
+
 @pytest.fixture
 def visit(request: pytest.FixtureRequest, site: Site) -> Iterator[Visitor]:
     """Opens pages: `visit("/aulas", language="en", width=390)`. In the end none may have complained in its console."""

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-import pytest
 from playwright.sync_api import Page, expect
 from python_calamine import CalamineWorkbook
 
@@ -18,11 +17,6 @@ from tests.process.running_cluster import aulario
 from tests.web.site import Site, Visitor
 
 SETTINGS = {"AULARIO_NOW": "2026-08-24"}
-
-
-@pytest.fixture(autouse=True)
-def set_date_of_commands(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("AULARIO_NOW", SETTINGS["AULARIO_NOW"])
 
 
 def preview_and_confirm(page: Page, reason: str) -> None:

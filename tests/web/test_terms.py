@@ -17,6 +17,8 @@ from tests.web.site import Site, Visitor
 
 ROOMS = "Salas 2026\n\nEdificio;Aula;Tipo;Puestos\nNorte;101;Salón;40\nNorte;102;Salón;60\nSur;201;Laboratorio;24\n"
 
+SETTINGS = {"AULARIO_NOW": "2030-12-02"}
+
 
 def hand_in(page: Page, term: str, text: str, tmp_path: Path) -> None:
     file = tmp_path / "aulas.csv"
