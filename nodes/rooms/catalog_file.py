@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import csv
 from collections.abc import Iterable, Mapping, Sequence
+from datetime import date
+from functools import partial
 from io import StringIO
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -30,8 +32,12 @@ def rooms_of(config: ClusterConfig) -> RoomsMachine:
         hold_ms=config.timing.ack_timeout_ms,
         terms=None if config.terms is None else frozenset(config.terms),
         calendars=configured_calendars(config),
-        today=lambda now_us: current_time(zone, now_us).date(),
+        today=partial(_date_at, zone),  # not a lambda: the machine is pickled for the snapshot process
     )
+
+
+def _date_at(zone: ZoneInfo | None, now_us: int) -> date:
+    return current_time(zone, now_us).date()
 
 
 def configured_calendars(config: ClusterConfig) -> dict[str, TermCalendar]:
