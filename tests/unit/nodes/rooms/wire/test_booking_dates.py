@@ -199,8 +199,7 @@ def test_correction_request_carries_every_field_of_the_command():
 
 
 @both_encodings
-@pytest.mark.parametrize("count", [1, 2])
-def test_largest_reply_can_be_read(encoding, count):
+def test_largest_reply_can_be_read(encoding):
     rooms = tuple(f"Engineering building {number:04}" for number in range(2_000))
     requirements = RESOLVED._replace(
         dates=tuple((f"2027-03-{day:02}", start, start + 5) for day in range(1, 26) for start in range(0, 20, 5)),
@@ -208,7 +207,9 @@ def test_largest_reply_can_be_read(encoding, count):
         origin=(("key", "," * 4_093),),
     )
     reply = ACCEPTED._replace(classrooms=rooms[:1_000], labs=rooms[1_000:], now=rooms, fit=requirements)
-    assert wire.decode_answers(whole([wire.encode(reply, encoding)] * count, encoding)).messages == [reply] * count
+    payload = wire.encode(reply, encoding)
+    assert wire.decode_answers(payload).messages == [reply]
+    assert wire.decode_answers(whole([payload] * 2, encoding)).messages == [reply] * 2
 
 
 @pytest.mark.parametrize(
