@@ -8,9 +8,10 @@ import re
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.process.running_cluster import aulario
+from tests.process.running_cluster import aulario, wait_for
 from tests.web.site import Site, Visitor
 
+SETTINGS = {"AULARIO_NOW": "2026-08-24"}
 RESULT = re.compile(r"/solicitudes/\d+$")
 
 
@@ -173,3 +174,20 @@ def test_a_proposal_is_shown_first_then_taken_or_left(site: Site, visit: Visitor
         page.get_by_role("button", name=answer).click()
         expect(page.locator("h1")).to_have_text(result)
         expect(other.locator("h1")).to_have_text(result)
+
+
+def test_form_books_several_dates(site, visit):
+    assert (
+        aulario("term", "dates", "verano", "2027-01-04", "2027-02-26", "--dir", site.cluster.directory).returncode == 0
+    )
+    page = visit("/pedir")
+    wait_for(lambda: page.reload() and "verano" in page.content(), "the new term")
+    page.goto("/pedir?periodo=verano")
+    fill(page, "Soldadura", "1", "")
+    page.get_by_label("Horario").fill("12 ene 10-12, 20 ene 14-16")
+    page.get_by_label("Horario").press("Tab")
+    expect(page.locator(".understood")).to_contain_text(re.compile("12 de enero.*20 de enero"))
+    page.get_by_role("button", name="Solicitar", exact=True).click()
+    page.wait_for_url(RESULT)
+    calendar = aulario("room", "week", "--term", "verano", "-o", "ics", "--dir", site.cluster.directory).stdout
+    assert re.findall(r"DTSTART\S*:(2027\d{4})", calendar) == ["20270112", "20270120"]

@@ -9,9 +9,10 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import date, timedelta
-from functools import reduce
+from functools import lru_cache, reduce
 from itertools import chain, combinations, groupby
 from operator import or_
+from typing import Final
 
 from projections.rooms.domain.limits import SCHEDULE_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import (
@@ -41,6 +42,9 @@ from projections.rooms.domain.term_calendar import (
     requested_times,
 )
 
+_STATED_FIELDS: Final = ("hours", "weeks", "skips_breaks", "since", "first", "last", "dates", "term_start")
+"""The fields of `Requirements` from which its meetings follow."""
+
 
 def resolve_dates(requirements: Requirements, calendar: TermCalendar | None) -> Requirements:
     """Return requirements as they are stored, with the `schedule` that their dates mean. Raises InvalidDates.
@@ -49,7 +53,14 @@ def resolve_dates(requirements: Requirements, calendar: TermCalendar | None) -> 
     """
     if not requirements.is_extended:
         return requirements
-    requirements = requirements._replace(schedule=(), cancelled=(), earlier_seats=())
+    stated = Requirements(**{name: getattr(requirements, name) for name in _STATED_FIELDS})
+    resolved = _resolve_times(stated, calendar)
+    values = {name: getattr(resolved, name) for name in _STATED_FIELDS}
+    return requirements._replace(**values, schedule=resolved.schedule, cancelled=(), earlier_seats=())
+
+
+@lru_cache(maxsize=4_096)  # the sections of a term have few distinct times
+def _resolve_times(requirements: Requirements, calendar: TermCalendar | None) -> Requirements:
     names_days = bool(requirements.first or requirements.last or requirements.dates)
     if calendar is not None or not (names_days or requirements.weeks):
         requirements = requirements._replace(term_start="")

@@ -1,0 +1,61 @@
+"""The options of `aulario request` for dates and details, for a term that this machine's log does not have."""
+
+import shlex
+
+import pytest
+from click.testing import CliRunner
+
+from nodes.rooms.wire.schema import ProgramRequest, Res
+from ops.rooms import request as command
+from ops.rooms.services.submit import ignored_note
+from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.requirements import Requirements
+
+MONDAY = hours_of(["MO 08:00-10:00"])
+
+
+@pytest.fixture
+def run(cluster, monkeypatch):
+    """Run the command up to the point of sending. Return its result and the request that it would send."""
+    monkeypatch.setenv("AULARIO_NOW", "2026-10-21")
+
+    def run(*words):
+        requests = []
+        monkeypatch.setattr(command, "_submit", lambda _cluster, _faculty_id, request, **_: requests.append(request))
+        result = CliRunner().invoke(command.request, ["--dir", str(cluster), *words])
+        return result, next(iter(requests), None)
+
+    return run
+
+
+@pytest.mark.parametrize("options", [
+    "--when 'Mo We 8-10' --from 2026-10-05 --until 2026-11-02", "--when 'Mo 8-10' --weeks 3-8 --whole-term",
+    "--when '2026-10-12..2026-10-14 9-17' --detail 'title=A = B' --detail note=-", "--when 10-12 --on 2026-10-14",
+])  # fmt: skip
+def test_retry_command_sends_the_same_request(run, options):
+    result, request = run("--faculty", "1", "--term", "T", "Art", "1", "0", *shlex.split(options))
+    assert request.fit.is_extended, result.output
+    _, retry = run(*shlex.split(command._retry_command(request, "T", 1, ""))[2:])
+    assert retry == request._replace(checks=False)
+
+
+@pytest.mark.parametrize(("options", "cause"), [
+    ("--from 2026-10-05", "require --when"), ("--when 'Mo 8-10' --from 2026-10-05 --until 2026-10-01", "is before"),
+    ("--when 'Mo 8-10' --on 2026-10-05 --until 2026-10-12", "--on cannot be combined"),
+    ("--when 'Mo 8-10' --from 2026-10-05 --whole-term", "--whole-term cannot be combined"),
+    ("--when '2026-10-14 8-10' --until 2026-10-20", "dates cannot be combined"),
+    ("--when '2026-02-30 8-10'", "is not a date"), ("--detail Midterm", "must be NAME=TEXT"),
+    ("--detail a=1 --detail a=2", "a is given twice"),
+])  # fmt: skip
+def test_contradictory_options_are_refused_before_sending(run, options, cause):
+    result, request = run("--faculty", "1", "--term", "T", "Art", "1", "0", *shlex.split(options))
+    assert (result.exit_code, request) == (2, None)
+    assert cause in result.output
+
+
+def test_note_names_what_an_older_server_ignored():
+    requirements = Requirements(hours=MONDAY, since="2026-10-21", details=(("title", "Carols"),))
+    reply = Res("t", "ACCEPTED", fit=Requirements(hours=MONDAY))
+    note = ignored_note(ProgramRequest("Art", 1, 0, fit=requirements), reply)
+    assert "details were not stored" in note and "days that are over" in note
+    assert ignored_note(ProgramRequest("Art", 1, 0, fit=Requirements(since="2026-10-21")), Res("t", "ACCEPTED")) is None
