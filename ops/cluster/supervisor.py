@@ -21,6 +21,7 @@ from types import MappingProxyType
 from typing import IO, NamedTuple
 
 import ops
+from nodes.config.today import NOW_VARIABLE
 from nodes.process.logs import READING
 from ops.cluster.forked_process import can_be_copied, run_as
 from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, USAGE, CommandExit
@@ -314,11 +315,12 @@ def spawn(
 ) -> subprocess.Popen[bytes]:
     """Start `aulario` with `arguments` in a new process group, with its output redirected to `log`.
 
-    The child runs the same installation as this process. `AULARIO_*` variables are removed, because the configuration
-    file already includes their values. The child is forked without exec where possible, unless `afresh` is set.
+    The child runs the same installation as this process. `AULARIO_*` settings are removed, because the configuration
+    file already includes their values; `AULARIO_NOW` is no setting. The child is forked without exec where possible,
+    unless `afresh` is set.
     """
     root = str(Path(ops.__file__).resolve().parents[1])
-    environ = {key: value for key, value in os.environ.items() if not key.startswith("AULARIO_")}
+    environ = {key: value for key, value in os.environ.items() if key == NOW_VARIABLE or not key.startswith("AULARIO_")}
     environ["PYTHONPATH"] = os.pathsep.join([root, *filter(None, [os.environ.get("PYTHONPATH")])])
     environ |= surroundings.environ
     command = [*surroundings.prefix, sys.executable, "-P", "-m", "ops.cli", *arguments]
