@@ -22,7 +22,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import ADDED, Allocation, AllocationChange
 from projections.rooms.queries.request_schedules import Schedule, revisions_of, schedule_of
 
-_NOT_PRINTED_AS_IS: Final = ("also", "placements", "request")
+_NOT_PRINTED_AS_IS: Final = ("also", "placements", "request", "requirements")
 FIELDS: Final = tuple(name for name in Allocation.__dataclass_fields__ if name not in _NOT_PRINTED_AS_IS)
 CHANGE_FIELDS: Final = tuple(name for name in AllocationChange._fields if name not in ("allocation", "since_seq"))
 APPENDED_FIELDS: Final = ("also", "dates", "dates_before", "dates_after", "amended")

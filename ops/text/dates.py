@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from datetime import date
-from itertools import groupby
+from itertools import chain, groupby
 from typing import Final
 
 from ops.text.meeting_times import hours_in_words, listed, times_in_words, weeks_in_words
@@ -16,14 +16,18 @@ from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,
     SLOTS_A_DAY,
     Hours,
+    Span,
     in_order,
     in_weeks,
-    meetings,
+    is_scheduled,
+    is_weekly,
+    spans_of,
     weeks_in,
     without_weeks,
 )
-from projections.rooms.domain.periods import ALL_WEEKS, Period, Times
-from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
+from projections.rooms.domain.periods import ALL_WEEKS, WHOLE_DAYS, Period, Times
+from projections.rooms.domain.requested_dates import within
+from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, occupied
 
 _RANGES_MAX: Final = 3
 """Above this many date ranges, a weekly pattern such as "Mon 8:00–10:00" is easier to read."""
@@ -59,14 +63,16 @@ def dates_in_words(when: DatedTimes, say: Translations) -> str:
 def limits_in_words(when: DatedTimes, say: Translations) -> str:
     """Say on which dates the meetings in `weekly_hours(when)` take place, or return "" if that is every week.
 
-    This includes the dates of a request that names its weeks, such as an exam. If fewer dates are missing than
-    present, the missing ones are named: `except October 12 to 21`.
+    This includes the dates of a request that names its weeks, such as an exam. If the dates have gaps and fewer are
+    missing than present, the missing ones are named: `except October 12 to 21; also October 13, 10:00–12:00`.
     """
     if when.calendar is None:
         return dates_in_words(when, say)
+    if is_scheduled(when.hours):
+        return _schedule_in_words(when, when.calendar, say, with_hours=False)
     when = _within_all_weeks(when._replace(hours=in_weeks(weekly_hours(when), weeks_in(when.hours))))
     missing = when._replace(stored=Times.of(when.hours) - when.stored)
-    if 0 < missing.times.slot_count < when.times.slot_count:
+    if 0 < missing.times.slot_count < when.times.slot_count and len(when.date_ranges()) > 1:
         return say("dates.except", dates=dates_in_words(missing, say))
     return dates_in_words(when, say)
 
@@ -78,6 +84,8 @@ def meetings_in_words(when: DatedTimes, say: Translations) -> str:
     """
     if when.calendar is None or not when.hours:
         return dates_in_words(when, say) or hours_in_words(when.hours, say)
+    if is_scheduled(when.hours):
+        return _schedule_in_words(when, when.calendar, say, with_hours=True)
     weekly = _within_all_weeks(when)
     if weekly.is_whole:
         return hours_in_words(weekly_hours(when), say)
@@ -96,7 +104,55 @@ def requested_in_words(hours: Hours, calendar: TermCalendar | None, say: Transla
 def weekly_hours(when: DatedTimes) -> Hours:
     """Return those of a request's weekly meetings that `when` includes in any week."""
     times = when.times or when.stored
-    return in_order(meeting for meeting in meetings(when.hours) if times.weeks_during(*meeting))
+    return in_order((start, end) for start, end, _ in within(spans_of(when.hours), times))
+
+
+def _schedule_in_words(when: DatedTimes, calendar: TermCalendar, say: Translations, *, with_hours: bool) -> str:
+    """Describe meetings that each have their own weeks: the weekly ones with their dates, and then single meetings."""
+    times, weekly_spans, single_spans = when.times, list[Span](), list[Span]()
+    if not times:
+        return say("dates.never")
+    if without_weeks(when.hours) == WHOLE_DAYS:
+        return dates_in_words(DatedTimes(times, (), calendar), say)
+    for span in spans_of(when.hours):
+        (single_spans if span[2].bit_count() == 1 else weekly_spans).extend(within([span], times))
+    days_by_time = defaultdict[tuple[int, int], list[date]](list)
+    for day, start, end in sorted(chain.from_iterable(calendar.occurrences(Times((span,))) for span in single_spans)):
+        days_by_time[start, end].append(day)
+    single = "; ".join(
+        f"{listed([date_in_words(day, say) for day in days], say)}, {times_in_words(*time)}"
+        for time, days in days_by_time.items()
+    )
+    if not weekly_spans:
+        return single
+    weekly = _weekly_in_words(weekly_spans, is_weekly(when.hours), calendar, say, with_hours=with_hours)
+    return "; ".join(filter(None, (weekly, single and say("dates.also", dates=single))))
+
+
+def _weekly_in_words(
+    spans: Sequence[Span], skips_breaks: bool, calendar: TermCalendar, say: Translations, *, with_hours: bool
+) -> str:
+    """Describe the dates of weekly meetings by their ranges or gaps, or each pattern if they differ by date."""
+
+    def dated(selected: Iterable[Span]) -> list[Occurrence]:
+        meetings = (occupied(calendar, Times((span,)), skips_breaks) for span in selected)
+        return sorted(chain.from_iterable(map(calendar.occurrences, meetings)))
+
+    occurrences, possible = dated(spans), dated((start, end, ALL_WEEKS) for start, end, _ in spans)
+    days, patterns = {occurrence.day for occurrence in occurrences}, _weekly_patterns(occurrences, calendar)
+    ranges: dict[bool, list[tuple[date, date]]] = {True: [], False: []}
+    for meets, run in groupby(dict.fromkeys(occurrence.day for occurrence in possible), key=days.__contains__):
+        run_days = list(run)
+        ranges[meets].append((run_days[0], run_days[-1]))
+    has_whole_days = occurrences == [occurrence for occurrence in possible if occurrence.day in days]
+    if not has_whole_days or len(ranges[True]) > max(_RANGES_MAX, 2 * len(patterns)):
+        return "; ".join(_pattern_in_words(pattern, possible, say) for pattern in patterns)
+    if len(ranges[False]) < len(ranges[True]):
+        dates = say("dates.except", dates=_ranges_in_words(ranges[False], say)) if ranges[False] else ""
+    else:
+        dates = _ranges_in_words(ranges[True], say)
+    hours = hours_in_words(in_order(span[:2] for span in spans), say) if with_hours else ""
+    return ", ".join(filter(None, (hours, dates)))
 
 
 def _within_all_weeks(when: DatedTimes) -> DatedTimes:

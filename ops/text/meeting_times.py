@@ -2,11 +2,26 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Sequence
 from typing import Final
 
 from ops.text.translations import Translations
-from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Hours, Weeks, by_times, week_texts, weeks_in
+from projections.rooms.domain.limits import WEEKS_MAX
+from projections.rooms.domain.meeting_times import (
+    ALL_WEEKS,
+    DAYS,
+    SLOT_MINUTES,
+    Hours,
+    Weeks,
+    by_times,
+    in_order,
+    in_weeks,
+    is_scheduled,
+    spans_of,
+    week_texts,
+    weeks_in,
+)
 
 _TO: Final = "\N{EN DASH}"
 _JOINED: Final = f"\N{WORD JOINER}{_TO}\N{WORD JOINER}"
@@ -33,6 +48,8 @@ def when_in_words(hours: Hours, say: Translations) -> str:
 
 
 def _in_words(hours: Hours, say: Translations, name_days: Callable[[Sequence[int]], str]) -> str:
+    if is_scheduled(hours):
+        return "; ".join(_in_words(pattern, say, name_days) for pattern in _patterns(hours))
     text = ", ".join(
         f"{name_days(days)} {times_in_words(SLOT_MINUTES * start, SLOT_MINUTES * end)}"
         for (start, end), days in by_times(hours).items()
@@ -43,9 +60,17 @@ def _in_words(hours: Hours, say: Translations, name_days: Callable[[Sequence[int
     return say("reason.some_weeks", count=weeks.bit_count(), hours=text, weeks=weeks_in_words(weeks))
 
 
+def _patterns(hours: Hours) -> list[Hours]:
+    """Group meetings that each have their own weeks by those weeks."""
+    meetings_by_weeks = defaultdict[Weeks, list[tuple[int, int]]](list)
+    for start, end, weeks in spans_of(hours):
+        meetings_by_weeks[0 if weeks == ALL_WEEKS else weeks].append((start, end))
+    return [in_weeks(in_order(meetings), weeks) for weeks, meetings in meetings_by_weeks.items()]
+
+
 def weeks_in_words(weeks: Weeks) -> str:
-    """Format term weeks as ranges: `1–7, 9`."""
-    return ", ".join(week_texts(weeks)).replace("-", _TO)
+    """Format term weeks as ranges: `1–7, 9`. A range without an end of its own is `9+`."""
+    return ", ".join(week_texts(weeks)).replace(f"-{WEEKS_MAX}", "+").replace("-", _TO)
 
 
 def listed(names: Sequence[str], say: Translations) -> str:

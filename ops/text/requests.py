@@ -106,7 +106,7 @@ def asked_in_words(
         requested = say("reason.wishes", rooms=requested, labels=", ".join(wishes))
     if group:
         requested = say("reason.group", rooms=requested, group=group)
-    if requirements and weeks and calendar:
+    if requirements and (requirements.schedule or (weeks and calendar)):
         return f"{requested}, {requested_in_words(requirements.times, calendar, say)}"
     if weeks:
         days, count = days_in_words(hours, say), weeks.bit_count()
@@ -141,6 +141,10 @@ def steps(history: RequestHistory, lifecycle: RequestLifecycle, say: Translation
     yield LifecycleStep(*lifecycle.decided, say("story.fewer" if lifecycle.partial else "story.asked", rooms=requested))
     if lifecycle.result == DENIED:
         yield LifecycleStep(*lifecycle.decided, say("story.denied"))
+        dismissed_seq = history.dismissed.get(history.rows_until(lifecycle.number) - 1)
+        if dismissed_seq and (note := history.note(dismissed_seq)):
+            sentence = say("story.dismissed", who=actor_in_words(note.actor, say))
+            yield LifecycleStep(dismissed_seq, history.ts_us(dismissed_seq), sentence)
         return
     yield LifecycleStep(
         *lifecycle.decided,

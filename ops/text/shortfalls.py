@@ -10,11 +10,12 @@ from ops.text.dates import dates_in_words, requested_in_words
 from ops.text.meeting_times import days_in_words
 from ops.text.room_ranges import TO, shortened
 from ops.text.translations import Translations
+from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.request_schedules import limited_closures
 from projections.rooms.queries.requests import RequestLifecycle
+from projections.rooms.queries.room_uses import uses_in_other_terms
 from projections.rooms.queries.shortfalls import BlockedRooms, Remedy
 
 BLOCKERS_MAX: Final = 4
@@ -41,15 +42,24 @@ def blocked_rows(
     history: RequestHistory, lifecycle: RequestLifecycle, groups: Iterable[BlockedRooms], say: Translations
 ) -> list[BlockedRow]:
     """Describe the rooms that a request could not get, with the dates and closures at the time of its decision."""
-    calendar = history.terms[lifecycle.term].calendar_at(lifecycle.number)
-    closures = limited_closures(history, lifecycle.term, lifecycle.number)
+    if not (groups := list(groups)):
+        return []
+    term, seq = history.terms[lifecycle.term], lifecycle.number
+    calendar = term.calendar_at(seq)
+    closures = {
+        term.catalog.ids[room]: (dates_in_words(use.when(calendar), say), use.term)
+        for use in uses_in_other_terms(history, term, seq) if use.holder is None
+        for room in positions_in(use.rooms & ~term.closed_during(seq, lifecycle.hours))
+    }  # fmt: skip
+    for room, closure in limited_closures(history, lifecycle.term, seq).items():
+        closures.setdefault(room, (dates_in_words(closure.when, say), ""))
     return [_blocked_row(group, say, calendar, closures) for group in groups]
 
 
 def _blocked_row(
-    group: BlockedRooms, say: Translations, calendar: TermCalendar | None, closures: Mapping[str, RoomClosure]
+    group: BlockedRooms, say: Translations, calendar: TermCalendar | None, closures: Mapping[str, tuple[str, str]]
 ) -> BlockedRow:
-    """Describe a group of rooms and the meetings or closures that blocked them."""
+    """Describe a group of rooms and what blocked them. `closures` holds dates and, if it is another, the term."""
     blockers = [
         Blocker(
             requested_in_words(blocker.hours, calendar, say) or say("reason.all_week"), blocker.called, blocker.request
@@ -59,10 +69,12 @@ def _blocked_row(
     if len(blockers) > BLOCKERS_MAX:
         shown_count = BLOCKERS_MAX - 1
         blockers[shown_count:] = [Blocker("", say("reason.more", count=len(blockers) - shown_count))]
-    dates = (dates_in_words(closures[room].when, say) if room in closures else "" for room in group.rooms)
     closed = [
-        Blocker(when or say("reason.all_week"), say("shortfall.closed", count=count))
-        for when, count in Counter(dates).items()
+        Blocker(
+            when or say("reason.all_week"),
+            say("shortfall.closed_in", term=term) if term else say("shortfall.closed", count=count),
+        )
+        for (when, term), count in Counter(closures.get(room, ("", "")) for room in group.rooms).items()
     ]
     seats = TO.join(str(seats) for seats in sorted({min(group.seats), max(group.seats)})) if all(group.seats) else ""
     return BlockedRow(shortened(group.rooms) or "", seats, blockers or closed)

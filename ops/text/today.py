@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from datetime import date
 
-from ops.text.dates import date_in_words, dates_in_words
+from ops.text.dates import date_in_words, dates_in_words, meetings_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.requests import translated_reason
 from ops.text.translations import Translations
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.meeting_times import is_scheduled
 from projections.rooms.queries.overview import Overview
-from projections.rooms.queries.pending_decisions import NO_ROOM, PendingClosure, PendingSection
+from projections.rooms.queries.pending_decisions import COLLISION, NO_ROOM, PendingClosure, PendingSection
 
 
 def term_in_words(overview: Overview, say: Translations) -> str:
@@ -35,14 +37,30 @@ def _date_seen_from(today: date, day: date, say: Translations) -> str:
 
 
 def section_in_words(section: PendingSection, say: Translations) -> str:
-    """Say when a section lacks a room, or by how much it exceeds its room and which larger room is free."""
+    """Say when a section lacks a room, by how much it exceeds its room and which is larger, or who else has it."""
+    if section.kind == COLLISION and section.room is not None:
+        key = "today.collision" if section.other_name else "today.collision_closed"
+        problem = say(key, room=section.room.id, name=section.other_name, term=section.other_term)
+        return f"{problem}: {meetings_in_words(section.when, say) or say('reason.all_week')}"
     if section.room is not None:
-        sizes = say("today.too_small", students=section.fit.seats, seats=section.room.seats, room=section.room.id)
-        if section.larger is None:
-            return f"{sizes} {say('today.no_larger')}"
-        return f"{sizes} {say('today.larger', room=section.larger.id, seats=section.larger.seats)}"
+        return _capacity_in_words(section, section.room, say)
     if section.kind != NO_ROOM:
-        return dates_in_words(section.when, say)
+        shortage = say("today.lacks_some", count=section.granted) if section.granted else ""
+        return ", ".join(filter(None, (shortage, dates_in_words(section.when, say))))
+    times = _times_in_words(section, say)
+    return f"{times}: {say('today.unsatisfiable')}" if section.is_unsatisfiable else times
+
+
+def _capacity_in_words(section: PendingSection, room: Room, say: Translations) -> str:
+    sizes = say("today.too_small", students=section.fit.seats, seats=room.seats, room=room.id)
+    if section.larger is None:
+        return f"{sizes} {say('today.no_larger')}"
+    return f"{sizes} {say('today.larger', room=section.larger.id, seats=section.larger.seats)}"
+
+
+def _times_in_words(section: PendingSection, say: Translations) -> str:
+    if is_scheduled(section.fit.times):
+        return meetings_in_words(section.when, say)
     if section.fit.weeks and section.when.calendar is not None and len(section.when.occurrences()) == 1:
         return say("today.once", date=date_in_words(section.when.occurrences()[0].day, say),
                    hours=hours_in_words(section.fit.hours, say))  # fmt: skip

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from datetime import date
 from typing import Any, NamedTuple
 
 from ops.rooms.services.export_rows import row_of
@@ -43,7 +44,7 @@ def resolve_filters(
     single = [room for room in rooms if not room.parts]
     programs = [] if typed.program is None else [*history.programs.values(), *programs_in(history, term)]
     return TimetableFilters(
-        _resolve_name("room", typed.room, [room.id for room in single]),
+        _resolve_name("room", typed.room, [room.id for room in rooms]),
         _resolve_name("building", typed.building, [room.building for room in single]),
         _resolve_name("program", typed.program, programs),
     )
@@ -91,17 +92,22 @@ def break_notes(calendar: TermCalendar | None, say: Translations) -> list[str]:
     return [say("placements.breaks", breaks="; ".join(breaks))]
 
 
-def closure_notes(history: RequestHistory, term: str, rooms: Collection[str], say: Translations) -> list[str]:
-    """Describe the limited closures of these rooms."""
+def closure_notes(
+    history: RequestHistory, term: str, rooms: Collection[str], say: Translations, today: date | None = None
+) -> list[str]:
+    """Describe the limited closures of these rooms, from `today` on if it is given."""
     return closures_in_words(
-        (closure for room, closure in limited_closures(history, term).items() if room in rooms), say
+        (closure for room, closure in limited_closures(history, term, today=today).items() if room in rooms), say
     )
 
 
-def unplaced_notes(history: RequestHistory, term: str, program: str, say: Translations) -> list[str]:
+def unplaced_notes(
+    history: RequestHistory, term: str, program: str, say: Translations, today: date | None = None
+) -> list[str]:
     """Describe the meetings of a program that have no room, and are therefore missing from its timetable."""
+    sections = (section.from_day(today) for section in PlacementQuery(history, term).unplaced())
     return [
-        f"{section.names[0]}: {with_dates(say('placements.no_room'), section.unplaced, say)}"
-        for section in PlacementQuery(history, term).unplaced()
+        f"{section.name}: {with_dates(say('placements.no_room'), section.unplaced, say)}"
+        for section in sections
         if section.unplaced is not None and (section.program == program or is_listed_under(program, section.fit.also))
     ]

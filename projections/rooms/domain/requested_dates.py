@@ -258,6 +258,18 @@ def seats_during(requirements: Requirements, times: Times, calendar: TermCalenda
     return max((requirements.seats_on(occurrence.day) for occurrence in occurrences), default=requirements.seats)
 
 
+def enrollments(requirements: Requirements, times: Times, calendar: TermCalendar | None) -> list[tuple[int, Times]]:
+    """Divide `times` by the enrollment on their dates, and return each enrollment with its part."""
+    if not requirements.earlier_seats or calendar is None:
+        return [(requirements.seats, times)]
+    parts = []
+    for until, seats in requirements.earlier_seats:
+        later = times & calendar.days(parse_date(until))
+        parts.append((seats, times - later))
+        times = later
+    return [(seats, part) for seats, part in (*parts, (requirements.seats, times)) if part]
+
+
 def as_retry_of(stored: Requirements, requested: Requirements, calendar: TermCalendar | None) -> Requirements:
     """Return `requested` in the form in which its `identity` can be compared with that of a stored request.
 

@@ -179,6 +179,11 @@ _STORED_LENGTHS: Final = [
 ]
 
 
+def section_name(program: str, group: str | None) -> str:
+    """Return a section's display name: its program, followed by its group if it has one (`Física 02`)."""
+    return f"{program} {group}" if group else program
+
+
 def span_text(span: Span) -> str:
     """Format one meeting of a schedule with its weeks: `MO 08:00-10:00 1-7,9`."""
     start, end, weeks = span

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from datetime import date
 from functools import cached_property
 from itertools import pairwise
 from operator import attrgetter
@@ -12,14 +13,17 @@ from typing import Any, Final, NamedTuple
 
 from projections.rooms.domain.catalog import CLASSROOM, LAB
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
-from projections.rooms.domain.periods import Times
+from projections.rooms.domain.meeting_times import hour_texts, week_texts
+from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.placements import Placements, selection_of
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.events import faculty_actor
 from projections.rooms.history import store
 from projections.rooms.history.records import MoveRecord, TermRoomHistory
 from projections.rooms.history.store import RESULTS, RequestHistory
 from projections.rooms.policies.base import RoomSelection
+from projections.rooms.queries.request_schedules import schedule_of
+from projections.rooms.queries.upcoming import running_day, upcoming_times
 
 CONFIRMED: Final = "confirmed"
 RELEASED: Final = "released"
@@ -52,6 +56,7 @@ class Allocation:
     also                       the further names of cross-listed sections
     placements                 each room with its times, if it has any room for only some of its times; else empty
     request                    the request's number (see `RequestQuery.story`); 0 if read from an export
+    requirements               the current requirements with their dates and details; None if read from an export
     """
 
     term: str
@@ -81,6 +86,7 @@ class Allocation:
     also: Sequence[str] = ()
     placements: Sequence[RoomPlacement] = ()
     request: int = field(default=0, compare=False)
+    requirements: Requirements | None = field(default=None, compare=False, repr=False)
 
     def move(self, changes: Mapping[str, Mapping[str, Any]]) -> None:
         """Apply a room correction to this allocation, replacing or removing some of its rooms.
@@ -171,10 +177,13 @@ class _AllocationVersion(NamedTuple):
 
 
 class AllocationHistory:
-    """Query the allocations in a request history. Create a new query after more events have been applied."""
+    """Query the allocations in a request history. Create a new query after more events have been applied.
 
-    def __init__(self, past: RequestHistory) -> None:
-        self._history = past
+    With `today`, the allocations of running terms are described from that day on (see `queries.upcoming`).
+    """
+
+    def __init__(self, past: RequestHistory, today: date | None = None) -> None:
+        self._history, self._today = past, today
         self._moves: defaultdict[int, list[MoveRecord]] = defaultdict(list)
         for move in past.moves:
             self._moves[move.row].append(move)
@@ -194,7 +203,7 @@ class AllocationHistory:
             term_history = self._history.terms[term]
             if (position := term_history.position_of(room)) is None:
                 return iter(())
-            rows = [row for row in rows if self._room_versions(row)[-1].overlapping(term_history, position)]
+            rows = [row for row in rows if self._current_version(row).overlapping(term_history, position)]
         return map(self._allocation, rows)
 
     def room_history(self, term: str, room: str) -> Sequence[Allocation]:
@@ -214,8 +223,12 @@ class AllocationHistory:
                 periods += [self._allocation(row)] if versions_of_rooms[0].overlapping(term_history, position) else []
                 continue
             start_versions: dict[int, _AllocationVersion] = {}
+            once_upcoming: set[int] = set()
             for version in versions_of_rooms:
-                held_positions = version.overlapping(term_history, position)
+                # A move from today ends the period, although the past meetings keep the room.
+                upcoming = set(self._from_day(row, version, self._today).positions)
+                once_upcoming |= upcoming
+                held_positions = version.overlapping(term_history, position) - (once_upcoming - upcoming)
                 periods += [
                     self._period(row, held_position, start_versions.pop(held_position), version.seq)
                     for held_position in sorted(start_versions.keys() - held_positions)
@@ -264,7 +277,7 @@ class AllocationHistory:
 
     def _allocated_rooms(self, term: str) -> list[RoomSelection]:
         results, released_code = self._history.result, RESULTS.index(store.RELEASED)
-        return [self._room_versions(row)[-1].rooms for row in self._rows.get(term, ()) if results[row] != released_code]
+        return [self._current_version(row).rooms for row in self._rows.get(term, ()) if results[row] != released_code]
 
     def use(self) -> Mapping[str, TermSummary]:
         """Return the totals of all terms by name, in the order in which they were opened."""
@@ -308,6 +321,37 @@ class AllocationHistory:
             versions_of_rooms.append(_AllocationVersion(seq, rooms, placements, history.wish_at(row, seq).fit))
         return versions_of_rooms
 
+    def _current_version(self, row: int) -> _AllocationVersion:
+        return self._from_day(row, self._room_versions(row)[-1], self._today)
+
+    def _from_day(self, row: int, version: _AllocationVersion, day: date | None) -> _AllocationVersion:
+        """Return a version without the rooms that it has only before `day`, unless all of its meetings are earlier."""
+        if day is None or not version.placements:
+            return version
+        term, requirements = self._history.terms[self._history.wish_of(row).term], version.fit or ANY
+        when = DatedTimes(Times.of(requirements.times), requirements.times, term.calendar_at(self._history.seq))
+        if running_day(when.calendar, day) is None or upcoming_times(when, requirements, day) is None:
+            return version
+        placements = tuple(
+            placement._replace(times=upcoming.stored)
+            for placement in version.placements
+            if (upcoming := upcoming_times(when._replace(stored=placement.times), requirements, day))
+        )
+        rooms = RoomSelection(*selection_of(term.catalog_at(version.seq), placements))
+        return version._replace(rooms=rooms, placements=placements)
+
+    def _first_affected_day(
+        self, term: TermRoomHistory, before: _AllocationVersion, after: _AllocationVersion
+    ) -> date | None:
+        """Return the day from which to compare two versions: today, or the first earlier day on which they differ."""
+        calendar = term.calendar_at(self._history.seq)
+        if self._today is None or calendar is None:
+            return None
+        old, new = before.times(), after.times()
+        pairs = [(old.get(room, NEVER), new.get(room, NEVER)) for room in old.keys() | new.keys()]
+        differences = calendar.occurrences(union((left - right) | (right - left) for left, right in pairs))
+        return min([self._today, *(occurrence.day for occurrence in differences[:1])])
+
     def _timeline(self, row: int, term: TermRoomHistory) -> Sequence[_AllocationVersion]:
         """Return every version of an allocation's rooms, including renames.
 
@@ -339,7 +383,7 @@ class AllocationHistory:
             self._room_versions(row),
             history.terms[request.term].catalog.names,
         )
-        classrooms, labs, mobile = versions_of_rooms[-1].rooms
+        classrooms, labs, mobile = self._from_day(row, versions_of_rooms[-1], self._today).rooms
         allocation = Allocation(
             term=request.term,
             faculty_id=requester.faculty_id,
@@ -355,19 +399,21 @@ class AllocationHistory:
             seq=seq,
             hash=history.hash_of(seq).hex(),
             request=history.decided[row],
+            requirements=request.fit,
         )
         if requester.program != program:
             allocation.asked_as = requester.program
         if request.fit:
-            requirement_fields = request.fit.told()
             allocation.hours, allocation.weeks = (
-                requirement_fields.get("hours", ()),
-                requirement_fields.get("weeks", ()),
+                hour_texts(request.fit.hours) or (),
+                week_texts(request.fit.weeks) or (),
             )
-            allocation.group, allocation.also = requirement_fields.get("group"), request.fit.also
+            allocation.group, allocation.also = request.fit.group or None, request.fit.also
         if len(versions_of_rooms) > 1:
             allocation.corrected = history.ts_us(versions_of_rooms[-1].seq)
-            allocation.placements = self._partial_placements(row, versions_of_rooms[-1].placements, history.seq)
+            placements = schedule_of(history, allocation.request, today=self._today).placements
+            if any(when.stored != Times.of(when.hours) for _, when in placements):
+                allocation.placements = tuple(placements)
         if ended_seq := history.ended[row]:
             allocation.state = RELEASED if RESULTS[history.result[row]] == store.RELEASED else CLOSED
             allocation.ended = history.ts_us(ended_seq)
@@ -395,7 +441,9 @@ class AllocationHistory:
             self._allocation(row), classrooms=classrooms, labs=labs, mobile=mobile, corrected=None,
             confirmed=history.ts_us(seq), epoch=history.epoch(seq), seq=seq, hash=history.hash_of(seq).hex(),
         )  # fmt: skip
-        last_seq = history.seq if end_seq is None else end_seq - 1
+        last_seq = history.seq if end_seq is None else end_seq
+        if not history.placed_times(row, position, last_seq):
+            last_seq -= 1
         room_placements = tuple(
             placement for placement in history.placements(row, last_seq) if placement.room == position
         )
@@ -418,6 +466,10 @@ class AllocationHistory:
         The change is attributed to the last step that did more than rename rooms.
         """
         before, after = steps[0][0], steps[-1][1]
+        if self._today is not None and (before.placements or after.placements):
+            is_added_or_ended = not before.seq or after.seq == self._history.ended[row]
+            day = self._today if is_added_or_ended else self._first_affected_day(term, before, after)
+            before, after = self._from_day(row, before, day), self._from_day(row, after, day)
         old_positions, new_positions = set(before.positions), set(after.positions)
         if not before.seq:
             change = ADDED

@@ -43,10 +43,14 @@ class DayAvailability(NamedTuple):
 
 
 class Availability:
-    """When the rooms of a term are allocated, held or closed. A new instance has only free rooms."""
+    """When the rooms of a term are allocated, held or closed. A new instance has only free rooms.
+
+    `other_terms` names the overlapping terms that use some of the rooms.
+    """
 
     def __init__(self, catalog: Catalog, calendar: TermCalendar | None) -> None:
         self.catalog, self.calendar = catalog, calendar
+        self.other_terms: Sequence[str] = ()
         # Bitmasks of rooms by times. Many sections have the same times, which keeps these small.
         self._used: defaultdict[Times, int] = defaultdict(int)
         self._closed: defaultdict[Times, int] = defaultdict(int)
@@ -57,7 +61,11 @@ class Availability:
         term_history = history.terms[term]
         seq = term_history.last_seq or history.seq
         self = cls(term_history.catalog_at(seq), term_history.calendar_at(seq))
-        for (position, row, _, _), rooms in Occupancy(history, term_history, seq).groups:
+        occupancy = Occupancy(history, term_history, seq)
+        for use in occupancy.other_uses:
+            (self._closed if use.holder is None else self._used)[use.times] |= use.rooms & self.catalog.every
+        self.other_terms = [*dict.fromkeys(use.term for use in occupancy.other_uses if use.term != term)]
+        for (position, row, _, _), rooms in occupancy.groups:
             times = history.placed_times(row, position, seq)
             self._used[occupied(self.calendar, times, is_weekly(history.hours(row)))] |= rooms
         for position, times in term_history.closures_at(seq).items():

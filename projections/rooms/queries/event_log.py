@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Any, NamedTuple
 
+from projections.rooms.domain.requirements import section_name
 from projections.rooms.events import SYSTEM_ACTOR, faculty_actor
 from projections.rooms.history.store import KINDS, NOTE, RequestHistory
 
@@ -77,7 +78,7 @@ class EventLogReader:
         for _, row, room, to in (move for move in history.moves if move.seq == seq):
             parameters, program = history.wish_of(row), history.program_of(row)
             ids, group = history.terms[parameters.term].catalog.ids, parameters.fit.group if parameters.fit else ""
-            yield f"{program} {group}".rstrip(), "" if room is None else ids[room], None if to is None else ids[to]
+            yield section_name(program, group), "" if room is None else ids[room], None if to is None else ids[to]
 
     def moved(self, seq: int) -> Collection[int]:
         """Return the numbers of the requests whose rooms a correction changed, without duplicates."""

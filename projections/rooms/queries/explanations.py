@@ -14,13 +14,27 @@ from operator import or_
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, positions_in
-from projections.rooms.domain.meeting_times import Hours, do_meet, in_order, in_weeks, meetings, weeks_in
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.meeting_times import (
+    Hours,
+    Span,
+    do_meet,
+    in_order,
+    in_weeks,
+    is_scheduled,
+    meetings,
+    scheduled,
+    spans_of,
+    weeks_in,
+)
+from projections.rooms.domain.requested_dates import within
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.store import OccupiedRoom, RequestHistory, RequestParameters
 from projections.rooms.policies.base import PLANNED, POLICIES, POLICY_NAMES, RoomSelection
 from projections.rooms.policies.best_fit import BY_FIT, available, choose, index_of, kept_away, suited
 from projections.rooms.queries.occupancy import Occupancy
+from projections.rooms.queries.room_uses import RoomUse, occupant_times
 
 SHOWN_MAX: Final = 5
 
@@ -37,21 +51,25 @@ OTHERS_MAX: Final = 20
 LOOKED_AT_MAX: Final = 1_000
 
 
+@added_fields("term")
 class BlockingRequest(NamedTuple):
     """A request that occupied a room.
 
-    `hours` holds its conflicting meetings, and is empty if it had the room all week.
+    `hours` holds its conflicting meetings, and is empty if it had the room all week. `term` is set if it belongs to
+    another term; the weeks of `hours` are still those of the explained request's term.
     """
 
     request: int
     program: str
     group: str
     hours: Hours
+    term: str = ""
 
     @property
     def called(self) -> str:
-        """The program's name, followed by the section if there is one."""
-        return f"{self.program} {self.group}".rstrip()
+        """The section's display name, followed by its term if that is another."""
+        name = section_name(self.program, self.group)
+        return f"{name} ({self.term})" if self.term else name
 
 
 class UnavailableRooms(NamedTuple):
@@ -69,10 +87,12 @@ def taken_for(
     rooms: int,
     shown_max: int = SHOWN_MAX,
     seq: int | None = None,
+    other_uses: Sequence[RoomUse] = (),
 ) -> tuple[Sequence[UnavailableRooms], int]:
     """Return the requests that occupied the suitable `rooms`, and the number of rooms omitted beyond `shown_max`.
 
-    `holders` lists the occupants of all rooms at the time of the decision, which followed event `seq`.
+    `holders` lists the occupants of all rooms at the time of the decision, which followed event `seq`, and
+    `other_uses` the result of `Occupancy.conflicting_uses`.
     """
     requirements, occupants = wish.fit or ANY, defaultdict[int, list[BlockingRequest]](list)
     seq = past.seq if seq is None else seq
@@ -80,6 +100,12 @@ def taken_for(
         if past.is_occupying(holder, seq, requirements.times):
             for position in positions_in(catalog.bits[holder.position]):
                 occupants[position].append(_blocking_request(past, holder, requirements.times, seq))
+    wanted_times = requested_times(past.terms[wish.term].calendar_at(seq), requirements.times)
+    for use in other_uses:
+        if use.holder is not None:
+            blocker = _blocker_at(past, use.holder.row, within(use.times.spans, wanted_times))
+            for position in positions_in(use.rooms):
+                occupants[position].append(blocker if use.term == wish.term else blocker._replace(term=use.term))
     rooms_by_occupants = defaultdict[tuple[BlockingRequest, ...], list[str]](list)
     distinct_rooms = list(_non_overlapping(catalog, rooms, wish))
     for room in distinct_rooms[:shown_max]:
@@ -112,6 +138,12 @@ def _blocking_request(
 ) -> BlockingRequest:
     """Return an occupant's meetings that conflict with `requested_hours`, in the weeks in which it has the room."""
     row, requirements = holder.row, history.wish_at(holder.row, seq).fit or ANY
+    if is_scheduled(requirements.times):
+        calendar = history.terms[history.wish_of(row).term].calendar_at(seq)
+        when = occupant_times(history, holder, seq, calendar)
+        assert when is not None
+        conflicting_times = when.times & requested_times(calendar, requested_hours)
+        return _blocker_at(history, row, within(spans_of(when.hours), conflicting_times))
     hours_in_room = [hours for hours in history.occupied_hours(holder, seq) if do_meet(hours, requested_hours)]
     occupant_meetings = (
         meetings(requirements.hours) if requirements.hours else chain.from_iterable(map(meetings, hours_in_room))
@@ -124,6 +156,14 @@ def _blocking_request(
     weeks = reduce(or_, map(weeks_in, hours_in_room), 0) if all(map(weeks_in, hours_in_room)) else 0
     return BlockingRequest(
         history.decided[row], history.program_of(row), requirements.group, in_weeks(in_order(conflicts), weeks)
+    )
+
+
+def _blocker_at(history: RequestHistory, row: int, spans: tuple[Span, ...]) -> BlockingRequest:
+    weeks = {weeks for _, _, weeks in spans}
+    hours = in_weeks(in_order(span[:2] for span in spans), *weeks) if len(weeks) == 1 else scheduled(spans, False)
+    return BlockingRequest(
+        history.decided[row], history.program_of(row), (history.wish_of(row).fit or ANY).group, hours if spans else ()
     )
 
 
@@ -183,6 +223,9 @@ def reason_of(chronicle: RequestHistory, number: int) -> ResultExplanation:
     faculty_id = chronicle.asker_of(row).faculty_id
     allowed_rooms = catalog.open_to(faculty_id)
     occupancy = Occupancy(chronicle, term, number - 1)
+    granted_rooms = catalog.mask(chain.from_iterable(chronicle.chosen(row)))
+    if any(use.rooms & granted_rooms for use in occupancy.conflicting_uses(hours)):
+        occupancy.other_uses = []  # an older release decided without regard to other terms
     vacant_rooms = catalog.every & ~(occupancy.occupied_during(hours) | term.closed_during(number - 1, hours))
     free_rooms = vacant_rooms & allowed_rooms
 
@@ -206,7 +249,13 @@ def reason_of(chronicle: RequestHistory, number: int) -> ResultExplanation:
         listed_rooms = catalog.mask(islice(_non_overlapping(catalog, occupied_rooms, parameters), SHOWN_MAX))
         occupants = list(occupancy.conflicting(hours, listed_rooms))
         unavailable, omitted_count = taken_for(
-            chronicle, catalog, occupants, parameters, occupied_rooms, seq=number - 1
+            chronicle,
+            catalog,
+            occupants,
+            parameters,
+            occupied_rooms,
+            seq=number - 1,
+            other_uses=occupancy.conflicting_uses(hours),
         )
         if not hours:
             hourly_rooms = (rooms for occupant, rooms in occupancy.groups if chronicle.hours(occupant.row))

@@ -7,10 +7,13 @@ once per group.
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable
+from functools import cache
 from typing import NamedTuple
 
 from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.history.store import OccupiedRoom, RequestHistory, TermRoomHistory
+from projections.rooms.queries.room_uses import RoomUse, past_uses, uses_in_other_terms
 
 
 class OccupantGroup(NamedTuple):
@@ -21,7 +24,11 @@ class OccupantGroup(NamedTuple):
 
 
 class Occupancy:
-    """A term's occupants after event `seq`. `waiting` holds the rows of the pending proposals."""
+    """A term's occupants after event `seq`.
+
+    `waiting` holds the rows of the pending proposals. `other_uses` holds the past meetings of released requests, and
+    what overlapping terms do with the same rooms.
+    """
 
     def __init__(self, history: RequestHistory, term: TermRoomHistory, seq: int) -> None:
         self._history, self._term, self._seq = history, term, seq
@@ -47,6 +54,7 @@ class Occupancy:
                 if not 0 < answered_seqs[row] <= seq:
                     self.waiting.add(row)
         self.groups = [OccupantGroup(examples[key], rooms) for key, rooms in masks.items()]
+        self.other_uses = [*past_uses(history, term, seq), *uses_in_other_terms(history, term, seq)]
 
     def occupied_during(self, hours: Hours) -> int:
         """Return the bitmask of the single rooms whose occupants conflict with a request for `hours`."""
@@ -54,10 +62,19 @@ class Occupancy:
         for group in self.groups:
             if self._history.is_occupying(group.example, self._seq, hours):
                 rooms |= group.rooms
+        for use in self.conflicting_uses(hours):
+            rooms |= use.rooms
         return rooms
 
+    def conflicting_uses(self, hours: Hours) -> list[RoomUse]:
+        """Return those of `other_uses` that conflict with a request for `hours`."""
+        if not self.other_uses:
+            return []
+        overlaps = cache(requested_times(self._term.calendar_at(self._seq), hours).overlaps)
+        return [use for use in self.other_uses if overlaps(use.times)]
+
     def conflicting(self, hours: Hours, rooms: int = -1) -> Iterable[OccupiedRoom]:
-        """Yield the occupants that conflict with a request for `hours` in any of the single `rooms`."""
+        """Yield the term's own occupants that conflict with a request for `hours` in any of the single `rooms`."""
         history, term, seq = self._history, self._term, self._seq
         rooms &= self.occupied_during(hours)
         positions = (position for position in term.used_positions() if term.catalog.bits[position] & rooms)

@@ -30,15 +30,23 @@ class Overview(NamedTuple):
         return self.availability.calendar
 
 
+def terms_on(history: RequestHistory, day: date, preferred: str | None, *, with_closed: bool = False) -> list[str]:
+    """Return the open terms whose dates contain `day`: `preferred` first, and then the others, newest first.
+
+    Every question about a date that names no term is answered from these. `with_closed` appends closed terms.
+    """
+    terms = [
+        term for term in reversed(history.terms.values())
+        if (calendar := term.calendar_at(history.seq)) is not None and day in calendar
+        and (with_closed or term.closed_seq is None)
+    ]  # fmt: skip
+    terms.sort(key=lambda term: (term.closed_seq is not None, term.name != preferred))
+    return [term.name for term in terms]
+
+
 def current_term(history: RequestHistory, today: date, default: str) -> str:
-    """Return `default`, unless its dates exclude `today` and those of another open term include it."""
-    calendars = {name: term.calendar_at(history.seq) for name, term in history.terms.items() if term.closed_seq is None}
-    current_terms = [name for name, calendar in calendars.items() if calendar is not None and today in calendar]
-    return (
-        current_terms[-1]
-        if current_terms and calendars.get(default) is not None and default not in current_terms
-        else default
-    )
+    """Return the first of `terms_on`, or `default` if no open term contains `today`."""
+    return next(iter(terms_on(history, today, default)), default)
 
 
 def overview_of(history: RequestHistory, term: str, today: date) -> Overview:

@@ -1,4 +1,4 @@
-"""List what needs a decision in a term: sections that lack a room or have outgrown it, and closed rooms."""
+"""List what needs a decision in a term: sections that lack a room, have outgrown it or share it, and closed rooms."""
 
 from __future__ import annotations
 
@@ -9,20 +9,26 @@ from datetime import date
 from typing import Final, NamedTuple
 
 from es.name_validation import plain
-from projections.rooms.domain.catalog import LAB, Room
+from projections.rooms.domain.catalog import LAB, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.periods import ALWAYS, Times
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.periods import ALWAYS, Times, union
+from projections.rooms.domain.placements import whole_meetings
+from projections.rooms.domain.requested_dates import enrollments
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.store import CONFIRMED, DENIED, RELEASED, RESULTS, RequestHistory
 from projections.rooms.policies.best_fit import best_fit
 from projections.rooms.queries.availability import Availability
-from projections.rooms.queries.placements import PlacedSection, PlacementQuery
+from projections.rooms.queries.placements import PlacedSection, PlacementQuery, RoomShortage
+from projections.rooms.queries.room_uses import RoomUse, occupants, uses_in_other_terms
 
 NO_ROOM: Final = "no_room"
 SOME_DATES: Final = "no_room_on_some_dates"
 OVER_CAPACITY: Final = "over_capacity"
 CLOSED_ROOM: Final = "closed_room"
-KINDS: Final = (NO_ROOM, SOME_DATES, OVER_CAPACITY, CLOSED_ROOM)
+COLLISION: Final = "room_in_other_term"
+"""Older releases could give one room to two terms at once."""
+KINDS: Final = (NO_ROOM, SOME_DATES, OVER_CAPACITY, CLOSED_ROOM, COLLISION)
 
 _DENIED: Final = RESULTS.index(DENIED)
 _GRANTED_RESULTS: Final = (RESULTS.index(CONFIRMED), RESULTS.index(RELEASED))
@@ -34,12 +40,18 @@ _IMPORT_US: Final = 10_000_000
 """Longer than an import takes between two meetings of a section, and shorter than it takes to edit a file."""
 
 
+@added_fields("granted", "is_unsatisfiable", "other_term", "other_name")
 class PendingSection(NamedTuple):
-    """A section that needs a room, or a larger one.
+    """A section that needs a room, a larger one, or one that no other term uses.
 
-    when     the remaining meetings that this concerns
-    room     the smallest of its rooms, if it is over capacity
-    larger   a suitable room that is free for all of the section's meetings in `room`
+    fit                its requirements; if it is over capacity, with the largest enrollment at `when`
+    when               the remaining meetings that this concerns
+    room               the smallest of its rooms, if it is over capacity; for a collision, the contested room
+    larger             a suitable room that is free at `when`
+    granted            the number of rooms that it should have, if it lacks some of several
+    is_unsatisfiable   whether no room of the term meets its requirements
+    other_term         for a collision, the other term
+    other_name         for a collision, the other section; empty if the other term has closed the room
     """
 
     kind: str
@@ -52,6 +64,10 @@ class PendingSection(NamedTuple):
     is_denied: bool = False
     room: Room | None = None
     larger: Room | None = None
+    granted: int = 0
+    is_unsatisfiable: bool = False
+    other_term: str = ""
+    other_name: str = ""
 
 
 class PendingClosure(NamedTuple):
@@ -77,7 +93,8 @@ def pending_decisions(history: RequestHistory, term: str, availability: Availabi
     remaining_times = ALWAYS if calendar is None else calendar.times(max(today, calendar.first), calendar.last)
     query = PlacementQuery(history, term)
     candidates = [_denied_section(history, row, availability) for row in open_denials(history, term)]
-    candidates += [_unplaced_section(section, remaining_times) for section in query.unplaced()]
+    candidates += [_unplaced_section(shortage, remaining_times) for shortage in query.shortages()]
+    candidates += _collisions(history, term)
     candidates += [
         pending_section
         for section in query.over_capacity()
@@ -98,7 +115,7 @@ def pending_decisions(history: RequestHistory, term: str, availability: Availabi
             pending_section.request,
         )
     )
-    return PendingDecisions(tuple(sections), tuple(_closures(query, remaining_times)))
+    return PendingDecisions(tuple(sections), tuple(_closures(query, today, remaining_times)))
 
 
 def _without_past_dates(dated_times: DatedTimes, remaining_times: Times) -> DatedTimes:
@@ -107,7 +124,7 @@ def _without_past_dates(dated_times: DatedTimes, remaining_times: Times) -> Date
 
 
 def open_denials(history: RequestHistory, term: str) -> list[int]:
-    """Return the rows of the denied requests that no later request has replaced.
+    """Return the rows of the denied requests that nobody has dismissed and no later request has replaced.
 
     A request replaces an earlier one of the same section, also at other hours, if it was confirmed or denied in turn.
     It must be for the same weeks and kind of room, so that an exam or a lab does not hide a lecture without a room.
@@ -128,13 +145,13 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
             denials[key] = [denial for denial in denials[key] if denial not in replaced]
         if result == _DENIED:
             denials[keys[0]].append(row)
-    return [row for rows in denials.values() for row in rows]
+    return [row for rows in denials.values() for row in rows if row not in history.dismissed]
 
 
 def names_of_row(history: RequestHistory, row: int) -> tuple[str, ...]:
     """Return a request's program and section, followed by the names of cross-listed sections."""
     requirements = history.wish_at(row, 0).fit or ANY
-    return f"{history.program_of(row)} {requirements.group}".rstrip(), *requirements.also
+    return section_name(history.program_of(row), requirements.group), *requirements.also
 
 
 def _replaced_denials(history: RequestHistory, denials: Sequence[int], row: int) -> Sequence[int]:
@@ -160,7 +177,7 @@ def _rows_that_may_replace_denials(history: RequestHistory, first_denial: int) -
     """Yield the rows from `first_denial` on whose program's name does not rule out that they replace a denial."""
     rows = range(first_denial, len(history.result))
     denied_names = {
-        plain(f"{history.program_of(row)} {(history.wish_at(row, 0).fit or ANY).group}")
+        plain(names_of_row(history, row)[0])
         for row in rows if history.result[row] == _DENIED
     }  # fmt: skip
     prefixes = {name[:end] for name in denied_names for end in range(1, len(name) + 1)}
@@ -174,18 +191,40 @@ def _rows_that_may_replace_denials(history: RequestHistory, first_denial: int) -
     )
 
 
-def _denied_section(history: RequestHistory, row: int, availability: Availability) -> PendingSection:
-    requirements = history.wish_of(row).fit or ANY
+def _pending_row(history: RequestHistory, row: int, kind: str, when: DatedTimes) -> PendingSection:
     return PendingSection(
-        kind=NO_ROOM,
+        kind=kind,
         request=history.decided[row],
         transaction_id=history.transaction_id(row),
         faculty_id=history.asker_of(row).faculty_id,
         name=names_of_row(history, row)[0],
-        fit=requirements,
-        when=DatedTimes(Times.of(requirements.times), requirements.times, availability.calendar),
-        is_denied=True,
+        fit=history.wish_of(row).fit or ANY,
+        when=when,
     )
+
+
+def _denied_section(history: RequestHistory, row: int, availability: Availability) -> PendingSection:
+    hours = history.hours(row)
+    section = _pending_row(history, row, NO_ROOM, DatedTimes(Times.of(hours), hours, availability.calendar))
+    return section._replace(is_denied=True, is_unsatisfiable=row in history.unsatisfiable)
+
+
+def _collisions(history: RequestHistory, term: str) -> Iterator[PendingSection]:
+    """Yield a row for each of the term's sections and each use of its room by another term at the same time."""
+    term_history, uses_by_room = history.terms[term], defaultdict[int, list[RoomUse]](list)
+    for use in uses_in_other_terms(history, term_history, history.seq):
+        for room in positions_in(use.rooms):
+            uses_by_room[room].append(use)
+    catalog = term_history.catalog
+    for holder, when in occupants(history, term_history, history.seq) if uses_by_room else ():
+        uses = (use for room in positions_in(catalog.bits[holder.position]) for use in uses_by_room.get(room, ()))
+        for use in dict.fromkeys(use for use in uses if when.times.overlaps(use.times)):
+            meetings = when._replace(stored=when.stored & whole_meetings(when.hours, use.times))
+            yield _pending_row(history, holder.row, COLLISION, meetings)._replace(
+                room=catalog.rooms[holder.position],
+                other_term=use.term,
+                other_name="" if use.holder is None else names_of_row(history, use.holder.row)[0],
+            )
 
 
 def _pending_section(kind: str, section: PlacedSection, dated_times: DatedTimes) -> PendingSection:
@@ -194,37 +233,46 @@ def _pending_section(kind: str, section: PlacedSection, dated_times: DatedTimes)
         request=section.request,
         transaction_id=section.transaction_id,
         faculty_id=section.faculty_id,
-        name=section.names[0],
+        name=section.name,
         fit=section.fit,
         when=dated_times,
     )
 
 
-def _unplaced_section(section: PlacedSection, remaining_times: Times) -> PendingSection:
-    assert section.unplaced is not None
+def _unplaced_section(shortage: RoomShortage, remaining_times: Times) -> PendingSection:
+    section, when, granted = shortage
     has_room = any(dated_times.times.overlaps(remaining_times) for _, dated_times in section.placements)
-    return _pending_section(SOME_DATES if has_room else NO_ROOM, section, section.unplaced)
+    pending = _pending_section(SOME_DATES if has_room else NO_ROOM, section, when)
+    return pending._replace(granted=granted) if has_room and granted > 1 else pending
 
 
 def _over_capacity_section(
     section: PlacedSection, availability: Availability, remaining_times: Times
 ) -> PendingSection | None:
-    """Describe the smallest room in which the section still meets, with the room that an amendment would choose."""
+    """Describe the smallest room that the section still outgrows, with the room that an amendment would choose."""
     catalog, dates_by_room = availability.catalog, dict(section.placements)
-    rooms = [room for room in section.over_capacity if dates_by_room[room.id].times.overlaps(remaining_times)]
-    if not rooms:
+    for room in sorted(section.over_capacity, key=lambda candidate: candidate.seats):
+        when = dates_by_room[room.id]
+        too_large = [
+            (seats, times) for seats, times in enrollments(section.fit, when.stored, when.calendar)
+            if seats > room.seats and when._replace(stored=times).times.overlaps(remaining_times)
+        ]  # fmt: skip
+        if too_large:
+            break
+    else:
         return None
-    room = min(rooms, key=lambda candidate: candidate.seats)
-    free = availability.free_during(dates_by_room[room.id].times) | catalog.bits[catalog.ids.index(room.id)]
+    when = when._replace(stored=union(times for _, times in too_large))
+    requirements = section.fit._replace(seats=max(seats for seats, _ in too_large))
+    free = availability.free_during(when.times & remaining_times) | catalog.bits[catalog.ids.index(room.id)]
     labs = int(room.kind == LAB)
-    selection = best_fit(catalog, free & catalog.open_to(section.faculty_id), 1 - labs, labs, False, section.fit)
+    selection = best_fit(catalog, free & catalog.open_to(section.faculty_id), 1 - labs, labs, False, requirements)
     larger = next((catalog.rooms[position] for positions in selection or () for position in positions), None)
-    return _pending_section(OVER_CAPACITY, section, dates_by_room[room.id])._replace(room=room, larger=larger)
+    return _pending_section(OVER_CAPACITY, section, when)._replace(fit=requirements, room=room, larger=larger)
 
 
-def _closures(query: PlacementQuery, remaining_times: Times) -> Iterator[PendingClosure]:
+def _closures(query: PlacementQuery, today: date, remaining_times: Times) -> Iterator[PendingClosure]:
     rooms_by_closure: defaultdict[tuple[DatedTimes, str], list[str]] = defaultdict(list)
-    for room, dated_times, _, reason in query.closures():
+    for room, dated_times, _, reason in query.closures(today):
         if dated_times.times.overlaps(remaining_times):
             rooms_by_closure[_without_past_dates(dated_times, remaining_times), reason].append(room)
     for dated_times, reason in sorted(rooms_by_closure, key=lambda key: key[0].occurrences()[:1]):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta
 from functools import cached_property
 from typing import NamedTuple
@@ -11,21 +11,26 @@ from projections.rooms.commands import PlacementChange
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.date_scope import DateScope
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, meetings
-from projections.rooms.domain.periods import ALWAYS, WHOLE_DAYS, Period, Times
-from projections.rooms.domain.placements import unplaced_times, whole_meetings
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, spans_of
+from projections.rooms.domain.periods import ALWAYS, NEVER, WHOLE_DAYS, Period, Times, union
+from projections.rooms.domain.placements import coverage, unplaced_times, whole_meetings
+from projections.rooms.domain.requested_dates import seats_during
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.upcoming import upcoming_placements, upcoming_times
 
 
+@added_fields("released_seq")
 class PlacedSection(NamedTuple):
-    """A confirmed request with its current requirements and placements.
+    """A confirmed request with its current requirements and placements. Tables, pages and feeds all show this.
 
     request         the request's number (see `RequestQuery.story`)
     unplaced        when it has no room, or fewer than at other times; None if that is never
-    over_capacity   its rooms that have fewer seats than it needs
-    revisions       the events that changed its rooms, enrollment or times
+    over_capacity   its rooms that have fewer seats than it needs on some of its dates there
+    revisions       the events that changed its rooms, enrollment, times or details
+    released_seq    the event that released it, if only its past meetings remain; otherwise 0
     """
 
     request: int
@@ -37,11 +42,44 @@ class PlacedSection(NamedTuple):
     unplaced: DatedTimes | None
     over_capacity: Sequence[Room]
     revisions: Sequence[int]
+    released_seq: int = 0
+
+    @property
+    def name(self) -> str:
+        return section_name(self.program, self.fit.group)
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The program and section, followed by the names of cross-listed sections."""
-        return f"{self.program} {self.fit.group}".rstrip(), *self.fit.also
+        """The display name, followed by the names of cross-listed sections."""
+        return self.name, *self.fit.also
+
+    @property
+    def details(self) -> Mapping[str, str]:
+        """All details by name. Anything public may show only `title`."""
+        return dict(self.fit.details)
+
+    @property
+    def title(self) -> str:
+        return self.details.get("title", "")
+
+    @property
+    def when(self) -> DatedTimes:
+        """All of its meetings, whichever room they have."""
+        part = self.placements[0].when if self.placements else self.unplaced
+        hours = self.fit.times if part is None else part.hours
+        return DatedTimes(Times.of(hours), hours, self.calendar)
+
+    def from_day(self, today: date | None) -> PlacedSection:
+        """Describe the section from `today` on (see `queries.upcoming`). One that is over stays as it is."""
+        if today is None or upcoming_times(self.when, self.fit, today) is None:
+            return self
+        placements = upcoming_placements(self.placements, self.fit, today)
+        rooms = {placement.room for placement in placements}
+        return self._replace(
+            placements=placements,
+            unplaced=self.unplaced and upcoming_times(self.unplaced, self.fit, today),
+            over_capacity=[room for room in self.over_capacity if room.id in rooms],
+        )
 
     @property
     def calendar(self) -> TermCalendar | None:
@@ -58,6 +96,19 @@ class DatedMeeting(NamedTuple):
     room: str | None
     section: PlacedSection
 
+    @property
+    def seats(self) -> int:
+        """The enrollment on this date, or 0 if none was given."""
+        return self.section.fit.seats_on(self.day)
+
+
+class RoomShortage(NamedTuple):
+    """The times at which a section has fewer rooms than the number that it was `granted`."""
+
+    section: PlacedSection
+    when: DatedTimes
+    granted: int
+
 
 class Occupant(NamedTuple):
     """A section in a room, and the meetings there that a correction would move."""
@@ -68,7 +119,7 @@ class Occupant(NamedTuple):
 
 
 class RoomClosure(NamedTuple):
-    """When a single room is closed, and the event that last closed it."""
+    """When a single room is closed, the reasons of the closures that remain, and the last of their events."""
 
     room: str
     when: DatedTimes
@@ -93,6 +144,13 @@ class PlacementQuery:
         """All confirmed, unreleased requests in request order, including those that have lost all their rooms."""
         return self._confirmed_sections(mark for marks in self._term.given.values() for mark in marks)
 
+    @cached_property
+    def released_sections(self) -> Sequence[PlacedSection]:
+        """The released requests that keep the rooms of their past meetings, with only those meetings placed."""
+        history = self._history
+        rows = (row for row in sorted(history.dated_releases) if history.wish_of(row).term == self._term.name)
+        return [self._section(row) for row in rows if history.past_placements(row, self._seq)]
+
     def section(self, request: int, /) -> PlacedSection | None:
         """Return the section with this request number, or None if it is not confirmed in this term."""
         return self._by_request.get(request)
@@ -100,6 +158,15 @@ class PlacementQuery:
     def unplaced(self) -> list[PlacedSection]:
         """Return the sections that lack a room on some or all dates."""
         return [section for section in self._corrected_sections if section.unplaced is not None]
+
+    def shortages(self) -> Iterator[RoomShortage]:
+        """Yield the sections that lack any of the rooms that they were granted, even if they do on every date."""
+        for section in self._corrected_sections:
+            granted = sum(map(len, self._history.chosen(self._history.rows_until(section.request) - 1)))
+            levels, when = coverage(placement.when.stored for placement in section.placements), section.when
+            when = when._replace(stored=when.stored - (levels[granted - 1] if len(levels) >= granted else NEVER))
+            if when.times:
+                yield RoomShortage(section, when, granted)
 
     def over_capacity(self) -> list[PlacedSection]:
         """Return the sections that have a room with fewer seats than they need."""
@@ -118,28 +185,47 @@ class PlacementQuery:
         ]
         return sorted((section for section in candidates if section.over_capacity), key=lambda section: section.request)
 
-    def closures(self) -> list[RoomClosure]:
-        """Return the closures that take effect within the term, in catalog order."""
-        closed_by = {
-            change.room: change.seq
-            for change in self._term.closure_changes
-            if change.seq <= self._seq and change.closes
-        }
+    def closures(self, today: date | None = None) -> list[RoomClosure]:
+        """Return the closures that take effect within the term, in catalog order.
+
+        With `today`, closures that are over and their reasons are left out. The times are always exact.
+        """
         closures = []
-        for room, times in sorted(self._term.closures_at(self._seq).items()):
-            note, dated_times = self._history.note(closed_by[room]), DatedTimes(times, (), self.calendar)
-            assert note is not None, "a correction is stored as a note"
-            if dated_times.times:
-                closures.append(
-                    RoomClosure(self._catalog.ids[room], dated_times, closed_by[room], dict(note.body)["reason"])
-                )
+        for room, closings in sorted(self._closings().items()):
+            when = DatedTimes(union(closings.values()), (), self.calendar)
+            parts = ((seq, when._replace(stored=times)) for seq, times in closings.items())
+            if seqs := [seq for seq, part in parts if part.times and upcoming_times(part, ANY, today)]:
+                reasons = dict.fromkeys(map(self._reason, seqs))
+                closures.append(RoomClosure(self._catalog.ids[room], when, seqs[-1], "; ".join(reasons)))
         return closures
 
+    def _closings(self) -> dict[int, dict[int, Times]]:
+        """Return the times at which each room is closed, divided among the events that account for them."""
+        added: dict[int, dict[int, Times]] = {}
+        scopes: dict[tuple[int, int], Times] = {}
+        for seq, room, times, scope, closes in self._term.closure_changes:
+            if seq <= self._seq:
+                earlier = {event: part & times for event, part in added.get(room, {}).items() if part.overlaps(times)}
+                added[room] = earlier | ({seq: times - union(earlier.values())} if closes else {})
+                scopes[room, seq] = scope
+        # A later closure that is still in force replaces the reason of an earlier one wherever they overlap.
+        for room, parts in added.items():
+            unexplained = union(parts.values())
+            for seq in reversed(parts):
+                parts[seq] = unexplained & scopes[room, seq]
+                unexplained -= scopes[room, seq]
+        return added
+
+    def _reason(self, seq: int) -> str:
+        note = self._history.note(seq)
+        assert note is not None, "a correction is stored as a note"
+        return str(dict(note.body)["reason"])
+
     def meetings_on(self, day: date) -> list[DatedMeeting]:
-        """Return the meetings of one date by time. There are none if the date is not in the term."""
+        """Return the meetings of one date by time, also of sections released since. Other terms' dates have none."""
         if self.calendar is None or day not in self.calendar:
             return []
-        return self.meetings(self.sections, day, day)
+        return self.meetings((*self.sections, *self.released_sections), day, day)
 
     def meetings(
         self, sections: Iterable[PlacedSection], first: date | None = None, last: date | None = None
@@ -154,7 +240,8 @@ class PlacementQuery:
     def meetings_in(self, room: str, first: date, last: date) -> list[DatedMeeting]:
         """Return the meetings that occupy any part of a room on these dates. This reads only that room's sections.
 
-        In a term without dates, every meeting counts in every week. Raises ValueError for an unknown room.
+        The past meetings of released sections are included. In a term without dates, every meeting counts in every
+        week. Raises ValueError for an unknown room.
         """
         catalog, term = self._catalog, self._term
         room_mask = catalog.bits[catalog.ids.index(room)]
@@ -163,6 +250,9 @@ class PlacementQuery:
         sections = self._confirmed_sections(
             [*proposal_marks, *(mark for position in rooms.values() for _, mark in term.marks(position))]
         )
+        sections += [
+            section for section in self.released_sections if any(placed in rooms for placed, _ in section.placements)
+        ]
         if self.calendar is None:
             days = [first + timedelta(offset) for offset in range((last - first).days + 1)]
             room_meetings = sorted(
@@ -210,19 +300,18 @@ class PlacementQuery:
     def _section(self, row: int) -> PlacedSection:
         history, seq, rooms = self._history, self._seq, self._catalog.rooms
         requirements, placements = history.wish_at(row, seq).fit or ANY, history.placements(row, seq)
-        room_placements = [
-            RoomPlacement(rooms[room].id, DatedTimes(times, requirements.times, self.calendar))
-            for room, times, _ in placements
-        ]
+        hours = requirements.times
         revisions = [version.seq for version in history.versions.get(row, ())[1:] if version.seq <= seq]
-        unplaced = (
-            DatedTimes(unplaced_times(placements, requirements.times), requirements.times, self.calendar)
-            if revisions
-            else None
-        )
+        unplaced = DatedTimes(unplaced_times(placements, hours), hours, self.calendar) if revisions else None
+        if past_placements := history.past_placements(row, seq):
+            placements, released_times = past_placements, Times.during(history.dated_releases[row].at)
+            unplaced = unplaced and unplaced._replace(stored=unplaced.stored - released_times)
+        room_placements = [
+            RoomPlacement(rooms[room].id, DatedTimes(times, hours, self.calendar)) for room, times, _ in placements
+        ]
         too_small = [
-            rooms[placement.room] for placement, (_, dated_times) in zip(placements, room_placements, strict=True)
-            if 0 < rooms[placement.room].seats < requirements.seats and dated_times.times
+            rooms[room] for (room, times, _), (_, when) in zip(placements, room_placements, strict=True)
+            if 0 < rooms[room].seats < seats_during(requirements, times, self.calendar) and when.times
         ]  # fmt: skip
         return PlacedSection(
             request=history.decided[row],
@@ -234,6 +323,7 @@ class PlacementQuery:
             unplaced=unplaced if unplaced and unplaced.times else None,
             over_capacity=too_small,
             revisions=revisions,
+            released_seq=history.ended[row] if past_placements else 0,
         )
 
 
@@ -254,8 +344,8 @@ def _by_time(meeting: DatedMeeting) -> tuple[date, int, int, int, str]:
 
 def _weekly_meetings(section: PlacedSection, days: Sequence[date]) -> Iterator[DatedMeeting]:
     for room, dated_times in section.placements:
-        for meeting in meetings(dated_times.hours or WHOLE_DAYS):
-            for start, end, _ in (dated_times.stored & Times.of(meeting)).spans:
+        for meeting in spans_of(dated_times.hours or WHOLE_DAYS):
+            for start, end, _ in (dated_times.stored & Times((meeting,))).spans:
                 weekday, slot = divmod(start, SLOTS_A_DAY)
                 minutes = slot * SLOT_MINUTES, (slot + end - start) * SLOT_MINUTES
                 yield from (DatedMeeting(day, *minutes, room, section) for day in days if day.weekday() == weekday)

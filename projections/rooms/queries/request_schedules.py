@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from datetime import date
 from typing import NamedTuple
 
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
@@ -14,6 +15,8 @@ from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import PlacementQuery, RoomClosure
+from projections.rooms.queries.room_uses import occupants
+from projections.rooms.queries.upcoming import upcoming_placements, upcoming_times
 
 
 class Schedule(NamedTuple):
@@ -69,17 +72,38 @@ class ClosureUpdate(NamedTuple):
     when: DatedTimes
 
 
-def schedule_of(history: RequestHistory, request: int, seq: int | None = None) -> Schedule:
-    """Return a request's schedule after event `seq`, by default the latest. An ended request keeps its last rooms."""
+def schedule_of(history: RequestHistory, request: int, seq: int | None = None, today: date | None = None) -> Schedule:
+    """Return a request's schedule after event `seq`, by default the latest. An ended request keeps its last rooms.
+
+    With `today`, a request that still has meetings is described from that day on (see `queries.upcoming`).
+    """
     row, seq = _row(history, request), history.seq if seq is None else seq
     parameters = history.wish_at(row, seq)
-    term, hours = history.terms[parameters.term], (parameters.fit or ANY).times
+    term, requirements = history.terms[parameters.term], parameters.fit or ANY
+    hours = requirements.times
     calendar, placements = term.calendar_at(seq), history.placements(row, seq)
     room_placements = [
         RoomPlacement(term.catalog.ids[room], DatedTimes(times, hours, calendar)) for room, times, _ in placements
     ]
     unplaced = DatedTimes(unplaced_times(placements, hours) if row in history.versions else NEVER, hours, calendar)
-    return Schedule(DatedTimes(Times.of(hours), hours, calendar), room_placements, unplaced if unplaced.times else None)
+    when = DatedTimes(Times.of(hours), hours, calendar)
+    if today is None or (upcoming := upcoming_times(when, requirements, today)) is None:
+        return Schedule(when, room_placements, unplaced if unplaced.times else None)
+    return Schedule(
+        upcoming,
+        upcoming_placements(room_placements, requirements, today),
+        upcoming_times(unplaced, requirements, today) if unplaced.times else None,
+    )
+
+
+def past_placements_of(history: RequestHistory, request: int) -> list[RoomPlacement]:
+    """Return the rooms that a released request keeps for the meetings before its release."""
+    row = _row(history, request)
+    term, hours = history.terms[history.wish_of(row).term], history.hours(row)
+    return [
+        RoomPlacement(term.catalog.ids[room], DatedTimes(times, hours, term.calendar_at(history.seq)))
+        for room, times, _ in history.past_placements(row, history.seq)
+    ]
 
 
 def revisions_of(history: RequestHistory, request: int) -> list[Revision]:
@@ -98,20 +122,20 @@ def revisions_at(history: RequestHistory, seq: int) -> list[Revision]:
 
 
 def bookings_of(
-    history: RequestHistory, term: str, rooms: Collection[str] | None = None
-) -> Mapping[str, Sequence[Booking]]:
+    history: RequestHistory, term: str, rooms: Collection[str] | None = None, *,
+    today: date | None = None, with_past: bool = False,
+) -> Mapping[str, Sequence[Booking]]:  # fmt: skip
     """Return the bookings and proposals of each occupied single room in weekly order; for a closed term, its last.
 
-    `rooms` limits the result to these rooms.
+    `rooms` limits the result to these rooms, and `today` to that day onward (see `queries.upcoming`). `with_past` adds
+    the past meetings of released requests, for questions about dates.
     """
     term_history = history.terms[term]
-    seq = term_history.last_seq or history.seq
-    calendar, bookings = term_history.calendar_at(seq), defaultdict[str, list[Booking]](list)
-    for position, row, _, _ in history.holders(term_history, seq, rooms):
-        hours, room = history.hours(row), term_history.catalog.rooms[position]
-        times = history.placed_times(row, position, seq) if row in history.versions else Times.of(hours)
+    seq, bookings = term_history.last_seq or history.seq, defaultdict[str, list[Booking]](list)
+    for holder, when in occupants(history, term_history, seq, rooms, today=today, with_past=with_past):
+        room = term_history.catalog.rooms[holder.position]
         for single_room in room.parts or (room.id,):
-            bookings[single_room].append(Booking(history.decided[row], DatedTimes(times, hours, calendar)))
+            bookings[single_room].append(Booking(history.decided[holder.row], when))
     return {
         room: sorted(room_bookings, key=weekly_order)
         for room, room_bookings in bookings.items()
@@ -123,10 +147,19 @@ def weekly_order(booking: Booking) -> tuple[object, ...]:
     return booking.when.stored.spans, booking.request
 
 
-def limited_closures(history: RequestHistory, term: str, seq: int | None = None) -> Mapping[str, RoomClosure]:
-    """Return the closures that cover only some dates or hours, by room. A term that is not open has none."""
-    closures = PlacementQuery(history, term, seq).closures() if term in history.terms else ()
-    return {closure.room: closure for closure in closures if closure.when.stored != ALWAYS}
+def limited_closures(
+    history: RequestHistory, term: str, seq: int | None = None, today: date | None = None
+) -> Mapping[str, RoomClosure]:
+    """Return the closures that cover only some dates or hours, by room. A term that is not open has none.
+
+    With `today`, a closure that is over is left out, and so is one that covers the rest of the term.
+    """
+    closures = PlacementQuery(history, term, seq).closures(today) if term in history.terms else ()
+    return {
+        closure.room: closure
+        for closure in closures
+        if (upcoming := upcoming_times(closure.when, ANY, today)) is not None and upcoming.stored != ALWAYS
+    }
 
 
 def closure_updates(history: RequestHistory, term: str, seq: int) -> Iterator[ClosureUpdate]:

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from datetime import date
 from functools import cache
 from itertools import islice
 from typing import NamedTuple
 
 from es.name_validation import plain
 from projections.rooms.domain.meeting_times import Hours
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.history.store import CLOSED, DENIED, RELEASED, RESULTS, RequestHistory
+from projections.rooms.queries.request_schedules import schedule_of
 
 
 class EventTime(NamedTuple):
@@ -51,7 +53,7 @@ class RequestLifecycle(NamedTuple):
     asked_as                   the name used in the request, or None if it is the same
     classrooms, labs, mobile   the ids of the proposed rooms, even if the proposal was not accepted
     fit                        the requirements for each room, if any, including amendments
-    now                        the rooms after corrections, if there were any
+    now                        the rooms after corrections, if there were any; for a query with `today`, from then on
     decided                    when the rooms were proposed or the request was denied
     deadline_us                the deadline for answering the proposal
     answered                   when the faculty answered or the proposal expired
@@ -89,12 +91,16 @@ class RequestLifecycle(NamedTuple):
     @property
     def called(self) -> str:
         """The display name: the program, followed by its section if it has one (`Física 02`)."""
-        return f"{self.program} {self.group}" if self.group else self.program
+        return section_name(self.program, self.group)
 
     @property
     def group(self) -> str:
         """The section, or an empty string if the request named none."""
         return self.fit.group if self.fit else ""
+
+    @property
+    def details(self) -> Mapping[str, str]:
+        return dict(self.fit.details) if self.fit else {}
 
     @property
     def hours(self) -> Hours:
@@ -108,14 +114,14 @@ class RequestQuery:
     def __init__(self, chronicle: RequestHistory) -> None:
         self._history = chronicle
 
-    def story(self, number: int) -> RequestLifecycle | None:
+    def story(self, number: int, today: date | None = None) -> RequestLifecycle | None:
         """Return the request with this number, or None."""
         row = self._history.row_of(number)
-        return None if row is None else self._lifecycle(row)
+        return None if row is None else self._lifecycle(row, today)
 
-    def with_id(self, transaction_id: str) -> Sequence[RequestLifecycle]:
+    def with_id(self, transaction_id: str, today: date | None = None) -> Sequence[RequestLifecycle]:
         """Return all requests with this transaction id, which can recur across faculties and terms."""
-        return [self._lifecycle(row) for row in self._history.rows_with(transaction_id)]
+        return [self._lifecycle(row, today) for row in self._history.rows_with(transaction_id)]
 
     def with_ids(self, transaction_ids: Iterable[str]) -> Mapping[tuple[int, str], int]:
         """Return the number of the first request with each of these ids, by faculty id and transaction id."""
@@ -134,16 +140,36 @@ class RequestQuery:
         results: Collection[str] | None = None,
         before: int | None = None,
         limit: int = 50,
+        text: str | None = None,
+        today: date | None = None,
     ) -> Sequence[RequestLifecycle]:
         """Return up to `limit` matching requests, newest first.
 
         program   a substring of the program's name, its name and section, or a further name, ignoring case and accents
+        text      the same, or a substring of any detail
         before    only requests with a smaller number
         """
         history = self._history
         rows = history.rows_until(history.seq if before is None else before - 1)
         matching_rows = self._matching_rows(rows, faculty_ids, program, term, results)
-        return [self._lifecycle(row) for row in islice(matching_rows, limit)]
+        if text:
+            matching_rows = filter(self._text_test(plain(text)), matching_rows)
+        return [self._lifecycle(row, today) for row in islice(matching_rows, limit)]
+
+    def _text_test(self, search_text: str) -> Callable[[int], bool]:
+        """Return a test of whether a row's names or details contain a text."""
+        history = self._history
+
+        @cache
+        def contains(requester: int, parameters: int) -> bool:
+            faculty_id, program_id, asked_as = history.askers.values[requester]
+            requirements = history.wishes.values[parameters].fit or ANY
+            programs = asked_as, history.programs[faculty_id, program_id]
+            names = (section_name(program, requirements.group) for program in programs)
+            texts = *names, *requirements.also, *dict(requirements.details).values()
+            return any(search_text in plain(text) for text in texts)
+
+        return lambda row: contains(history.asker[row], history.wish[row])
 
     def _matching_rows(
         self, rows: int, faculty_ids: Collection[int] | None, program: str | None, term: str | None,
@@ -176,7 +202,7 @@ class RequestQuery:
             ):
                 yield row
 
-    def _lifecycle(self, row: int) -> RequestLifecycle:
+    def _lifecycle(self, row: int, today: date | None) -> RequestLifecycle:
         history = self._history
         requester, parameters, selection, program = (
             history.asker_of(row),
@@ -210,9 +236,12 @@ class RequestQuery:
             answered=self._event_time(answered_seq) if is_answered else None,
             ended=end_event,
             fit=parameters.fit,
-            now=names(tuple(sorted(history.corrected[row]))) if row in history.corrected else None,
+            now=self._corrected_rooms(row, today) if row in history.corrected else None,
             corrections=list(self._corrections(row)) if row in history.corrected else (),
         )
+
+    def _corrected_rooms(self, row: int, today: date | None) -> tuple[str, ...]:
+        return tuple(room for room, _ in schedule_of(self._history, self._history.decided[row], today=today).placements)
 
     def _corrections(self, row: int) -> Iterator[CorrectionEvent]:
         history = self._history

@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
+from projections.rooms.domain.catalog import positions_in
+from projections.rooms.domain.shared_rooms import same_rooms
 from projections.rooms.history.store import NOTE, RequestHistory
+from projections.rooms.queries.room_uses import overlapping_terms
 
 _WITHOUT_EFFECT: Final = ("ProgramRegistered", "AlertRaised")
 """The events that affect no room. Any other event without a request, such as a correction, may affect every room."""
@@ -15,7 +18,10 @@ _UNREAD_MAX: Final = 10_000
 
 
 class RoomChanges:
-    """Answer which single rooms may have changed after a given event. The answer errs on the side of more rooms."""
+    """Answer which single rooms may have changed after a given event, also through a term that shares them.
+
+    The answer errs on the side of more rooms.
+    """
 
     def __init__(self, history: RequestHistory) -> None:
         self._history = history
@@ -41,11 +47,11 @@ class RoomChanges:
             return
         for row, seq in rows.items():
             term = history.terms[history.wish_of(row).term]
-            changed_seq = self._changed_seq.setdefault(term.name, {})
-            for placement in history.placements(row, seq):
-                assigned_room = term.catalog.rooms[placement.room]
-                for room in assigned_room.parts or (assigned_room.id,):
-                    changed_seq[room] = max(seq, changed_seq.get(room, 0))
+            rooms = term.catalog.mask(placement.room for placement in history.placements(row, seq))
+            for affected in (term, *overlapping_terms(history, term, history.seq)):
+                changed_seq, ids = self._changed_seq.setdefault(affected.name, {}), affected.catalog.ids
+                for position in positions_in(same_rooms(rooms, term.catalog, affected.catalog)):
+                    changed_seq[ids[position]] = max(seq, changed_seq.get(ids[position], 0))
 
     def _last_events_after(self, seq: int) -> dict[int, int] | None:
         """Return the last event of each request that changed after `seq`, by row; None if any room may be affected."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from datetime import datetime, time, timedelta
+from datetime import date, datetime, time, timedelta
 
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, in_weeks, week_set
 from projections.rooms.domain.name_matching import spelling
@@ -14,12 +14,14 @@ from projections.rooms.queries.room_status import FREE, RoomState, RoomStatusQue
 _SLOT = timedelta(minutes=SLOT_MINUTES)
 
 
-def room_states(history: RequestHistory, term: str, seq: int, hours: Hours = ()) -> list[RoomState]:
+def room_states(
+    history: RequestHistory, term: str, seq: int, hours: Hours = (), today: date | None = None
+) -> list[RoomState]:
     """Return the state of each room of a term that was opened by event `seq`, in catalog order.
 
-    A joined room has the state of its first part that is not free, if any.
+    A joined room has the state of its first part that is not free, if any. See `RoomStatusQuery.rooms`.
     """
-    single_room_states = {state.room.id: state for state in RoomStatusQuery(history).rooms(term, seq, hours)}
+    single_room_states = {state.room.id: state for state in RoomStatusQuery(history).rooms(term, seq, hours, today)}
     states = []
     for room in history.terms[term].catalog_at(seq).offered:
         parts = [single_room_states[part] for part in room.parts or (room.id,)]

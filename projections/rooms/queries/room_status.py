@@ -4,15 +4,22 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence, Set
+from datetime import date
 from functools import lru_cache
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import CLASSROOM, KINDS, Catalog, Room, positions_in
-from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.meeting_times import Hours, is_scheduled, weeks_in
 from projections.rooms.domain.name_matching import in_order
+from projections.rooms.domain.periods import ALWAYS, Times
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_changes import RoomChanges
+from projections.rooms.queries.room_uses import occupant_times, occupants, past_uses, uses_in_other_terms
+from projections.rooms.queries.upcoming import running_day, searched_hours, upcoming_times
 
 FREE: Final = "free"
 HELD: Final = "held"
@@ -24,7 +31,7 @@ CLOSED: Final = "closed"
 free     available for requests
 held     held for a pending proposal
 taken    allocated for the whole week
-shared   allocated, held or closed for some hours or dates
+shared   allocated, held or closed for some hours or dates, in this term or one that overlaps it
 closed   closed by an operator, or part of a closed term
 """
 
@@ -50,6 +57,16 @@ def _all_in_state(catalog: Catalog, state: str) -> Mapping[str, RoomState]:
     """Return every single room in one state, by id, in natural order of building and id."""
     rooms = sorted(catalog.single, key=lambda room: (in_order(room.building), in_order(room.id)))
     return {room.id: RoomState(room, state) for room in rooms}
+
+
+def _closed_rooms(term: TermRoomHistory, seq: int, hours: Hours, today: date | None) -> Iterator[tuple[int, str]]:
+    """Yield the position of each room that a closure affects, and its state unless it is occupied."""
+    if hours:
+        yield from ((position, CLOSED) for position in positions_in(term.closed_during(seq, hours)))
+        return
+    for position, times in term.closures_at(seq).items():
+        if when := upcoming_times(DatedTimes(times, (), term.calendar_at(seq)), ANY, today):
+            yield position, CLOSED if when.stored == ALWAYS else SHARED
 
 
 class RoomAssignment(NamedTuple):
@@ -89,14 +106,17 @@ class RoomCounts(NamedTuple):
 
 
 class RoomStatusQuery:
-    """Room status queries on a `RequestHistory`. Methods report the state after event `seq`, by default the newest."""
+    """Room status queries on a `RequestHistory`. Methods report the state after event `seq`, by default the newest.
+
+    With `today`, they describe a running term from that day on (see `queries.upcoming`).
+    """
 
     def __init__(self, chronicle: RequestHistory) -> None:
         self._history = chronicle
         self._rooms = lru_cache(_CACHED_MAX)(self._compute_rooms)
         self.changes = RoomChanges(chronicle)
-        self._latest: tuple[tuple[str, Hours], int, Mapping[str, RoomState]] | None = None
-        """The term and hours, the event and the rooms of the last computation, which the next one can update."""
+        self._latest: tuple[tuple[str, Hours, date | None], int, Mapping[str, RoomState]] | None = None
+        """The term, hours and day, the event and the rooms of the last computation, which the next one can update."""
 
     def terms(self) -> Sequence[TermSpan]:
         """Return all terms, including closed ones, in opening order."""
@@ -104,17 +124,24 @@ class RoomStatusQuery:
             TermSpan(term.name, term.catalog, term.opened_seq, term.closed_seq) for term in self._history.terms.values()
         ]
 
-    def rooms(self, term: str, seq: int | None = None, hours: Hours = ()) -> Sequence[RoomState]:
+    def rooms(
+        self, term: str, seq: int | None = None, hours: Hours = (), today: date | None = None
+    ) -> Sequence[RoomState]:
         """Return the state of each individual room of a term, in natural order of building and id.
 
         The result is empty before the term was opened. Occupying a joined room occupies its parts. With `hours`, no
         room is SHARED: a room is taken or held if it is occupied at any of those hours, and otherwise closed if it is
-        closed at any of them. Raise KeyError for an unknown term.
+        closed at any of them. The occupant may then belong to an overlapping term or, if `hours` names weeks or dates,
+        have been released since. Raise KeyError for an unknown term.
         """
         # The state after an event never changes, but an event beyond the newest may still arrive.
-        return list(self._rooms(term, self._history.seq if seq is None else min(seq, self._history.seq), hours))
+        seq = self._history.seq if seq is None else min(seq, self._history.seq)
+        calendar = self._history.terms[term].calendar_at(seq)
+        if hours:
+            return list(self._rooms(term, seq, searched_hours(hours, calendar, today), None))
+        return list(self._rooms(term, seq, hours, running_day(calendar, today)))
 
-    def _compute_rooms(self, term: str, seq: int, hours: Hours) -> Sequence[RoomState]:
+    def _compute_rooms(self, term: str, seq: int, hours: Hours, today: date | None) -> Sequence[RoomState]:
         term_history = self._history.terms[term]
         if seq < term_history.opened_seq:
             return []
@@ -122,24 +149,44 @@ class RoomStatusQuery:
         if term_history.closed_seq is not None and seq >= term_history.closed_seq:
             return list(_all_in_state(catalog, CLOSED).values())
         rooms = dict(_all_in_state(catalog, FREE))
-        for position in positions_in(term_history.closed_during(seq, hours)):
-            is_closed = hours or term_history.closed_at(seq) >> position & 1
-            rooms[catalog.ids[position]] = RoomState(catalog.rooms[position], CLOSED if is_closed else SHARED)
+        for position, state in _closed_rooms(term_history, seq, hours, today):
+            rooms[catalog.ids[position]] = RoomState(catalog.rooms[position], state)
         changed_rooms = None
-        if self._latest is not None and self._latest[0] == (term, hours):
+        if self._latest is not None and self._latest[0] == (term, hours, today):
             _, latest_seq, latest_rooms = self._latest
             if (changed_rooms := self.changes.since(min(seq, latest_seq), term)) is not None:
                 rooms = {**latest_rooms, **{room: rooms[room] for room in changed_rooms}}
-        rooms.update(self._occupied_rooms(term_history, seq, hours, changed_rooms))
-        self._latest = (term, hours), seq, rooms
+        rooms.update(self._occupied_rooms(term_history, seq, hours, changed_rooms, today))
+        for state_elsewhere in self._otherwise_used_rooms(term_history, seq, hours, today):
+            if rooms[state_elsewhere.room.id].state == FREE:
+                rooms[state_elsewhere.room.id] = state_elsewhere
+        self._latest = (term, hours, today), seq, rooms
         return list(rooms.values())
 
+    def _otherwise_used_rooms(
+        self, term: TermRoomHistory, seq: int, hours: Hours, today: date | None
+    ) -> Iterator[RoomState]:
+        """Yield the state of each room that another term uses, or a released request did on the stated dates."""
+        history, catalog, calendar = self._history, term.catalog_at(seq), term.calendar_at(seq)
+        if calendar is None:
+            return
+        wanted = requested_times(calendar, searched_hours(hours, calendar, today))
+        past = past_uses(history, term, seq) if weeks_in(hours) else []
+        for _, holder, rooms, times in (*past, *uses_in_other_terms(history, term, seq)):
+            for position in positions_in(rooms & catalog.every) if times.overlaps(wanted) else ():
+                room = catalog.rooms[position]
+                if hours and holder is not None:
+                    yield RoomState(room, HELD if holder.waits else TAKEN, history.decided[holder.row], holder.mobile)
+                else:
+                    yield RoomState(room, CLOSED if hours else SHARED)
+
     def _occupied_rooms(
-        self, term: TermRoomHistory, seq: int, hours: Hours, among: Set[str] | None
+        self, term: TermRoomHistory, seq: int, hours: Hours, among: Set[str] | None, today: date | None
     ) -> Iterator[tuple[str, RoomState]]:
         """Yield the id and state of each occupied room, or of those `among` the given ones."""
         history, catalog = self._history, term.catalog_at(seq)
         shared_states, conflicts = _all_in_state(catalog, SHARED), history.conflict_test(seq, hours)
+        calendar = term.calendar_at(seq)
         for position in (position for position in term.used_positions() if position < len(catalog.rooms)):
             assigned_room = catalog.rooms[position]
             rooms = assigned_room.parts or (assigned_room.id,)
@@ -147,18 +194,22 @@ class RoomStatusQuery:
                 continue
             # The newest conflicting occupant determines the state.
             for mark in reversed(history.marks_in(term, position, seq)):
-                if not hours or conflicts(position, mark):
+                if hours:
+                    if conflicts(position, mark):
+                        is_shared = False
+                        break
+                elif when := occupant_times(history, history.holder(position, mark, seq), seq, calendar, today):
+                    is_shared = bool(when.hours) or when.stored != ALWAYS
                     break
             else:
                 continue
-            _, row, is_pending, mobile = holder = history.holder(position, mark, seq)
-            is_shared = not hours and history.occupied_hours(holder, seq) != ((),)
+            _, row, is_pending, mobile = history.holder(position, mark, seq)
             for room in (room for room in rooms if among is None or room in among):
                 state = RoomState(shared_states[room].room, HELD if is_pending else TAKEN, history.decided[row], mobile)
                 yield room, shared_states[room] if is_shared else state
 
     def tenants(
-        self, term: str, seq: int | None = None, rooms: Collection[str] | None = None
+        self, term: str, seq: int | None = None, rooms: Collection[str] | None = None, today: date | None = None
     ) -> Mapping[str, Sequence[RoomOccupant]]:
         """Return the occupants of each occupied room, or of those among `rooms`, ordered by meeting time.
 
@@ -169,27 +220,26 @@ class RoomStatusQuery:
         occupants_by_room: defaultdict[str, list[RoomOccupant]] = defaultdict(list)
         seq = history.seq if seq is None else seq
         catalog = term_history.catalog_at(seq)
-        for holder in history.holders(term_history, seq, rooms):
+        for holder, when in occupants(history, term_history, seq, rooms, today=today):
             assigned_room = catalog.rooms[holder.position]
-            for hours in history.occupied_hours(holder, seq):
+            is_plain = when.stored == Times.of(when.hours) and not is_scheduled(when.hours)
+            for hours in [when.hours] if is_plain else [period.times for period in when.periods]:
                 for room in assigned_room.parts or (assigned_room.id,):
                     occupants_by_room[room].append(RoomOccupant(hours, history.decided[holder.row], holder.waits))
-        return {
-            room: sorted(occupants) for room, occupants in occupants_by_room.items() if rooms is None or room in rooms
-        }
+        return {room: sorted(tenants) for room, tenants in occupants_by_room.items() if rooms is None or room in rooms}
 
     def groups(self, term: str) -> Collection[int]:
         """Return the numbers of a term's confirmed requests with meeting times. Raise KeyError for an unknown term."""
         return {
             occupant.request
-            for occupants in self.tenants(term).values()
-            for occupant in occupants
+            for tenants in self.tenants(term).values()
+            for occupant in tenants
             if occupant.hours and not occupant.waits
         }
 
-    def counts(self, term: str, seq: int | None = None) -> Mapping[str, RoomCounts]:
+    def counts(self, term: str, seq: int | None = None, today: date | None = None) -> Mapping[str, RoomCounts]:
         """Count a term's classrooms and labs by state, without joined rooms. Raise KeyError for an unknown term."""
-        rooms = self.rooms(term, seq)
+        rooms = self.rooms(term, seq, today=today)
         states = Counter((state.room.kind, state.state) for state in rooms)
         mobile = sum(state.mobile for state in rooms)
         return {

@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from datetime import date
 from enum import StrEnum
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import LAB, positions_in
-from projections.rooms.domain.meeting_times import Hours
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.meeting_times import Hours, without_weeks
+from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.history.store import OccupiedRoom, RequestHistory
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.policies.best_fit import available, best_fit, index_of, suited
 from projections.rooms.policies.other_times import TeachingHours
 from projections.rooms.queries.explanations import NOT_ENOUGH, BlockingRequest, ResultExplanation, taken_for
 from projections.rooms.queries.occupancy import Occupancy
+from projections.rooms.queries.upcoming import searched_hours
 
 ROWS_MAX: Final = 10
 MOVES_MAX: Final = 2
@@ -71,8 +75,13 @@ class Shortfall(NamedTuple):
     remedies: Sequence[Remedy]
 
 
-def shortfall_of(history: RequestHistory, number: int, reason: ResultExplanation) -> Shortfall:
-    """Return the details for the request with this number, given its explanation. Raises KeyError if it is unknown."""
+def shortfall_of(
+    history: RequestHistory, number: int, reason: ResultExplanation, today: date | None = None
+) -> Shortfall:
+    """Return the details for the request with this number, given its explanation. Raises KeyError if it is unknown.
+
+    With `today`, the remedies assume that a series is requested from that day on.
+    """
     row = history.row_of(number)
     if row is None:
         raise KeyError(number)
@@ -90,7 +99,14 @@ def shortfall_of(history: RequestHistory, number: int, reason: ResultExplanation
         occupied = suitable & ~available(catalog, occupancy.free(faculty_id, requirements.times), requirements)
         holders = list(occupancy.conflicting(requirements.times, catalog.mask(positions_in(occupied))))
         unavailable_rooms, _ = taken_for(
-            history, catalog, holders, parameters, occupied, len(catalog.rooms), seq=number - 1
+            history,
+            catalog,
+            holders,
+            parameters,
+            occupied,
+            len(catalog.rooms),
+            seq=number - 1,
+            other_uses=occupancy.conflicting_uses(requirements.times),
         )
         seats = {room.id: room.seats for room in catalog.rooms}
         groups = [
@@ -107,7 +123,7 @@ def shortfall_of(history: RequestHistory, number: int, reason: ResultExplanation
         blocked=groups[:ROWS_MAX],
         more_blocked=sum(len(group.rooms) for group in groups[ROWS_MAX:]),
         competitors=() if requirements.hours else [other for other in reason.others if other in competing_requests],
-        remedies=list(_Remedies(history, row).find_all()) if has_remedies else (),
+        remedies=list(_Remedies(history, row, today).find_all()) if has_remedies else (),
     )
 
 
@@ -127,12 +143,25 @@ class _Occupancy(Occupancy):
 class _Remedies:
     """Tries variations of a denied request against the rooms that are free now."""
 
-    def __init__(self, history: RequestHistory, row: int) -> None:
+    def __init__(self, history: RequestHistory, row: int, today: date | None) -> None:
         self._history, self._row, self._parameters = history, row, history.wish_of(row)
         self._faculty_id, self._requirements = history.asker_of(row).faculty_id, self._parameters.fit or ANY
         self._occupancy = _Occupancy(history, self._parameters.term, history.seq, history.seq)
         self._catalog = self._occupancy.catalog
-        self._free = self._occupancy.free(self._faculty_id, self._requirements.times)
+        self._calendar, self._today = history.terms[self._parameters.term].calendar_at(history.seq), today
+        self._times = self._times_at(self._requirements.hours)
+        self._free = self._occupancy.free(self._faculty_id, self._times)
+
+    def _times_at(self, hours: Hours) -> Hours:
+        """Return the meetings that the request would have if it were sent again now with these weekly hours."""
+        requirements = self._requirements._replace(hours=hours)
+        if requirements.schedule and not requirements.dates:
+            since = requirements.since if self._today is None else str(self._today)
+            try:
+                requirements = resolve_dates(requirements._replace(since=since), self._calendar)
+            except InvalidDates:  # no meeting falls within its dates, so test the hours in all of its weeks
+                requirements = requirements._replace(schedule=())
+        return searched_hours(requirements.times, self._calendar, self._today)
 
     def find_all(self) -> Iterator[Remedy]:
         """Yield the remedies, starting with those that leave the request as it is."""
@@ -144,11 +173,8 @@ class _Remedies:
             return
         if self._parameters.classrooms + self._parameters.labs == 1:
             yield from self._moves()
-        if requirements.hours:
-            hours_in_use = dict.fromkeys(self._history.hours(group.example.row) for group in self._occupancy.groups)
-            for hours, _ in TeachingHours((requirements.hours, *hours_in_use)).other_times(requirements, self._room_at):
-                rooms = self._choose_rooms(requirements, self._occupancy.free(self._faculty_id, hours))
-                yield Remedy(RemedyKind.OTHER_TIME, rooms, hours=hours)
+        if requirements.hours and not requirements.dates:
+            yield from self._other_times()
         for seats in reversed(index_of(self._catalog).seats):
             if 0 < seats < requirements.seats and (
                 rooms := self._choose_rooms(requirements._replace(seats=seats), self._free)
@@ -165,6 +191,14 @@ class _Remedies:
                 yield Remedy(RemedyKind.WITHOUT_FEATURE, rooms, feature=need)
         if rooms := self._choose_rooms(requirements, self._free, partial=True):
             yield Remedy(RemedyKind.FEWER_ROOMS, rooms)
+
+    def _other_times(self) -> Iterator[Remedy]:
+        pattern = self._requirements._replace(schedule=(), skips_breaks=False)
+        examples = (self._history.wish_of(group.example.row).fit or ANY for group in self._occupancy.groups)
+        hours_in_use = dict.fromkeys(example.hours for example in examples)
+        for hours, _ in TeachingHours((pattern.hours, *hours_in_use)).other_times(pattern, self._room_at):
+            free = self._occupancy.free(self._faculty_id, self._times_at(without_weeks(hours)))
+            yield Remedy(RemedyKind.OTHER_TIME, self._choose_rooms(pattern, free), hours=hours)
 
     def _was_served_later(self) -> bool:
         """Return whether the same section of the same program has since got rooms, perhaps with other requirements."""
@@ -186,9 +220,8 @@ class _Remedies:
         )
 
     def _room_at(self, requirements: Requirements) -> str | None:
-        return next(
-            iter(self._choose_rooms(requirements, self._occupancy.free(self._faculty_id, requirements.times))), None
-        )
+        free = self._occupancy.free(self._faculty_id, self._times_at(requirements.hours))
+        return next(iter(self._choose_rooms(requirements, free)), None)
 
     def _names(self, selection: RoomSelection | None) -> Sequence[str]:
         return [self._catalog.ids[position] for rooms in selection or () for position in rooms]
@@ -196,8 +229,10 @@ class _Remedies:
     def _moves(self) -> Iterator[Remedy]:
         """Yield moves of one confirmed allocation to a free room, after which the request fits into its old room."""
         catalog, history = self._catalog, self._history
-        conflicting_occupants = list(self._occupancy.conflicting(self._requirements.times))
+        conflicting_occupants = list(self._occupancy.conflicting(self._times))
         occupied_rooms = shared_rooms = 0
+        for use in self._occupancy.conflicting_uses(self._times):
+            occupied_rooms |= use.rooms
         for holder in conflicting_occupants:
             shared_rooms |= occupied_rooms & catalog.bits[holder.position]
             occupied_rooms |= catalog.bits[holder.position]
@@ -209,7 +244,7 @@ class _Remedies:
             rooms = self._choose_rooms(self._requirements, self._free | vacated_rooms)
             if rooms and (to := self._other_room(holder, catalog.bits[catalog.ids.index(rooms[0])])):
                 group = (history.wish_of(holder.row).fit or ANY).group
-                name = f"{history.program_of(holder.row)} {group}".rstrip()
+                name = section_name(history.program_of(holder.row), group)
                 yield Remedy(RemedyKind.MOVE_OTHER, rooms, other=name, to=to[0])
                 if not (moves_left := moves_left - 1):
                     return
@@ -219,6 +254,7 @@ class _Remedies:
         room, requirements = self._catalog.rooms[holder.position], self._history.wish_of(holder.row).fit or ANY
         if not (requirements.seats or requirements.needs or requirements.wishes):
             requirements = requirements._replace(seats=room.seats)
-        free = self._occupancy.free(self._history.asker_of(holder.row).faculty_id, requirements.times) & ~excluded_rooms
+        times = searched_hours(requirements.times, self._calendar, self._today)
+        free = self._occupancy.free(self._history.asker_of(holder.row).faculty_id, times) & ~excluded_rooms
         labs = int(room.kind == LAB or holder.mobile)
         return self._names(best_fit(self._catalog, free, 1 - labs, labs, False, requirements))

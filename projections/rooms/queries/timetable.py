@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from datetime import date
 from itertools import compress
 from typing import Final, NamedTuple
 
@@ -11,19 +12,23 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,
     SLOTS_A_DAY,
+    Span,
     Weeks,
-    do_meet,
     in_weeks,
+    is_scheduled,
     meetings,
+    spans_of,
     weeks_in,
 )
 from projections.rooms.domain.name_matching import in_order
-from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, Times
-from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, WHOLE_DAYS, Times
+from projections.rooms.domain.requested_dates import seats_during, within
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.term_calendar import is_weekly
-from projections.rooms.history.records import RequestParameters, TermRoomHistory
+from projections.rooms.history.records import OccupiedRoom, RequestParameters, TermRoomHistory
 from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RESULTS, RequestHistory
-from projections.rooms.queries.room_status import RoomOccupant, RoomStatusQuery
+from projections.rooms.queries.room_uses import occupants
+from projections.rooms.queries.upcoming import running_day
 
 DAY_MINUTES: Final = SLOT_MINUTES * SLOTS_A_DAY
 _IS_ACTIVE: Final = bytes(result in (HELD, CONFIRMED, CLOSED) for result in RESULTS).ljust(256, b"\0")
@@ -58,37 +63,43 @@ class Meeting(NamedTuple):
         """The duration of the meeting."""
         return self.end - self.start
 
+    @property
+    def name(self) -> str:
+        """The display name of its section."""
+        return section_name(self.program, self.group)
+
 
 def week_of(
     chronicle: RequestHistory, term: str, seq: int | None = None, *,
     room: str | None = None, building: str | None = None, program: str | None = None,
+    today: date | None = None, with_past: bool = False,
 ) -> Sequence[Meeting]:  # fmt: skip
     """Return a term's meetings by day and time, optionally filtered by room, building or registered program name.
 
     The result reflects the state after event `seq`: by default the current state or, for a closed term, its final
-    state. Occupying a joined room occupies its parts. Raise KeyError for an unknown term.
+    state. Occupying a joined room occupies its parts, and the timetable of a joined room includes those of its parts.
+    `today` limits it to that day onward (see `queries.upcoming`), and `with_past` adds the past meetings of released
+    requests. Raise KeyError for an unknown term.
     """
     term_history = chronicle.terms[term]
-    if seq is None:
-        seq = term_history.last_seq
+    seq = (term_history.last_seq or chronicle.seq) if seq is None else seq
+    catalog, today = term_history.catalog_at(seq), running_day(term_history.calendar_at(seq), today)
+    parts = next((candidate.parts for candidate in catalog.offered if candidate.id == room), ())
     rooms = {
         candidate.id: candidate
-        for candidate in (term_history.catalog if seq is None else term_history.catalog_at(seq)).single
-        if building in (None, candidate.building) and room in (None, candidate.id)
+        for candidate in catalog.single
+        if building in (None, candidate.building) and (room in (None, candidate.id) or candidate.id in parts)
     }
     requests = None if program is None else _program_requests(chronicle, term, program)
     used_rooms = rooms.keys() if requests is None else rooms.keys() & _rooms_of(chronicle, term_history, requests, seq)
-    occupants = RoomStatusQuery(chronicle).tenants(term, seq, used_rooms)
-    return sorted(
-        (
-            meeting
-            for room_id in occupants
-            for occupant in occupants[room_id]
-            if requests is None or occupant.request in requests
-            for meeting in _meetings(chronicle, rooms[room_id], occupant, chronicle.seq if seq is None else seq)
-        ),
-        key=_sort_key,
-    )
+    timetable: list[Meeting] = []
+    for holder, when in occupants(chronicle, term_history, seq, used_rooms, today=today, with_past=with_past):
+        if requests is None or chronicle.decided[holder.row] in requests:
+            assigned = catalog.rooms[holder.position]
+            single_rooms = (rooms[part] for part in assigned.parts or (assigned.id,) if part in rooms)
+            for shown_room in [assigned] if assigned.id == room else single_rooms:
+                timetable += _meetings(chronicle, shown_room, holder, when, seq, today)
+    return sorted(timetable, key=_sort_key)
 
 
 def _program_requests(history: RequestHistory, term: str, program: str) -> set[int]:
@@ -132,7 +143,12 @@ def meeting_dates(history: RequestHistory, meeting: Meeting, seq: int | None = N
 
 def further_names(history: RequestHistory, meeting: Meeting) -> Sequence[str]:
     """Return the names of the sections that are cross-listed with a meeting's section."""
-    return (_request_parameters(history, meeting).fit or ANY).also
+    return requirements_of(history, meeting).also
+
+
+def requirements_of(history: RequestHistory, meeting: Meeting, seq: int | None = None) -> Requirements:
+    """Return the requirements of a meeting's section, which include its details."""
+    return _request_parameters(history, meeting, seq).fit or ANY
 
 
 def _request_parameters(history: RequestHistory, meeting: Meeting, seq: int | None = None) -> RequestParameters:
@@ -158,9 +174,9 @@ def opening_of(chronicle: RequestHistory, term: str) -> TimetableExtent | None:
     all_parameters = chronicle.wishes.values
     active = set(compress(chronicle.wish, chronicle.result.translate(_IS_ACTIVE)))
     distinct_hours = {
-        parameters.fit.hours
+        parameters.fit.times
         for parameters in map(all_parameters.__getitem__, active)
-        if parameters.term == term and parameters.fit
+        if parameters.term == term and parameters.fit and parameters.fit.hours
     }
     spans = [(*divmod(start, SLOTS_A_DAY), end - start) for hours in distinct_hours for start, end in meetings(hours)]
     if not spans:
@@ -192,28 +208,32 @@ def _active_rows(history: RequestHistory, term: str) -> Iterator[int]:
     return (row for row in active if history.wish_of(row).term == term)
 
 
-def _meetings(history: RequestHistory, room: Room, occupant: RoomOccupant, seq: int) -> Iterator[Meeting]:
-    row = history.row_of(occupant.request)
-    assert row is not None, "every occupied room belongs to a request"
-    requirements, faculty = history.wish_at(row, seq).fit or ANY, history.faculties[history.asker_of(row).faculty_id]
-    weeks = weeks_in(occupant.hours)
-    shared_fields = (
-        room,
-        history.program_of(row),
-        requirements.group,
-        requirements.seats,
-        faculty,
-        occupant.request,
-        occupant.waits,
-        weeks,
-    )
-    if not occupant.hours:
-        yield Meeting(None, 0, DAY_MINUTES, *shared_fields)
-    # The hours of a placement join meetings that follow each other without a gap.
-    matching_meetings = [meeting for meeting in meetings(requirements.hours) if do_meet(meeting, occupant.hours)]
-    for start, end in matching_meetings or meetings(occupant.hours):
+def _meetings(
+    history: RequestHistory, room: Room, holder: OccupiedRoom, when: DatedTimes, seq: int, today: date | None
+) -> Iterator[Meeting]:
+    row, requirements = holder.row, history.wish_at(holder.row, seq).fit or ANY
+    section = room, history.program_of(row), requirements.group
+    request = history.faculties[history.asker_of(row).faculty_id], history.decided[row], holder.waits
+    if not when.hours and when.stored == ALWAYS:
+        yield Meeting(None, 0, DAY_MINUTES, *section, requirements.seats, *request)
+        return
+    for start, end, weeks in _weekly_spans(when):
+        seats = requirements.seats
+        if requirements.earlier_seats and when.calendar is not None:
+            times = Times(((start, end, weeks or ALL_WEEKS),)) & when.calendar.days(today)
+            seats = seats_during(requirements, times, when.calendar)
         day, first = divmod(start, SLOTS_A_DAY)
-        yield Meeting(day, SLOT_MINUTES * first, SLOT_MINUTES * (first + end - start), *shared_fields)
+        yield Meeting(day, SLOT_MINUTES * first, SLOT_MINUTES * (first + end - start), *section, seats, *request, weeks)
+
+
+def _weekly_spans(when: DatedTimes) -> list[Span]:
+    """Return each weekly meeting of a placement with its weeks, or 0 for every week."""
+    if not when.hours:
+        return [(*meeting, weeks) for hours, weeks in when.periods for meeting in meetings(hours or WHOLE_DAYS)]
+    if not is_scheduled(when.hours) and when.stored == Times.of(when.hours):
+        return [(*meeting, weeks_in(when.hours)) for meeting in meetings(when.hours)]
+    spans = within(spans_of(when.hours), when.times)
+    return [(start, end, 0 if weeks == ALL_WEEKS else weeks) for start, end, weeks in spans]
 
 
 def _sort_key(meeting: Meeting) -> tuple[object, ...]:

@@ -10,9 +10,11 @@ from typing import Final, NamedTuple, TypeVar
 from projections.rooms.domain.catalog import Room, positions_in
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY, Hours, hours_of, slots_in_common
 from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, Times
+from projections.rooms.domain.requested_dates import enrollments
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import is_weekly
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.room_uses import occupants
 
 WORKING_HOURS: Final = hours_of(f"{day} 08:00-20:00" for day in DAYS[:5])
 
@@ -61,9 +63,10 @@ class Utilization(NamedTuple):
 class UtilizationQuery:
     """Utilization queries for a term's current allocations or, if it is closed, its final ones.
 
-    Only time within `hours` counts. Closed rooms and pending proposals are excluded. Meetings, placements and closures
-    limited to some weeks are prorated over the term. A term without dates is assumed to end with the last week that any
-    of them names. Raise KeyError for an unknown term.
+    Only time within `hours` counts. Closed rooms and pending proposals are excluded, and the past meetings of released
+    requests are included. Meetings, placements, enrollments and closures limited to some weeks are prorated over the
+    term. A term without dates is assumed to end with the last week that any of them names. Raise KeyError for an
+    unknown term.
     """
 
     def __init__(self, past: RequestHistory, term: str, hours: Hours = WORKING_HOURS) -> None:
@@ -131,10 +134,13 @@ class _Proration:
         if (calendar := term_history.calendar_at(seq)) is not None:
             self._term_days, self._class_days = calendar.term_days, calendar.class_days
             return
-        occupants = [holder for holder in history.holders(term_history, seq) if not holder.waits]
-        week_masks = [(history.wish_of(holder.row).fit or ANY).weeks for holder in occupants]
+        holders = [holder for holder in history.holders(term_history, seq) if not holder.waits]
+        requirements = [history.wish_of(holder.row).fit or ANY for holder in holders]
+        week_masks = [request.weeks for request in requirements]
         placement_times = [
-            history.placed_times(row, room, seq) for room, row, _, _ in occupants if row in history.versions
+            history.placed_times(row, room, seq)
+            for (room, row, _, _), request in zip(holders, requirements, strict=True)
+            if row in history.versions or request.schedule
         ]
         for times in (*placement_times, *self._closures.values()):
             # A set that reaches the last possible week means "all weeks except", and names those exceptions.
@@ -163,16 +169,15 @@ def _room_usages(history: RequestHistory, term: str, proration: _Proration) -> I
     rooms = {catalog.ids[position]: catalog.rooms[position] for position in positions_in(usable)}
     for room in rooms.values():
         yield RoomUsage(room, None)
-    occupants = [holder for holder in history.holders(term_history, seq) if not holder.waits]
-    for position, row, _, mobile in occupants:
+    for (position, row, waits, mobile), when in occupants(history, term_history, seq, with_past=True):
+        if waits:
+            continue
         assigned_room, requirements = catalog.rooms[position], history.wish_of(row).fit or ANY
-        times = history.placed_times(row, position, seq) if row in history.versions else Times.of(requirements.times)
-        minutes = proration.minutes(times, class_days_only=is_weekly(requirements.times))
-        fill_ratio = (
-            min(requirements.seats / assigned_room.seats, 1.0) if requirements.seats and assigned_room.seats else None
-        )
         faculty = history.faculties[history.asker_of(row).faculty_id]
-        for part in assigned_room.parts or (assigned_room.id,):
-            yield RoomUsage(
-                rooms[part], faculty, minutes, fill_ratio, bool(requirements.hours) or times != ALWAYS, mobile
-            )
+        is_shared = bool(requirements.hours) or when.stored != ALWAYS
+        for seats, times in enrollments(requirements, when.stored, when.calendar):
+            minutes = proration.minutes(times, class_days_only=is_weekly(when.hours))
+            fill_ratio = min(seats / assigned_room.seats, 1.0) if seats and assigned_room.seats else None
+            for part in assigned_room.parts or (assigned_room.id,):
+                if part in rooms:  # the room of a past meeting may have been removed since
+                    yield RoomUsage(rooms[part], faculty, minutes, fill_ratio, is_shared, mobile)

@@ -1,0 +1,109 @@
+"""List what occupies a term's rooms: its requests, the past meetings of released ones, and overlapping terms."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from datetime import date
+from functools import cache, partial
+from typing import NamedTuple
+
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.meeting_times import scheduled
+from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.shared_rooms import same_rooms
+from projections.rooms.domain.term_calendar import TermCalendar, occupied
+from projections.rooms.history.store import OccupiedRoom, RequestHistory, TermRoomHistory
+from projections.rooms.queries.upcoming import upcoming_times
+
+
+class RoomUse(NamedTuple):
+    """A use of rooms that `RequestHistory.holders` does not report for the term in question.
+
+    term     the term that the use belongs to
+    holder   the request that has the rooms, or None for a closure
+    rooms    a bitmask of single rooms in the catalog of the term in question
+    times    the times in effect, in the weeks of the term in question
+    """
+
+    term: str
+    holder: OccupiedRoom | None
+    rooms: int
+    times: Times
+
+    def when(self, calendar: TermCalendar | None) -> DatedTimes:
+        """Return the times with the calendar of the term in question, for showing them."""
+        return DatedTimes(self.times, () if self.holder is None else scheduled(self.times.spans, False), calendar)
+
+
+def occupant_times(
+    history: RequestHistory, holder: OccupiedRoom, seq: int, calendar: TermCalendar | None, today: date | None = None
+) -> DatedTimes | None:
+    """Return when an occupant has its room after event `seq`: with `today`, as in `upcoming_times`."""
+    row, requirements = holder.row, history.wish_at(holder.row, seq).fit or ANY
+    hours = requirements.times
+    times = history.placed_times(row, holder.position, seq) if row in history.versions else Times.of(hours)
+    when = DatedTimes(times, hours, calendar)
+    return when if today is None else upcoming_times(when, requirements, today)
+
+
+def occupants(
+    history: RequestHistory, term: TermRoomHistory, seq: int, rooms: Collection[str] | None = None, *,
+    today: date | None = None, with_past: bool = False,
+) -> Iterator[tuple[OccupiedRoom, DatedTimes]]:  # fmt: skip
+    """Yield `RequestHistory.holders` with their times, and with `with_past` also `past_occupants`."""
+    calendar = term.calendar_at(seq)
+    for holder in history.holders(term, seq, rooms):
+        if (when := occupant_times(history, holder, seq, calendar, today)) is not None:
+            yield holder, when
+    for holder, when in past_occupants(history, term, seq) if with_past else ():
+        room = term.catalog.rooms[holder.position]
+        if rooms is None or any(name in rooms for name in (room.id, *room.parts)):
+            yield holder, when
+
+
+def past_occupants(
+    history: RequestHistory, term: TermRoomHistory, seq: int
+) -> Iterator[tuple[OccupiedRoom, DatedTimes]]:
+    """Yield the rooms that released requests keep for the meetings before their release, with those meetings."""
+    calendar = term.calendar_at(seq)
+    for row in history.dated_releases:
+        if history.wish_of(row).term == term.name:
+            for position, times, as_lab in history.past_placements(row, seq):
+                is_mobile = as_lab and not term.catalog.bits[position] & term.catalog.labs
+                yield OccupiedRoom(position, row, False, is_mobile), DatedTimes(times, history.hours(row), calendar)
+
+
+def past_uses(history: RequestHistory, term: TermRoomHistory, seq: int) -> list[RoomUse]:
+    return [
+        RoomUse(term.name, holder, term.catalog.bits[holder.position], when.times)
+        for holder, when in past_occupants(history, term, seq)
+    ]
+
+
+def overlapping_terms(history: RequestHistory, term: TermRoomHistory, seq: int) -> list[TermRoomHistory]:
+    """Return the other terms that are open after event `seq` and share their rooms with this one."""
+    if (calendar := term.calendar_at(seq)) is None:
+        return []
+    others = (other for other in history.terms.values() if other is not term and not 0 < (other.closed_seq or 0) <= seq)
+    return [other for other in others if (dates := other.calendar_at(seq)) is not None and dates.overlaps(calendar)]
+
+
+def uses_in_other_terms(history: RequestHistory, term: TermRoomHistory, seq: int) -> list[RoomUse]:
+    """Return the holds, bookings, past meetings and closures of other terms that fall on this term's dates."""
+    uses, catalog, calendar = [], term.catalog_at(seq), term.calendar_at(seq)
+    for other in overlapping_terms(history, term, seq):
+        other_catalog, other_calendar = other.catalog_at(seq), other.calendar_at(seq)
+        assert calendar is not None and other_calendar is not None
+        convert = cache(partial(other_calendar.convert, target=calendar))
+        entries: list[tuple[OccupiedRoom | None, int, Times]] = [
+            (holder, other_catalog.bits[holder.position], when.times)
+            for holder, when in occupants(history, other, seq, with_past=True)
+        ]
+        entries += [
+            (None, 1 << room, occupied(other_calendar, times)) for room, times in other.closures_at(seq).items()
+        ]
+        for holder, other_rooms, other_times in entries:
+            if (times := convert(other_times)) and (rooms := same_rooms(other_rooms, other_catalog, catalog)):
+                uses.append(RoomUse(other.name, holder, rooms, times))
+    return uses

@@ -1,0 +1,74 @@
+"""Describe a running term from today on, which is what views show unless they are asked about a date.
+
+Rooms and hours that only past meetings had are left out, and what holds for every remaining meeting is presented as
+holding for the whole term. A section that was moved from today therefore appears in its new room alone, not as split
+between two rooms. Never use these results to answer a question about a past date.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import date
+from functools import lru_cache
+
+from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
+from projections.rooms.domain.meeting_times import Hours, is_scheduled, is_weekly, scheduled, spans_of, weeks_in
+from projections.rooms.domain.periods import WHOLE_DAYS, Times, union
+from projections.rooms.domain.requested_dates import within
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import TermCalendar, requested_times
+
+
+def running_day(calendar: TermCalendar | None, today: date | None) -> date | None:
+    """Return `today` if the term is running and has past days. None means that views show the whole term."""
+    return today if today is not None and calendar is not None and calendar.has_past(today) else None
+
+
+def searched_hours(hours: Hours, calendar: TermCalendar | None, today: date | None) -> Hours:
+    """Limit a search for free rooms to today onward, as a request would be. Stated weeks and dates are not limited."""
+    if calendar is None or weeks_in(hours) or running_day(calendar, today) is None:
+        return hours
+    spans = within(spans_of(hours or WHOLE_DAYS), calendar.days(today))
+    return scheduled(spans, bool(hours)) if spans else hours
+
+
+def upcoming_times(when: DatedTimes, requirements: Requirements, today: date | None) -> DatedTimes | None:
+    """Describe some of a request's times from `today` on, or return None if they are over. A closure passes ANY."""
+    if running_day(when.calendar, today) is None:
+        return when
+    is_pattern = requirements.schedule and not requirements.first and (is_weekly(when.hours) or not requirements.dates)
+    return _upcoming_times(when, requirements._replace(schedule=()).times if is_pattern else when.hours, today)
+
+
+def upcoming_placements(
+    placements: Iterable[RoomPlacement], requirements: Requirements, today: date | None
+) -> list[RoomPlacement]:
+    """Apply `upcoming_times` to each placement, and drop those that are over."""
+    described = ((room, upcoming_times(when, requirements, today)) for room, when in placements)
+    return [RoomPlacement(room, when) for room, when in described if when is not None]
+
+
+@lru_cache(maxsize=8_192)
+def _upcoming_times(when: DatedTimes, pattern: Hours, today: date) -> DatedTimes | None:
+    """`pattern` is the request's latest weekly pattern, without its earlier hours and exceptions."""
+    calendar, hours = when.calendar, when.hours
+    assert calendar is not None
+    remaining = calendar.days(today)
+    placed, needed = when.times & remaining, requested_times(calendar, hours) & remaining
+    if not placed:
+        return None
+    if pattern != hours and requested_times(calendar, pattern) & remaining == needed:
+        hours = pattern
+    elif is_scheduled(hours) and is_weekly(hours):
+        hours = scheduled(tuple(span for span in spans_of(hours) if needed.overlaps(Times((span,)))), True)
+    if placed == needed:
+        return DatedTimes(Times.of(hours), hours, calendar)
+    if not hours:
+        return DatedTimes(when.stored, hours, calendar)
+    meetings = (Times((span,)) for span in spans_of(hours))
+    stored = union(
+        meeting & when.stored if (meeting & needed) - placed else meeting
+        for meeting in meetings
+        if meeting.overlaps(placed)
+    )
+    return DatedTimes(stored, hours, calendar)
