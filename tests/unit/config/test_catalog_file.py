@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import pickle
+from datetime import date
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
+from nodes.config.file import load
 from nodes.imports.rooms import read_rooms
-from nodes.rooms.catalog_file import catalog_text, cell_format_note, load_catalog
+from nodes.rooms.catalog_file import catalog_text, cell_format_note, load_catalog, rooms_of
 from tests.unit.imports.files import workbook
 
 ROWS = "id,kind,building,seats\nB01-C01,classroom,B01,40\nB01-L01,lab,B01,20\n"
@@ -51,3 +54,9 @@ def test_a_configured_csv_file_keeps_rooms_with_errors_or_names_like_totals(tmp_
     path = tmp_path / "rooms.csv"
     path.write_text("id,kind,building,labels\n1,classroom,North,#N/A\nTotal,lab,North,\n")
     assert list(load_catalog(path).ids) == ["1", "Total"]
+
+
+def test_configured_state_machine_can_be_pickled_for_the_snapshot_process(tmp_path, monkeypatch):
+    monkeypatch.delenv("AULARIO_NOW", raising=False)
+    machine = rooms_of(load(None, {}, {"time_zone": "America/Bogota"}, root=tmp_path))
+    assert pickle.loads(pickle.dumps(machine)).settings.today(0) == date(1969, 12, 31)
