@@ -1,4 +1,4 @@
-"""What every test of the project shares."""
+"""Settings and hooks for all tests."""
 
 from __future__ import annotations
 
@@ -14,28 +14,26 @@ from hypothesis import HealthCheck, settings
 
 from tests.scheduling import GroupScheduling, interleave
 
-# An example that takes long, to draw or to test, on a busy machine is no failure; one that fails prints how to run it
-# again.
+# Slow examples on a busy machine must not fail a test. A failing example prints how to reproduce it.
 settings.register_profile("aulario", deadline=None, print_blob=True, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("aulario")
 
-# A process that was started with a signal ignored has children that ignore it: nohup does so with SIGHUP, a shell with
-# SIGINT for what it runs in the background.
+# Children inherit ignored signals. nohup ignores SIGHUP, and shells ignore SIGINT for background jobs.
 signal.signal(signal.SIGHUP, signal.SIG_DFL)
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
-# What tests start imports this checkout as they do, whatever is installed.
+# Subprocesses must import this checkout, even if another version is installed.
 os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [str(Path(__file__).parents[1]), os.environ.get("PYTHONPATH")]))
 
-# Where compiled modules are not kept, each of the many processes that tests start compiles the whole product again.
+# Without bytecode caching, each of the many subprocesses would compile the whole product again.
 sys.dont_write_bytecode = False
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 
-# Every cluster flushes each batch twice. What tests of disks need of one they mount themselves.
+# Use a RAM disk, because clusters flush each batch twice. Tests of disk faults mount their own file systems.
 MEMORY, ENOUGH_BYTES = Path("/dev/shm"), 4 << 30
 if "TMPDIR" not in os.environ and MEMORY.is_dir():
-    found = os.statvfs(MEMORY)
-    if found.f_bavail * found.f_frsize >= ENOUGH_BYTES and not found.f_flag & os.ST_NOEXEC:
+    disk = os.statvfs(MEMORY)
+    if disk.f_bavail * disk.f_frsize >= ENOUGH_BYTES and not disk.f_flag & os.ST_NOEXEC:
         os.environ["TMPDIR"] = tempfile.tempdir = str(MEMORY)
 
 

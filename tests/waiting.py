@@ -1,9 +1,8 @@
-"""How long tests wait for a fact before they fail."""
+"""How long tests wait for a condition before they fail."""
 
 from __future__ import annotations
 
 from typing import Final
 
 WITHIN_S: Final = 120.0
-"""Only what hangs takes so long, also on a machine that does much else. For what must be the case in the end; never for
-how fast something is."""
+"""Only a hang takes this long, even on a busy machine. Use it for eventual conditions, never to test speed."""

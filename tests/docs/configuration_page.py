@@ -1,6 +1,6 @@
 """`python -m tests.docs.configuration_page`: write the tables of docs/configuration.md from the schema.
 
-Each table stands between two comments that name it; the text around them is written by hand.
+Each table is between two marker comments; the text around them is written by hand.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ TIMING_RANGE: Final = schema.TIMING["grace_ms"].values
 
 
 def rewritten(page: str) -> str:
-    """The page with each table as the schema says. Raises KeyError for a table that it does not know."""
+    """Return the page with each table regenerated from the schema. Raises KeyError for an unknown table."""
     return re.sub(
         r"(?<=<!-- table )(\w+)( -->\n).*?(?=<!-- end -->)",
-        lambda found: f"{found[1]}{found[2]}{TABLES[found[1]]()}",
+        lambda match: f"{match[1]}{match[2]}{TABLES[match[1]]()}",
         page,
         flags=re.DOTALL,
     )
@@ -51,7 +51,7 @@ def _timing() -> str:
         for name, key in schema.TIMING.items()
     }
     heads = " | ".join(f"`{name}`" for name in profiles)
-    return _table(heads, keys, lambda name: " | ".join(_shown(values[name]) for values in profiles.values()))
+    return _table(heads, keys, lambda name: " | ".join(_format_value(values[name]) for values in profiles.values()))
 
 
 def _order(name: str) -> str:
@@ -76,8 +76,8 @@ def _witness() -> str:
 
 
 def _engine() -> str:
-    said = {"urls": "", "stream": "`cluster_id`", "credentials": "", "ca": ""}
-    return _part(JetStreamConfig((), ""), schema.ENGINE, **said)
+    described_defaults = {"urls": "", "stream": "`cluster_id`", "credentials": "", "ca": ""}
+    return _part(JetStreamConfig((), ""), schema.ENGINE, **described_defaults)
 
 
 def _faculties() -> str:
@@ -104,13 +104,17 @@ def _parts() -> str:
     return _part(ServiceConfig("", "", ""), schema.PART, name="", endpoint="", http="", data="")
 
 
-def _part(part: Any, keys: Mapping[str, schema.ConfigKey], **said: str) -> str:
-    """The table of one part of the configuration; `said` are the defaults that are not one value."""
+def _part(part: Any, keys: Mapping[str, schema.ConfigKey], **described_defaults: str) -> str:
+    """Return the table of a configuration section. `described_defaults` replaces defaults that are not one value."""
     values = asdict(part)
-    return _table("default", keys, lambda name: said[name] if name in said else _shown(values[name]))
+    return _table(
+        "default",
+        keys,
+        lambda name: described_defaults[name] if name in described_defaults else _format_value(values[name]),
+    )
 
 
-def _shown(value: object) -> str:
+def _format_value(value: object) -> str:
     if isinstance(value, bool):
         return f"`{str(value).lower()}`"
     return f"`{value.relative_to(ROOT) if isinstance(value, Path) else value}`"

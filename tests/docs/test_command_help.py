@@ -1,4 +1,4 @@
-"""Every verb explains itself, with an example that names it; every command that is documented exists."""
+"""Every command has help with an example, and every documented command exists."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def commands(group: click.Group, prefix: str = "") -> Iterator[tuple[str, click.
 ALL = dict(commands(cli))
 
 
-def test_the_verbs_are_these() -> None:
+def test_cli_has_exactly_the_expected_commands() -> None:
     assert {name for name, command in ALL.items() if not isinstance(command, click.Group)} == EXPECTED
 
 
@@ -62,10 +62,10 @@ def test_the_main_help_lists_every_command_once_by_purpose() -> None:
     text = cli.get_help(click.Context(cli))
     assert text.split("\n\n")[1].startswith("  Examples:")
     sections = dict(re.findall(r"^(\w[\w ]+):\n((?:  .*\n?)+)", text, re.MULTILINE))
-    listed = {heading: re.findall(r"^  (\w\S*)", rows, re.MULTILINE) for heading, rows in sections.items()}
-    assert sorted(name for names in listed.values() for name in names) == sorted(VERBS)
-    assert "request" in listed["Allocate rooms"]
-    assert "status" in listed["Operate a cluster"]
+    names_by_heading = {heading: re.findall(r"^  (\w\S*)", rows, re.MULTILINE) for heading, rows in sections.items()}
+    assert sorted(name for names in names_by_heading.values() for name in names) == sorted(VERBS)
+    assert "request" in names_by_heading["Allocate rooms"]
+    assert "status" in names_by_heading["Operate a cluster"]
 
 
 @pytest.mark.parametrize("column", ["epoch", "seq", "in_sync"])
@@ -86,19 +86,19 @@ def test_the_summary_in_the_list_is_short(name: str) -> None:
 
 
 def command_in(line: str) -> str | None:
-    """The command that a line runs."""
+    """Return the name of the command that a line runs."""
     words = line.split()
-    return max((known for known in ALL if words[: len(known.split())] == known.split()), key=len, default=None)
+    return max((name for name in ALL if words[: len(name.split())] == name.split()), key=len, default=None)
 
 
 def test_the_page_of_commands_has_an_example_of_every_verb() -> None:
     page = (REPOSITORY / "docs/commands.md").read_text(encoding="utf-8")
-    shown = re.findall(r"^\| `aulario (.+?)` \| \S.+ \|$", page, re.MULTILINE)
-    assert {command_in(example) for example in shown} == EXPECTED | {"web"}
+    page_examples = re.findall(r"^\| `aulario (.+?)` \| \S.+ \|$", page, re.MULTILINE)
+    assert {command_in(example) for example in page_examples} == EXPECTED | {"web"}
 
 
 def documented() -> Iterator[tuple[str, str]]:
-    """(document, command line) of every `aulario …` in a code block or in backquotes."""
+    """Yield (document, command line) for every `aulario …` in a code block or in backquotes."""
     for path in sorted([*REPOSITORY.glob("*.md"), *REPOSITORY.glob("docs/*.md"), *REPOSITORY.glob("tests/*.md")]):
         text = path.read_text(encoding="utf-8")
         for line in re.findall(r"(?:^\s*\$? ?|`)(?:\.venv/bin/)?aulario ([a-z][^`\n]*)", text, re.MULTILINE):
@@ -106,17 +106,17 @@ def documented() -> Iterator[tuple[str, str]]:
 
 
 def examples() -> Iterator[tuple[str, str]]:
-    """(verb, command line) of every example in a help text."""
+    """Yield (command name, command line) for every example in a help text."""
     for name, command in ALL.items():
         for line in re.findall(r"^\s+(?:\w+=\S+ )*aulario ([a-z].*)$", command.help or "", re.MULTILINE):
             yield name, line
 
 
-@pytest.mark.parametrize(("where", "line"), [*documented(), *examples()])
-def test_every_command_and_option_that_is_documented_exists(where: str, line: str) -> None:
+@pytest.mark.parametrize(("source", "line"), [*documented(), *examples()])
+def test_every_command_and_option_that_is_documented_exists(source: str, line: str) -> None:
     name = command_in(line)
-    assert name is not None, f"{where}: there is no command in {line!r}"
+    assert name is not None, f"{source}: there is no command in {line!r}"
     known_options = {flag for parameter in ALL[name].params for flag in (*parameter.opts, *parameter.secondary_opts)}
     words = line.partition(" | ")[0].split()  # options after a pipe belong to another program
     used = {word.partition("=")[0] for word in words if re.fullmatch(r"--?[a-z][a-z-]*(=.*)?", word)}
-    assert used <= known_options | {"--help", "-h"}, f"{where}: {line}"
+    assert used <= known_options | {"--help", "-h"}, f"{source}: {line}"

@@ -1,4 +1,4 @@
-"""docs/configuration.md: its tables are what the schema says, its examples are configurations."""
+"""The tables in docs/configuration.md match the schema, and its examples are valid."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.docs.configuration_page import PAGE, TABLES, TIMING_RANGE, rewritten
 TEXT = PAGE.read_text(encoding="utf-8")
 
 
-def test_the_page_says_what_the_schema_says() -> None:
+def test_page_tables_match_the_schema() -> None:
     assert rewritten(TEXT) == TEXT, "run `python -m tests.docs.configuration_page`"
     assert f"every number ranges from {TIMING_RANGE}." in TEXT
 
@@ -25,12 +25,12 @@ def test_the_page_has_every_table() -> None:
     assert re.findall(r"<!-- table (\w+) -->\n\| key \|", TEXT) == list(TABLES)
 
 
-def test_every_time_and_limit_is_a_key() -> None:
+def test_schema_has_a_key_for_every_timing_and_limit() -> None:
     assert {"profile", *(time.name for time in fields(TimingConfig))} == TIMING.keys()
     assert {limit.name for limit in fields(RateLimits)} == LIMITS.keys()
 
 
-def test_every_example_is_a_configuration(tmp_path: Path) -> None:
+def test_every_example_is_a_valid_configuration(tmp_path: Path) -> None:
     examples = re.findall(r"```toml\n(.*?)```", TEXT, re.DOTALL)
     assert examples
     for example in examples:
@@ -38,11 +38,11 @@ def test_every_example_is_a_configuration(tmp_path: Path) -> None:
         load(tmp_path / "aulario.toml", {}, {})
 
 
-def test_a_mistake_is_told_as_the_page_shows_it(tmp_path: Path) -> None:
-    told = r"```toml\n(.*?)```.*?With `(\S+ = \d+)` as the last.*?^Error: (.*?)$"
-    ((example, instead, shown),) = re.findall(told, TEXT, re.DOTALL | re.MULTILINE)
+def test_example_error_matches_the_real_message(tmp_path: Path) -> None:
+    pattern = r"```toml\n(.*?)```.*?With `(\S+ = \d+)` as the last.*?^Error: (.*?)$"
+    ((example, invalid_line, documented_error),) = re.findall(pattern, TEXT, re.DOTALL | re.MULTILINE)
     file = tmp_path / "aulario.toml"
-    file.write_text("\n".join([*example.splitlines()[:-1], instead]), encoding="utf-8")
-    with pytest.raises(ConfigError) as mistake:
+    file.write_text("\n".join([*example.splitlines()[:-1], invalid_line]), encoding="utf-8")
+    with pytest.raises(ConfigError) as raised:
         load(file, {}, {})
-    assert str(mistake.value).replace(str(tmp_path), "/srv/aulario/cluster") == shown
+    assert str(raised.value).replace(str(tmp_path), "/srv/aulario/cluster") == documented_error

@@ -1,4 +1,4 @@
-"""docs/deploy.md: its commands and its unit for systemd do what they are for."""
+"""The commands and systemd units in docs/deploy.md work."""
 
 from __future__ import annotations
 
@@ -23,30 +23,29 @@ DOCS = Path(__file__).parents[2] / "docs"
 PAGE = (DOCS / "deploy.md").read_text(encoding="utf-8")
 
 
-def test_each_machine_gets_what_belongs_there(tmp_path: Path) -> None:
-    """A reader types the page's commands on the first machine. `ssh` runs its command here, in a directory for each
-    machine."""
-    made, programs = tmp_path / "10.0.0.11", tmp_path / "bin"
-    made.mkdir()
+def test_recipe_gives_each_machine_its_own_units_and_keys(tmp_path: Path) -> None:
+    """Run the page's commands on the first machine. A fake `ssh` uses a local directory for each machine."""
+    first_machine, programs = tmp_path / "10.0.0.11", tmp_path / "bin"
+    first_machine.mkdir()
     programs.mkdir()
     _write_program(programs / "ssh", f'mkdir -p {tmp_path}/$1\ncd {tmp_path}/$1\nshift\nexec "$@"')
     _write_program(programs / "aulario", f'exec {sys.executable} -m ops.cli "$@"')
     environ = os.environ | {"PATH": f"{programs}:{os.environ['PATH']}", "PYTHONPATH": str(DOCS.parent)}
 
     def type_in(machine: Path, command: str) -> str:
-        typed = ["bash", "-ec", f"umask 022\n{command}"]
-        done = subprocess.run(typed, cwd=machine, env=environ, check=True, stdout=subprocess.PIPE, text=True)
-        return done.stdout
+        arguments = ["bash", "-ec", f"umask 022\n{command}"]
+        process = subprocess.run(arguments, cwd=machine, env=environ, check=True, stdout=subprocess.PIPE, text=True)
+        return process.stdout
 
     recipe = PAGE.split("## Create the cluster")[1].split("## Run as services")[0]
     for block in re.findall(r"^```\n(.*?)^```", recipe, re.MULTILINE | re.DOTALL):
-        type_in(made, block.replace("/srv/aulario", "."))
+        type_in(first_machine, block.replace("/srv/aulario", "."))
     units = {"10.0.0.11": ["server-a", "web"], "10.0.0.12": ["server-b", "web"], "10.0.0.13": ["witness", "faculties"]}
     owners = (("server:a", "operator:local"), ("server:b",), ("witness", "faculty:1", "program:1/*"))
-    for (machine, expected), whose in zip(units.items(), owners, strict=True):
+    for (machine, expected), key_owners in zip(units.items(), owners, strict=True):
         written = type_in(tmp_path / machine, "aulario init --dir cluster --systemd")
         assert re.findall(r"/aulario-([\w-]+)\.service", written.replace("/aulario-backup.service", "")) == expected
-        for name in whose:
+        for name in key_owners:
             load_secret(tmp_path / machine / "cluster/keys", principals.principal(name))
     ports = type_in(tmp_path / "10.0.0.12", "aulario config ports --dir cluster -o csv").splitlines()
     assert '10.0.0.11,5555,server-a,requests,"faculty, operator"' in ports
@@ -58,7 +57,7 @@ def _write_program(path: Path, script: str) -> None:
     path.chmod(0o755)
 
 
-def test_a_unit_restarts_a_process_unless_a_person_must_act(tmp_path: Path) -> None:
+def test_unit_does_not_restart_after_errors_that_need_an_operator(tmp_path: Path) -> None:
     assert aulario("init", "--dir", tmp_path / "c").returncode == 0
     assert aulario("init", "--dir", tmp_path / "c", "--systemd").returncode == 0
     unit = (tmp_path / "c/systemd/aulario-server-a.service").read_text(encoding="utf-8")
@@ -77,5 +76,5 @@ def test_systemd_accepts_the_units(tmp_path: Path) -> None:
     ).stdout.splitlines()  # fmt: skip
     assert len(written) == 7
     verified = subprocess.run(["systemd-analyze", "verify", *written], capture_output=True, text=True, timeout=60)
-    said = [line for line in verified.stderr.splitlines() if str(directory) in line or "aulario" in line]
-    assert (verified.returncode, said) == (0, [])
+    complaints = [line for line in verified.stderr.splitlines() if str(directory) in line or "aulario" in line]
+    assert (verified.returncode, complaints) == (0, [])

@@ -1,4 +1,4 @@
-"""The pages say what the code does: roles, codes and rules, and the files, headings and tests that they name exist."""
+"""The manual matches the code's roles, codes and rules, and its links are valid."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ PAGES = {page.name: page for page in (*ROOT.glob("*.md"), *ROOT.glob("docs/*.md"
 REPLICATION = PAGES["replication.md"].read_text(encoding="utf-8")
 
 
-def test_every_move_between_roles_is_documented_and_no_other() -> None:
+def test_documented_role_transitions_match_the_code() -> None:
     role = "following|promising|claiming|opening|leading"
     rows = re.findall(rf"^\| ((?:(?:{role})(?:, )?)+) \| (.+?) \| (\w+) \|$", REPLICATION, re.MULTILINE)
-    documented = [(before, why, after) for roles, why, after in rows for before in roles.split(", ")]
-    assert documented == [(before.value, why, after.value) for (before, why), after in TRANSITIONS.items()]
+    documented = [(before, trigger, after) for roles, trigger, after in rows for before in roles.split(", ")]
+    assert documented == [(before.value, trigger, after.value) for (before, trigger), after in TRANSITIONS.items()]
 
 
 def test_every_status_and_code_is_documented() -> None:
-    named = {name for name, value in vars(commands).items() if name == value}
-    codes = {*named, NOT_ACTIVE, FORBIDDEN} - {*STATUSES, commands.LABS_EXHAUSTED}  # the last one is an alert
+    constants = {name for name, value in vars(commands).items() if name == value}
+    codes = {*constants, NOT_ACTIVE, FORBIDDEN} - {*STATUSES, commands.LABS_EXHAUSTED}  # the last one is an alert
     clients = PAGES["clients.md"].read_text(encoding="utf-8")
     statuses = clients.split("| status |")[1].split("\n\n")[0]
     for word in (*STATUSES, *codes):
@@ -35,7 +35,7 @@ def test_every_status_and_code_is_documented() -> None:
 
 
 @pytest.mark.parametrize("name", PAGES)
-def test_every_file_heading_and_test_it_names_exists(name: str) -> None:
+def test_links_point_to_existing_files_headings_and_tests(name: str) -> None:
     page = PAGES[name]
     links = re.findall(r"\[([^]]+)\]\(([^)#:]*)(?:#([^):]*))?\)", page.read_text(encoding="utf-8"))
     for text, target, heading in links:
@@ -49,14 +49,14 @@ def test_every_file_heading_and_test_it_names_exists(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", PAGES)
-def test_every_path_it_names_exists(name: str) -> None:
+def test_every_mentioned_path_exists(name: str) -> None:
     text = PAGES[name].read_text(encoding="utf-8")
     for path in re.findall(r"`((?:es|projections|nodes|ops|tests|grafana|docs)/[\w./-]+)`", text):
         assert (ROOT / path).exists(), f"{name} names {path}"
 
 
 def headings(page: Path) -> set[str]:
-    """The names under which a page's headings are linked to."""
+    """Return the anchors of a page's headings."""
     titles = re.findall(r"^#+ (.+)$", page.read_text(encoding="utf-8"), re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in titles}
 
@@ -82,6 +82,6 @@ def test_every_message_on_the_troubleshooting_page_is_in_the_source() -> None:
     modules = (path for top in ("es", "nodes", "ops") for path in (ROOT / top).rglob("*.py"))
     sources = "".join(path.read_text(encoding="utf-8") for path in modules)
     table = PAGES["alerts.md"].read_text(encoding="utf-8").split("| message |")[1].split("\n\n")[0]
-    seen = re.findall(r"`([^`]+)`", " ".join(row.split("|")[1] for row in table.splitlines()[2:]))
-    assert len(seen) > 5
-    assert [words for words in seen if words not in sources] == []
+    fragments = re.findall(r"`([^`]+)`", " ".join(row.split("|")[1] for row in table.splitlines()[2:]))
+    assert len(fragments) > 5
+    assert [fragment for fragment in fragments if fragment not in sources] == []

@@ -1,4 +1,4 @@
-"""The manual for registrars is the same in both languages, and names what the pages in a browser say."""
+"""The registrar's guide is the same in both languages, and its labels exist in the web interface."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ def read(language: str) -> str:
 
 
 @pytest.mark.parametrize("language", PAGES)
-def test_what_it_says_to_press_is_there(language: str) -> None:
+def test_every_mentioned_label_exists_in_the_interface(language: str) -> None:
     with (ROOT / f"ops/data/web.{language}.toml").open("rb") as file:
-        known = [re.sub(r"\\\{\w+\\\}", ".+", re.escape(text)) for text in texts(tomllib.load(file))]
-    named = re.findall(r"(?<!\*)\*([^*\n]+)\*(?!\*)", read(language))
-    assert len(named) > 20
-    assert [words for words in named if not any(re.fullmatch(text, words) for text in known)] == []
+        patterns = [re.sub(r"\\\{\w+\\\}", ".+", re.escape(text)) for text in texts(tomllib.load(file))]
+    labels = re.findall(r"(?<!\*)\*([^*\n]+)\*(?!\*)", read(language))
+    assert len(labels) > 20
+    assert [label for label in labels if not any(re.fullmatch(text, label) for text in patterns)] == []
 
 
 def test_both_languages_show_the_same_commands_and_files() -> None:

@@ -12,7 +12,7 @@ PAGE = (Path(__file__).parents[2] / "docs/reliability.md").read_text(encoding="u
 
 
 @pytest.mark.parametrize("name", PROOFS)
-def test_a_proof_has_a_result_and_the_command_that_gave_it(name: str) -> None:
+def test_page_lists_each_proof_with_its_run_count_and_command(name: str) -> None:
     [row] = [line for line in PAGE.splitlines() if line.startswith(f"| {name} |")]
     _, description, runs, command = row.strip("| ").split(" | ")
     assert description
@@ -21,5 +21,5 @@ def test_a_proof_has_a_result_and_the_command_that_gave_it(name: str) -> None:
 
 
 def test_the_page_has_no_other_proof() -> None:
-    named = {line.split(" | ")[0].removeprefix("| ") for line in PAGE.splitlines() if line.endswith("` |")}
-    assert named == set(PROOFS)
+    documented = {line.split(" | ")[0].removeprefix("| ") for line in PAGE.splitlines() if line.endswith("` |")}
+    assert documented == set(PROOFS)

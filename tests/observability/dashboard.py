@@ -43,15 +43,18 @@ def query(url, board, title, range_s, ref="A", steps_later=0):
         arguments = {"start": (end_s - range_s) // step_s * step_s, "end": end_s // step_s * step_s, "step": step_s}
     body = urlencode({"query": interpolate(target["expr"], range_s, step_s), **arguments}).encode()
     with urlopen(f"{url}/api/v1/{path}", body, timeout=WITHIN_S) as response:
-        found = json.load(response)["data"]["result"]
-    return [(each["metric"], [float(value) for _, value in each.get("values") or [each["value"]]]) for each in found]
+        results = json.load(response)["data"]["result"]
+    return [
+        (series["metric"], [float(value) for _, value in series.get("values") or [series["value"]]])
+        for series in results
+    ]
 
 
 def stat(url, board, title, range_s):
     """Return the number that a stat panel shows for one cluster, or None if it shows that data is missing."""
-    found = query(url, board, title, range_s)
-    assert len(found) <= 1, found
-    return None if not found or math.isnan(found[0][1][-1]) else found[0][1][-1]
+    results = query(url, board, title, range_s)
+    assert len(results) <= 1, results
+    return None if not results or math.isnan(results[0][1][-1]) else results[0][1][-1]
 
 
 def color(panel, value):

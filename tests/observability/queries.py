@@ -1,4 +1,4 @@
-"""Every expression that is committed below grafana/, and how one asks Prometheus for it."""
+"""The PromQL expressions under grafana/, and helpers that query Prometheus."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ REPOSITORY = Path(__file__).parents[2]
 GRAFANA = REPOSITORY / "grafana"
 BOARDS = tuple(sorted((GRAFANA / "dashboards").glob("*.json")))
 MESSAGES_BOARD = GRAFANA / "dashboards" / "messages.json"
-"""It is about messengers, the others about rooms."""
+"""The dashboard for messengers. The other dashboards are for room clusters."""
 ENUMERATED = ("bound", "code", "kind", "leg", "phase", "role", "state", "step", "verb")
 """Labels with a fixed set of values, which the HELP texts explain."""
 
@@ -37,7 +37,7 @@ def _expr(rule: str) -> str:
 
 
 class Expression(NamedTuple):
-    """`where` names the panel or rule it stands in."""
+    """An expression, and the panel or rule that contains it (`where`)."""
 
     where: str
     expr: str
@@ -45,9 +45,9 @@ class Expression(NamedTuple):
 
 def panels(board: Path) -> list[Mapping[str, Any]]:
     """The panels of a committed dashboard, without the headings of its rows."""
-    found = json.loads(board.read_text(encoding="utf-8"))["panels"]
-    nested = [inner for panel in found for inner in panel.get("panels", [])]
-    return [panel for panel in (*found, *nested) if panel["type"] != "row"]
+    top_level = json.loads(board.read_text(encoding="utf-8"))["panels"]
+    nested = [inner for panel in top_level for inner in panel.get("panels", [])]
+    return [panel for panel in (*top_level, *nested) if panel["type"] != "row"]
 
 
 def panel_expressions(boards: Iterable[Path]) -> Iterator[Expression]:
@@ -64,14 +64,14 @@ def panel_expressions(boards: Iterable[Path]) -> Iterator[Expression]:
 
 
 def recording_expressions() -> Iterator[Expression]:
-    """What is recorded, and what it is recorded from."""
+    """Yield each recorded series and the expression of its rule."""
     for name, rule in rules("recording.yml").items():
         yield Expression(f"recorded {name}", name)
         yield Expression(f"recording {name}", _expr(rule))
 
 
 def alert_expressions() -> Iterator[Expression]:
-    """Alerts, which say nothing while all is well."""
+    """Yield the alert expressions, which are empty for a healthy cluster."""
     for name, rule in rules("alerts.yml").items():
         yield Expression(f"alert {name}", _expr(rule))
 
@@ -87,7 +87,7 @@ def interpolate(expr: str, range_s: int = 1_800, step_s: int = 300) -> str:
 
 
 def ask(url: str, expr: str) -> list[tuple[Mapping[str, str], float]]:
-    """(labels, value) of each series that the instant query gives now. Raises HTTPError if it fails."""
+    """Run an instant query, and return (labels, value) for each series. Raises HTTPError if it fails."""
     with urlopen(f"{url}/api/v1/query?{urlencode({'query': expr})}", timeout=WITHIN_S) as answer:
         data = json.load(answer)["data"]
     assert data["resultType"] == "vector", expr
@@ -95,12 +95,12 @@ def ask(url: str, expr: str) -> list[tuple[Mapping[str, str], float]]:
 
 
 def numbers(url: str, expr: str) -> list[float]:
-    """The values that are numbers."""
+    """Return a query's values, without NaN."""
     return [value for _, value in ask(url, expr) if not math.isnan(value)]
 
 
 def empty(url: str, expressions: Iterable[Expression]) -> list[str]:
-    """Where a query gives no number."""
+    """Return the locations of the expressions that give no number."""
     return [where for where, expr in expressions if not numbers(url, expr)]
 
 
@@ -125,13 +125,13 @@ def unexplained_label_values(https: Iterable[str]) -> set[tuple[str, str]]:
 
 
 def exposed_metrics(https: Iterable[str], *prefixes: str) -> set[str]:
-    """The metrics that these processes have."""
+    """Return the names of the metrics that the processes expose."""
     samples = {sample.partition("{")[0] for http in https for sample in metrics(http)}
     return {re.sub(r"(_bucket|_count|_sum)$", "", name) for name in samples if name.startswith(prefixes)}
 
 
 def the_value(url: str, expr: str) -> float | None:
-    """The value of the one series there is; None as long as there is none."""
-    found = ask(url, expr)
-    assert len(found) <= 1, found
-    return found[0][1] if found else None
+    """Return the value of a query's only series, or None if it has none."""
+    series = ask(url, expr)
+    assert len(series) <= 1, series
+    return series[0][1] if series else None

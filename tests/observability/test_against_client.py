@@ -89,10 +89,12 @@ class Client:
         await_service(primary)
         self.outages_s.append(time.monotonic() - began_s)
 
-    def await_new_primary(self, former):
+    def await_new_primary(self, old_primary):
         """Poll as a load balancer would, without sending a request."""
-        others = [server["http"] for server in self.running.ready["servers"] if server["name"] != former["name"]]
-        wait_for(lambda: any((fetch_status(http) or {}).get("active") for http in others), "a new primary")
+        other_endpoints = [
+            server["http"] for server in self.running.ready["servers"] if server["name"] != old_primary["name"]
+        ]
+        wait_for(lambda: any((fetch_status(http) or {}).get("active") for http in other_endpoints), "a new primary")
 
     def await_results(self, count):
         count += len(self.results)
@@ -194,7 +196,10 @@ def compare(client, phase):
         print(  # noqa: T201
             f"\n{phase}, {range_s} s, {dict(statuses)}; client / panel:"
             f" median {measured_median_s:.4f} / {median_s:.4f}; p99 {measured_p99_s:.3f} / {p99_s:.3f}; failovers",
-            *(f"{seen:.3f} / {shown:.3f}" for seen, shown in zip(client.outages_s, outages_s, strict=False)),
+            *(
+                f"{measured_s:.3f} / {shown_s:.3f}"
+                for measured_s, shown_s in zip(client.outages_s, outages_s, strict=False)
+            ),
         )
         assert stat(url, "cluster", "Failovers, 24 h", range_s) == len(client.outages_s)
         assert stat(url, "cluster", "Last failover took", range_s) == outages_s[-1]

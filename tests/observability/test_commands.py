@@ -1,4 +1,4 @@
-"""`aulario prometheus` and `up --observe`: where they cannot do what they are asked, one sentence; what they scrape."""
+"""`aulario prometheus` and `up --observe`: startup errors and scrape targets."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from tests.observability.queries import BOARDS, GRAFANA
 from tests.waiting import WITHIN_S
 
 INTERVAL_S_MAX = 60
-WHAT_FIRES = """
+RULE_TEST = """
 rule_files: [recording.yml, alerts.yml]
 evaluation_interval: {interval}s
 group_eval_order: [aulario-recording, aulario-alerts]
@@ -44,35 +44,35 @@ tests:
 """
 
 
-def stopped(*arguments: object) -> CommandExit:
+def command_error(*arguments: object) -> CommandExit:
     result = CliRunner().invoke(cli, list(map(str, arguments)), standalone_mode=False)
     assert isinstance(result.exception, CommandExit), result.output
     return result.exception
 
 
 @pytest.mark.parametrize("verb", [("prometheus",), ("up", "--observe")], ids=" ".join)
-def test_without_the_program_nothing_is_started(
+def test_missing_prometheus_binary_starts_nothing(
     verb: tuple[str, ...], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
-    why = stopped(*verb, "--dir", tmp_path / "c")
-    assert why.exit_code == UNREACHABLE
-    assert str(why) == "`prometheus` was not found in PATH; install it: apt-get install prometheus"
+    error = command_error(*verb, "--dir", tmp_path / "c")
+    assert error.exit_code == UNREACHABLE
+    assert str(error) == "`prometheus` was not found in PATH; install it: apt-get install prometheus"
     assert not (tmp_path / "c" / "run").exists()
 
 
-def test_a_port_that_is_taken_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_port_in_use_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     program = tmp_path / "prometheus"
     program.touch(mode=0o700)
     monkeypatch.setenv("PATH", str(tmp_path))
     config = prepare(tmp_path / "c", base_port=free_base_port(), faculties=1, overrides={})
     with socket.create_server(("127.0.0.1", listen_port(config))):
-        why = stopped("prometheus", "--dir", tmp_path / "c")
-    assert str(why) == f"prometheus cannot listen on 127.0.0.1:{listen_port(config)}: Address already in use"
-    assert why.exit_code == UNREACHABLE
+        error = command_error("prometheus", "--dir", tmp_path / "c")
+    assert str(error) == f"prometheus cannot listen on 127.0.0.1:{listen_port(config)}: Address already in use"
+    assert error.exit_code == UNREACHABLE
 
 
-def test_its_port_is_the_last_of_the_clusters_range_and_every_process_a_target(tmp_path: Path) -> None:
+def test_prometheus_uses_the_last_port_and_scrapes_every_process(tmp_path: Path) -> None:
     config = prepare(tmp_path, base_port=30_000, faculties=2, overrides={})
     assert listen_port(config) == 30_199
     written = CliRunner().invoke(cli, ["prometheus", "--dir", str(tmp_path), "--interval-s", "7", "--write-only"])
@@ -88,7 +88,7 @@ def test_its_port_is_the_last_of_the_clusters_range_and_every_process_a_target(t
     }  # fmt: skip
 
 
-def test_with_chat_the_messenger_beside_the_rooms_is_watched_too(tmp_path: Path) -> None:
+def test_chat_option_adds_the_messengers_targets(tmp_path: Path) -> None:
     rooms = prepare(tmp_path, base_port=30_000, faculties=1, overrides={})
     chat = ensure_config(rooms, tmp_path)
     targets = {}
@@ -102,19 +102,18 @@ def test_with_chat_the_messenger_beside_the_rooms_is_watched_too(tmp_path: Path)
 
 
 def scraped(values: Iterable[int]) -> str:
-    """Samples as old as they can be when the rules look at them: each scrape follows an evaluation at a fifth of the
-    interval."""
+    """Return the stalest possible samples: each scrape comes a fifth of the interval after a rule evaluation."""
     return " ".join(f"_ {value} _ _ _" for value in values)
 
 
 @pytest.mark.skipif(shutil.which("promtool") is None, reason="promtool is not installed: apt-get install prometheus")
 @pytest.mark.parametrize("interval_s", [INTERVAL_S, 16, 35, INTERVAL_S_MAX])
-def test_at_every_interval_the_alerts_on_a_rate_fire(tmp_path: Path, interval_s: int) -> None:
+def test_rate_alerts_fire_at_every_scrape_interval(tmp_path: Path, interval_s: int) -> None:
     prepare(tmp_path, base_port=30_000, faculties=1, overrides={})
     arguments = ["prometheus", "--dir", str(tmp_path), "--interval-s", str(interval_s), "--write-only"]
     written = Path(CliRunner().invoke(cli, arguments).output.strip())
     scrapes = range(1_800 // interval_s)
-    test = WHAT_FIRES.format(
+    test = RULE_TEST.format(
         interval=interval_s,
         fifth=interval_s * 200,
         refused=scraped(20 * interval_s * i for i in scrapes),
@@ -122,15 +121,15 @@ def test_at_every_interval_the_alerts_on_a_rate_fire(tmp_path: Path, interval_s:
         once=scraped(12 * (i > 10) for i in scrapes),
     )
     written.with_name("test.yml").write_text(test)
-    tested = subprocess.run(
+    process = subprocess.run(
         ["promtool", "test", "rules", "test.yml"],
         cwd=written.parent, capture_output=True, text=True, timeout=WITHIN_S, check=False,
     )  # fmt: skip
-    assert tested.returncode == 0, tested.stdout + tested.stderr
+    assert process.returncode == 0, process.stdout + process.stderr
 
 
-def test_the_ranges_of_the_dashboards_span_several_scrapes_at_every_interval() -> None:
-    """Grafana makes those of `$__rate_interval` from the interval that it is told."""
+def test_dashboard_ranges_span_several_scrapes_at_every_interval() -> None:
+    """Grafana derives `$__rate_interval` from the data source's scrape interval."""
     text = "".join(board.read_text(encoding="utf-8") for board in BOARDS)
     assert "[$__rate_interval]" in text
     assert set(re.findall(r"\[([0-9]+[a-z])\]", text)) == {"5m", "10m", "15m", "24h", "15d"}, "four scrapes at least"

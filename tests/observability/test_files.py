@@ -1,4 +1,4 @@
-"""What is committed below grafana/: as the code writes it, complete, and sound to the tools that will read it."""
+"""The files under grafana/ are up to date, complete and valid."""
 
 from __future__ import annotations
 
@@ -36,24 +36,24 @@ def run(tool: str, *arguments: str) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.parametrize(("path", "text"), generated().items(), ids=str)
-def test_what_is_generated_is_committed_as_the_code_writes_it(path: Path, text: str) -> None:
+def test_generated_files_are_up_to_date(path: Path, text: str) -> None:
     assert (GRAFANA / path).read_text(encoding="utf-8") == text, "run `python -m grafana.source`"
 
 
 @pytest.mark.parametrize("name", ["prometheus.yml", "recording.yml", "alerts.yml"])
-def test_promtool_finds_nothing_wrong(name: str) -> None:
-    checked = run("promtool", "check", "config" if name == "prometheus.yml" else "rules", name)
-    assert checked.returncode == 0, checked.stdout + checked.stderr
-    assert "SUCCESS" in checked.stdout
+def test_promtool_accepts_the_file(name: str) -> None:
+    process = run("promtool", "check", "config" if name == "prometheus.yml" else "rules", name)
+    assert process.returncode == 0, process.stdout + process.stderr
+    assert "SUCCESS" in process.stdout
 
 
-def test_each_alert_fires_and_does_not_fire_as_promtool_tests_it() -> None:
-    tested = run("promtool", "test", "rules", "alerts_test.yml")
-    assert tested.returncode == 0, tested.stdout + tested.stderr
+def test_alert_rule_tests_pass() -> None:
+    process = run("promtool", "test", "rules", "alerts_test.yml")
+    assert process.returncode == 0, process.stdout + process.stderr
 
 
 @pytest.mark.parametrize("alert", ALERT_NAMES)
-def test_the_tests_of_the_rules_show_each_alert_firing_and_not_firing(alert: str) -> None:
+def test_each_alert_has_a_firing_and_a_non_firing_test(alert: str) -> None:
     text = (PROMETHEUS / "alerts_test.yml").read_text(encoding="utf-8")
     expected = re.findall(rf"- alertname: {alert}\n +eval_time: \w+\n +exp_alerts:(.*)\n", text)
     assert "" in expected, "firing"
@@ -68,9 +68,9 @@ def test_the_tests_of_the_rules_show_each_alert_firing_and_not_firing(alert: str
         (["severity=warning", "alertname=AuthRefusals"], "security"),
     ],
 )
-def test_the_example_of_routing_sends_each_severity_where_it_belongs(labels: list[str], receiver: str) -> None:
-    checked = run("amtool", "check-config", "alertmanager.yml")
-    assert checked.returncode == 0, checked.stdout + checked.stderr
+def test_example_routing_sends_each_alert_to_its_receiver(labels: list[str], receiver: str) -> None:
+    process = run("amtool", "check-config", "alertmanager.yml")
+    assert process.returncode == 0, process.stdout + process.stderr
     routed = run("amtool", "config", "routes", "test", "--config.file=alertmanager.yml", *labels)
     assert routed.stdout.split() == [receiver]
 
@@ -112,15 +112,15 @@ def test_provisioning_fits_a_grafana_that_has_other_data_sources() -> None:
         document = json.loads(board.read_text(encoding="utf-8"))
         assert f"uid: {document['templating']['list'][0]['current']['value']}\n" in source
         assert document["links"]
-        assert not [each for each in (*document["links"], *document["annotations"]["list"]) if "placement" in each]
+        assert not [item for item in (*document["links"], *document["annotations"]["list"]) if "placement" in item]
 
 
 @pytest.mark.parametrize("board", BOARDS, ids=lambda board: board.stem)
-def test_every_panel_explains_itself(board: Path) -> None:
-    shown = panels(board)
-    assert len(shown) > 15
-    assert len({panel["title"] for panel in shown}) == len(shown)
-    for panel in shown:
+def test_every_panel_has_a_description_unit_and_legend(board: Path) -> None:
+    board_panels = panels(board)
+    assert len(board_panels) > 15
+    assert len({panel["title"] for panel in board_panels}) == len(board_panels)
+    for panel in board_panels:
         defaults: dict[str, Any] = panel["fieldConfig"]["defaults"]
         assert len(panel["description"]) > 15, panel["title"]
         assert defaults["unit"], panel["title"]
@@ -134,7 +134,7 @@ def test_every_panel_explains_itself(board: Path) -> None:
 @pytest.mark.parametrize("board", BOARDS, ids=lambda board: board.stem)
 def test_a_new_primary_is_annotated_when_it_took_the_role(board: Path) -> None:
     document = json.loads(board.read_text(encoding="utf-8"))
-    roles = next(one for one in document["annotations"]["list"] if one["name"] == "New primary")
+    roles = next(annotation for annotation in document["annotations"]["list"] if annotation["name"] == "New primary")
     assert roles["useValueForTime"] is True
     assert "rsm_role_changed_timestamp_seconds" in roles["expr"]
 

@@ -32,14 +32,14 @@ def gateway(tmp_path, config):
 
 
 def get(gateway, path):
-    sent = []
+    messages = []
 
     async def send(message):
-        sent.append(message)
+        messages.append(message)
 
     scope = {"type": "http", "method": "GET", "path": path, "query_string": b"", "headers": [(b"host", b"box:19690")]}
     asyncio.run(gateway.app(scope, None, send))
-    return sent[0]["status"], sent[1]["body"]
+    return messages[0]["status"], messages[1]["body"]
 
 
 def targets(gateway):
@@ -47,12 +47,12 @@ def targets(gateway):
 
 
 def test_each_process_is_a_target_at_the_address_that_prometheus_used(gateway, config):
-    found = targets(gateway)
-    assert [(group["labels"]["job"], group["labels"]["instance"]) for group in found] == [
+    groups = targets(gateway)
+    assert [(group["labels"]["job"], group["labels"]["instance"]) for group in groups] == [
         ("aulario-server", "server-a"), ("aulario-server", "server-b"), ("aulario-witness", "witness"),
         ("aulario-faculty", "faculty-1"),
     ]  # fmt: skip
-    assert {(*group["targets"], group["labels"]["cluster"]) for group in found} == {("box:19690", config.cluster_id)}
+    assert {(*group["targets"], group["labels"]["cluster"]) for group in groups} == {("box:19690", config.cluster_id)}
 
 
 def test_a_new_faculty_becomes_a_target(gateway, tmp_path):
@@ -64,7 +64,7 @@ def test_a_new_faculty_becomes_a_target(gateway, tmp_path):
 def test_the_servers_of_a_chat_are_separate_targets(config, tmp_path):
     chat = config_in_force(ensure_config(config, tmp_path))
     labels = [group["labels"] for group in targets(MetricsGateway(tmp_path, chat=True))]
-    clusters = [each["cluster"] for each in labels if each["instance"] == "server-a"]
+    clusters = [target["cluster"] for target in labels if target["instance"] == "server-a"]
     assert clusters == [config.cluster_id, chat.cluster_id]
 
 

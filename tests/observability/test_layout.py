@@ -36,8 +36,8 @@ def graphs(board):
 
 def overrides(panel, matcher):
     """Return the properties that a panel's overrides set for the fields that `matcher` selects."""
-    matching = [each for each in panel["fieldConfig"].get("overrides", []) if each["matcher"] == matcher]
-    return {each["id"]: each["value"] for override in matching for each in override["properties"]}
+    matching = [override for override in panel["fieldConfig"].get("overrides", []) if override["matcher"] == matcher]
+    return {setting["id"]: setting["value"] for override in matching for setting in override["properties"]}
 
 
 @each_board
@@ -114,7 +114,7 @@ def test_bar_graphs_have_few_steps(board):
 
 
 def test_graphs_of_proposals_are_collapsed_and_say_why_they_are_empty():
-    (row,) = (each for each in load(GRAFANA / "dashboards/allocation.json")["panels"] if "proposal" in each["title"])
+    (row,) = (panel for panel in load(GRAFANA / "dashboards/allocation.json")["panels"] if "proposal" in panel["title"])
     assert row["collapsed"]
     assert len(row["panels"]) == 4
     for panel in row["panels"]:

@@ -1,7 +1,7 @@
-"""A real Prometheus over a real cluster, through load and a failover: every query has an answer, and servers,
-faculties, log and Prometheus tell the same story of the failover.
+"""A real Prometheus scrapes a real cluster through load and a failover.
 
-Skipped where `prometheus` is not installed.
+Every query has a result, and servers, faculties, the log and Prometheus agree about the failover. Skipped if
+`prometheus` is not installed.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ from tests.waiting import WITHIN_S
 pytestmark = pytest.mark.skipif(shutil.which("prometheus") is None, reason="not installed: apt-get install prometheus")
 
 OPTIONS = ("--faculties", 2, "--profile", "slow", "--observe")
-"""Faculty 1 speaks async, faculty 2 lbb; no pause of a busy machine is taken for a death."""
+"""Faculty 1 uses async and faculty 2 lbb. The slow profile avoids false failovers on a busy machine."""
 
 OF_ENGINE = "rsm_engine_up"
 """Servers have this metric if NATS holds their log."""
@@ -65,45 +65,47 @@ def observed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Observed]:
     with cluster(tmp_path_factory.mktemp("o") / "c", *OPTIONS) as running:
         url = running.ready["prometheus"]["url"]
         wait_for(lambda: numbers(url, "sum(up)") == [5], "a first scrape of every process")
-        given = load(running.config, 1)
-        await_results(url, given)
+        result_count = load(running.config, 1)
+        await_results(url, result_count)
         running.kill(running.active()["pid"])
         survivor = running.active()
-        given += load(running.config, 2)
-        await_results(url, given)
+        result_count += load(running.config, 2)
+        await_results(url, result_count)
         wait_for(lambda: numbers(url, 'ALERTS{alertname="BackupMissing"}'), "alerts that have seen it")
-        timed = "cluster_phase:rsm_failover_seconds:mean10m > 0"
-        wait_for(lambda: len(numbers(url, timed)) == len(PHASES), "rules that have seen every phase of it")
+        phases_expr = "cluster_phase:rsm_failover_seconds:mean10m > 0"
+        wait_for(lambda: len(numbers(url, phases_expr)) == len(PHASES), "rules that have seen every phase of it")
         prometheus = read_processes(running.directory)["prometheus"]
         yield Observed(running, url, survivor)
     assert not Path(f"/proc/{prometheus}").exists(), "it ends with the cluster"
 
 
 def load(config: ClusterConfig, seed: int) -> int:
-    """The reference load of two faculties; how many results came of it."""
+    """Run the reference load of two faculties, and return the number of results."""
     security = {faculty.id: security_of(config, principals.program(faculty.id)) for faculty in config.faculties}
     with context() as sockets:
         return len(run_crowd(config, draw_load(config, seed), 2, sockets, security.__getitem__, lambda _: None))
 
 
-def await_results(url: str, given: int) -> None:
-    counted = 'sum(aulario_results_total{job="aulario-faculty"})'
-    wait_for(lambda: numbers(url, counted) == [given], f"{given} results in Prometheus: {numbers(url, counted)}")
+def await_results(url: str, result_count: int) -> None:
+    expr = 'sum(aulario_results_total{job="aulario-faculty"})'
+    wait_for(
+        lambda: numbers(url, expr) == [result_count], f"{result_count} results in Prometheus: {numbers(url, expr)}"
+    )
 
 
 def test_every_query_of_every_panel_and_rule_is_answered_with_numbers(observed: Observed) -> None:
     boards = [board for board in BOARDS if board != MESSAGES_BOARD]
     expressions = [
-        each
-        for each in (*panel_expressions(boards), *recording_expressions())
-        if OF_ENGINE not in each.expr and "chat_messages" not in each.expr
+        expression
+        for expression in (*panel_expressions(boards), *recording_expressions())
+        if OF_ENGINE not in expression.expr and "chat_messages" not in expression.expr
     ]
     assert len(expressions) > 80
     wait_for(lambda: not empty(observed.url, expressions), f"numbers: {empty(observed.url, expressions)}")
 
 
 def test_lag_of_the_killed_server_matches_the_difference_between_the_logs(observed: Observed) -> None:
-    (killed,) = (each for each in observed.running.ready["servers"] if each["name"] != observed.survivor["name"])
+    (killed,) = (server for server in observed.running.ready["servers"] if server["name"] != observed.survivor["name"])
     killed_log = observed.running.directory / f"server-{killed['name']}"
     survivor_events, killed_events = (
         len(aulario("log", "export", log).stdout.splitlines()) for log in (observed.survivor["data"], killed_log)
@@ -116,7 +118,7 @@ def test_lag_of_the_killed_server_matches_the_difference_between_the_logs(observ
     assert lags[-1] == survivor_events - killed_events > 0
 
 
-def test_every_alert_can_be_evaluated_and_says_what_it_means(observed: Observed) -> None:
+def test_every_alert_evaluates_and_its_annotations_render(observed: Observed) -> None:
     for _, expr in alert_expressions():
         ask(observed.url, expr)
     with urlopen(f"{observed.url}/api/v1/rules", timeout=WITHIN_S) as answer:
@@ -124,12 +126,12 @@ def test_every_alert_can_be_evaluated_and_says_what_it_means(observed: Observed)
     assert {rule["health"] for rule in rules} == {"ok"}, [rule.get("lastError") for rule in rules]
     firing = {rule["name"] for rule in rules for alert in rule.get("alerts", ()) if alert["state"] == "firing"}
     assert not firing & {"NoPrimary", "TwoPrimaries", "DigestMismatch", "WitnessMissing", "AuthRefusals"}
-    said = [text for rule in rules for alert in rule.get("alerts", ()) for text in alert["annotations"].values()]
-    assert any(text.startswith("Copies left in cluster") for text in said)
-    assert not [text for text in said if "error expanding template" in text or "<no value>" in text]
+    annotations = [text for rule in rules for alert in rule.get("alerts", ()) for text in alert["annotations"].values()]
+    assert any(text.startswith("Copies left in cluster") for text in annotations)
+    assert not [text for text in annotations if "error expanding template" in text or "<no value>" in text]
 
 
-def test_promtool_finds_nothing_wrong_with_what_processes_expose(observed: Observed) -> None:
+def test_exposed_metrics_pass_promtool(observed: Observed) -> None:
     for http in endpoints(observed):
         with urlopen(f"{http}/metrics", timeout=WITHIN_S) as answer:
             text = answer.read()
@@ -162,22 +164,22 @@ def test_servers_faculties_log_and_prometheus_agree_on_how_long_the_failover_too
         assert recorded == pytest.approx(took_s[phase])
 
     exported = aulario("log", "export", observed.survivor["data"]).stdout.splitlines()
-    began = [event["body"] for event in map(json.loads, exported) if event["type"] == "EpochStarted"]
-    (log,) = (body for body in began if body["cause"] == "failover")
+    epoch_starts = [event["body"] for event in map(json.loads, exported) if event["type"] == "EpochStarted"]
+    (log,) = (body for body in epoch_starts if body["cause"] == "failover")
     assert log["silence_ms"] == int(took_s["detect"] * 1_000)
-    assert log["promote_ms"] <= took_s["promote"] * 1_000, "the log's ends with the first batch, not with its commit"
+    assert log["promote_ms"] <= took_s["promote"] * 1_000, "the logged time ends at the first batch, before its commit"
 
-    # Faculties hear beats, servers beacons, each at an interval; a longer pause than `stall` would be a fault itself.
+    # The resolution is one heartbeat interval, one beacon interval, and the longest pause that is not a fault.
     timing = observed.running.config.timing
     resolution_s = (timing.hb_interval_ms + timing.beacon_ms + timing.stall_ms) / 1_000
     outages_s = []
     for faculty in observed.running.ready["faculties"]:
-        seen = metrics(faculty["http"])
-        assert seen['aulario_outage_seconds_count{phase="without_server"}'] == 1
-        without_s = seen['aulario_outage_seconds_sum{phase="without_server"}']
+        faculty_metrics = metrics(faculty["http"])
+        assert faculty_metrics['aulario_outage_seconds_count{phase="without_server"}'] == 1
+        without_s = faculty_metrics['aulario_outage_seconds_sum{phase="without_server"}']
         assert abs(without_s - (took_s["detect"] + took_s["promote"])) <= resolution_s
-        assert seen['aulario_outage_seconds_count{phase="first_result"}'] == 1
-        assert seen["aulario_server_changes_total"] == 1
+        assert faculty_metrics['aulario_outage_seconds_count{phase="first_result"}'] == 1
+        assert faculty_metrics["aulario_server_changes_total"] == 1
         outages_s.append(without_s)
-    shown = query(observed.url, "cluster", "Faculties without a primary", RANGES_S[0], steps_later=1)
-    assert max(shown[0][1]) == pytest.approx(max(outages_s))
+    series = query(observed.url, "cluster", "Faculties without a primary", RANGES_S[0], steps_later=1)
+    assert max(series[0][1]) == pytest.approx(max(outages_s))

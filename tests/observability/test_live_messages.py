@@ -30,15 +30,15 @@ from tests.process.running_cluster import wait_for
 
 pytestmark = pytest.mark.skipif(shutil.which("prometheus") is None, reason="not installed: apt-get install prometheus")
 
-ABOUT_OTHERS = ("alert StaleEpochWrites", "alert DiskFilling")
-"""The first one looks for what is not there; the disk is this host's."""
+IGNORED_ALERTS = ("alert StaleEpochWrites", "alert DiskFilling")
+"""The first alert looks for absent series, and the second depends on this host's disk."""
 
 MESSAGES = 20
 
 
 @pytest.fixture(scope="module")
 def chat(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningChat]:
-    """Ana and Luis are there; she has written, and he has read it."""
+    """Start a chat in which Ana has sent messages and Luis has received them."""
     with running_chat(tmp_path_factory.mktemp("chat") / "c", "--observe") as running:
         url = running.ready["prometheus"]["url"]
         wait_for(lambda: numbers(url, "sum(up)") == [3 + 1 + COPIES + 1], "a first scrape of every process")
@@ -47,12 +47,12 @@ def chat(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningChat]:
 
 
 async def write(chat: RunningChat) -> None:
-    async with party(chat, {"ana": ["one"], "luis": ["one"]}) as made:
-        for guest in made.users.values():
+    async with party(chat, {"ana": ["one"], "luis": ["one"]}) as participants:
+        for guest in participants.users.values():
             await guest.person.login()
         for number in range(MESSAGES):
-            await made.users["ana"].person.send("one", str(number))
-        await until(lambda: len(made.users["luis"].texts()) == MESSAGES, "Luis has read it")
+            await participants.users["ana"].person.send("one", str(number))
+        await until(lambda: len(participants.users["luis"].texts()) == MESSAGES, "Luis has read it")
 
 
 def test_every_query_of_its_dashboard_is_answered_with_numbers(chat: RunningChat) -> None:
@@ -63,13 +63,13 @@ def test_every_query_of_its_dashboard_is_answered_with_numbers(chat: RunningChat
     wait_for(lambda: set(empty(url, expressions)) <= silent, f"numbers: {empty(url, expressions)}")
 
 
-def test_what_was_written_is_counted_where_it_went(chat: RunningChat) -> None:
+def test_messages_are_counted_by_stores_publisher_and_lock_service(chat: RunningChat) -> None:
     url = chat.ready["prometheus"]["url"]
     wait_for(lambda: numbers(url, "chat_messages") == [MESSAGES] * COPIES, "all of it in every store")
     wait_for(lambda: the_value(url, "sum(chat_publish_seconds_count)") == MESSAGES, "all of it sent to screens")
     wait_for(lambda: the_value(url, 'chat_locks_total{code="OK"}') == MESSAGES, "a lock for each")
     for name, expr in alert_expressions():
-        assert name in ABOUT_OTHERS or not ask(url, expr), name
+        assert name in IGNORED_ALERTS or not ask(url, expr), name
 
 
 def test_the_cluster_dashboard_covers_a_messenger(chat: RunningChat) -> None:

@@ -42,8 +42,8 @@ def check(tmp_path):
         }
         (tmp_path / "test.yml").write_text(json.dumps(document))
         command = ["promtool", "test", "rules", "test.yml"]
-        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=WITHIN_S, check=False)
-        assert done.returncode == 0, done.stdout + done.stderr
+        process = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=WITHIN_S, check=False)
+        assert process.returncode == 0, process.stdout + process.stderr
 
     return run
 
@@ -101,7 +101,7 @@ BACKUPS = {
 @pytest.mark.parametrize("case", BACKUPS)
 def test_only_backups_that_can_take_over_are_up_to_date(check, case):
     expected, *servers = BACKUPS[case]
-    inputs = [each for one in servers for each in one]
+    inputs = [entry for server_series in servers for entry in server_series]
     check("5s", inputs, [shows("cluster: Up-to-date backups", 20, expected)], rules=True)
 
 
@@ -115,7 +115,7 @@ def test_samples_from_before_a_restart_of_prometheus_are_not_shown(check):
     titles = ("allocation: In progress", *(
         f"messages: {title}" for title in ("Lock services", "Clients", "Groups", "Messages")
     ))  # fmt: skip
-    expectations = [each for title in titles for each in (shows(title, 5, 1), shows(title, 30))]
+    expectations = [expectation for title in titles for expectation in (shows(title, 5, 1), shows(title, 30))]
     check("5s", inputs, [*expectations, shows("cluster: Failovers, 24 h", 30)])
 
 

@@ -1,4 +1,4 @@
-"""What people install, built from this checkout, and installed."""
+"""A wheel built from this checkout, and environments in which the project is installed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Virtual environments to install this project in, as its users do; they borrow its dependencies from this one."""
+"""Virtual environments for installing this project. They borrow its dependencies from the current one."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ DEPENDENCIES = Path(click.__file__).parents[1]
 
 OPTIONS = (
     "--quiet", "--disable-pip-version-check", "--no-index", "--no-deps", "--no-build-isolation",
-    "--ignore-installed",  # this project may be among what is borrowed
+    "--ignore-installed",  # the borrowed packages may include this project
     "--no-compile",  # Python compiles what it imports
 )  # fmt: skip
 
 
 class Environment(NamedTuple):
-    """`home` is empty, and the current directory of what runs here."""
+    """A virtual environment. `home` is an empty directory in which its commands run."""
 
     directory: Path
     home: Path
@@ -36,24 +36,24 @@ class Environment(NamedTuple):
 
     @property
     def environ(self) -> dict[str, str]:
-        """What a program is given that nothing leads to this checkout."""
+        """Environment variables without any reference to this checkout."""
         return {"PATH": os.environ["PATH"], "HOME": str(self.home)}
 
     def run(self, program: str, *arguments: object, cwd: Path | None = None) -> subprocess.CompletedProcess[str]:
-        """A finished command of `bin/`."""
+        """Run a program from `bin/`."""
         return subprocess.run(
             [self.directory / "bin" / program, *map(str, arguments)], cwd=cwd or self.home, env=self.environ,
             stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=WITHIN_S,
         )  # fmt: skip
 
 
-def installed(directory: Path, *what: str) -> Environment:
-    """An environment in which `pip install` was given `what`."""
+def installed(directory: Path, *arguments: str) -> Environment:
+    """Create an environment, and run `pip install` in it with the given arguments."""
     home = directory / "home"
     home.mkdir()
-    made = Environment(directory / "environment", home)
-    venv.create(made.directory, symlinks=True)
-    (made.site_packages / "dependencies.pth").write_text(str(DEPENDENCIES))
-    done = made.run("python", "-m", "pip", "install", *OPTIONS, *what)
-    assert done.returncode == 0, done.stderr
-    return made
+    environment = Environment(directory / "environment", home)
+    venv.create(environment.directory, symlinks=True)
+    (environment.site_packages / "dependencies.pth").write_text(str(DEPENDENCIES))
+    process = environment.run("python", "-m", "pip", "install", *OPTIONS, *arguments)
+    assert process.returncode == 0, process.stderr
+    return environment

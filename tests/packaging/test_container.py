@@ -30,9 +30,9 @@ SERVICES = dict(re.findall(r"^  (\w+):\n((?:    .*\n)+)", COMPOSE, re.MULTILINE)
 SCRAPING = ROOT / "grafana/prometheus/compose.yml"
 
 
-def one(pattern, text):
-    [found] = re.findall(pattern, text, re.MULTILINE)
-    return found
+def only_match(pattern, text):
+    [match] = re.findall(pattern, text, re.MULTILINE)
+    return match
 
 
 def options_of(arguments):
@@ -42,17 +42,17 @@ def options_of(arguments):
 
 
 def test_the_commands_are_valid_and_listen_where_other_containers_connect():
-    default = options_of(json.loads(one(r"^CMD (.+)", IMAGE)))
-    composed = options_of(json.loads(one(r"command: (.+)", SERVICES["aulario"])))
+    default = options_of(json.loads(only_match(r"^CMD (.+)", IMAGE)))
+    composed = options_of(json.loads(only_match(r"command: (.+)", SERVICES["aulario"])))
     assert default["restart"] and default["web_listen"].is_unspecified and default["metrics_listen"] is None
     assert composed["metrics_listen"].is_unspecified
     assert composed | {"metrics_listen": None} == default
-    assert options_of(shlex.split(one(r"^HEALTHCHECK .* CMD aulario (.+) \|\|", IMAGE)))["wait_s"]
+    assert options_of(shlex.split(only_match(r"^HEALTHCHECK .* CMD aulario (.+) \|\|", IMAGE)))["wait_s"]
 
 
 def test_ports_are_those_of_the_product_and_are_published_on_loopback():
-    assert one(r"^EXPOSE (\d+)", IMAGE) == str(WEB_PORT)
-    assert one(r"url: (.+)", SCRAPING.read_text()) == f"http://aulario:{prometheus.PORT}/targets"
+    assert only_match(r"^EXPOSE (\d+)", IMAGE) == str(WEB_PORT)
+    assert only_match(r"url: (.+)", SCRAPING.read_text()) == f"http://aulario:{prometheus.PORT}/targets"
     lists = "".join(re.findall(r"ports:\n((?: +- .*\n)+)", COMPOSE))
     published = [re.sub(r"\$\{\w+:-(.*)\}", r"\1", port) for port in re.findall(r'- "?([^"\n]+)', lists)]
     assert published == [f"127.0.0.1:{port}:{port}" for port in (WEB_PORT, 9090, 3000)]
@@ -61,24 +61,24 @@ def test_ports_are_those_of_the_product_and_are_published_on_loopback():
 
 
 def test_an_ordinary_user_keeps_the_cluster_in_the_volume():
-    volume = one(r"^VOLUME (.+)", IMAGE)
-    assert Path(one(r"AULARIO_DIR=(\S+)", IMAGE)).parent == Path(volume)
+    volume = only_match(r"^VOLUME (.+)", IMAGE)
+    assert Path(only_match(r"AULARIO_DIR=(\S+)", IMAGE)).parent == Path(volume)
     assert f"- aulario:{volume}\n" in SERVICES["aulario"]
-    assert one(r"^USER (\d+):", IMAGE) == one(r"useradd --uid (\d+)", IMAGE) != "0"
+    assert only_match(r"^USER (\d+):", IMAGE) == only_match(r"useradd --uid (\d+)", IMAGE) != "0"
 
 
 def test_the_cluster_has_time_to_stop():
-    assert int(one(r"stop_grace_period: (\d+)s", COMPOSE)) > STOP_WITHIN_S
+    assert int(only_match(r"stop_grace_period: (\d+)s", COMPOSE)) > STOP_WITHIN_S
 
 
 def test_the_time_zone_variable_sets_the_zone(tmp_path, monkeypatch):
-    monkeypatch.setenv(one(r"- (AULARIO_\w+)", COMPOSE), "America/Bogota")
+    monkeypatch.setenv(only_match(r"- (AULARIO_\w+)", COMPOSE), "America/Bogota")
     assert prepare(tmp_path, faculties=0, overrides={}).time_zone == "America/Bogota"
 
 
 @pytest.mark.parametrize("service", ["prometheus", "grafana"])
 def test_every_configured_path_is_mounted_from_the_checkout(service):
-    source, target = one(r"- \./(\S+):(\S+):ro", SERVICES[service])
+    source, target = only_match(r"- \./(\S+):(\S+):ro", SERVICES[service])
     provider = (ROOT / "grafana/provisioning/dashboards/aulario.yml").read_text() if service == "grafana" else ""
     paths = re.findall(r"(?:=|: )(/etc/\S+)", SERVICES[service] + provider)
     assert paths
@@ -88,14 +88,14 @@ def test_every_configured_path_is_mounted_from_the_checkout(service):
 
 def test_monitoring_has_the_settings_of_aulario_prometheus():
     scraping = SCRAPING.read_text()
-    interval_s = int(one(r"scrape_interval: (\d+)s", scraping))
+    interval_s = int(only_match(r"scrape_interval: (\d+)s", scraping))
     assert tuple(re.findall(r"- (\w+\.yml)", scraping)) == RULE_FILES
     for name in RULE_FILES:
         assert rules_yml(name, interval_s) == SCRAPING.with_name(name).read_text(), "a range spans too few scrapes"
     assert tuple(re.findall(r"--storage.tsdb.retention\S+", COMPOSE)) == prometheus.RETENTION
-    assert one(r"image: (.+)", SERVICES["grafana"]) == prometheus.GRAFANA_IMAGE
+    assert only_match(r"image: (.+)", SERVICES["grafana"]) == prometheus.GRAFANA_IMAGE
     variables = re.findall(r"\$(\w+)", (ROOT / "grafana/provisioning/datasources/prometheus.yml").read_text())
-    values = [one(rf"{name}: (.+)", SERVICES["grafana"]) for name in variables]
+    values = [only_match(rf"{name}: (.+)", SERVICES["grafana"]) for name in variables]
     assert values == ["http://prometheus:9090", f"{interval_s}s"]
 
 
@@ -113,7 +113,7 @@ def test_the_build_context_has_the_sources_of_the_wheel_and_no_other_directory()
     assert included == {
         *project["tool"]["hatch"]["build"]["targets"]["wheel"]["only-include"],
         *project["project"]["license-files"], project["project"]["readme"], "pyproject.toml",
-        *one(r"^COPY (requirements.+) \./", IMAGE).split(),
+        *only_match(r"^COPY (requirements.+) \./", IMAGE).split(),
     }  # fmt: skip
 
 
@@ -121,5 +121,8 @@ def test_every_download_is_pinned_by_hash():
     installs = re.findall(r"pip install (.+)", IMAGE)
     assert installs and all("--require-hashes" in line or "--no-index" in line for line in installs)
     needed = [Requirement(line) for line in requires("hatchling")]
-    names = {"hatchling", *(each.name for each in needed if each.marker is None or each.marker.evaluate())}
-    assert set(one(r"keep = /\^\((.+)\)==", IMAGE).split("|")) == names
+    names = {
+        "hatchling",
+        *(requirement.name for requirement in needed if requirement.marker is None or requirement.marker.evaluate()),
+    }
+    assert set(only_match(r"keep = /\^\((.+)\)==", IMAGE).split("|")) == names

@@ -1,4 +1,4 @@
-"""The locks: every package pinned and hashed, no registry named, both in step with pyproject.toml."""
+"""The lock files pin and hash every package, name no registry, and match pyproject.toml."""
 
 from __future__ import annotations
 
@@ -15,8 +15,10 @@ LOCKS = ("requirements.lock", "requirements-dev.lock")
 def pinned(lock: str) -> dict[str, tuple[str, int]]:
     """Name -> (version, number of hashes)."""
     text = (REPOSITORY / lock).read_text()
-    found = re.findall(r"^([a-z0-9-]+)==(\S+) \\\n((?:    --hash=sha256:[0-9a-f]{64}(?: \\)?\n)+)", text, re.MULTILINE)
-    return {name: (version, hashes.count("sha256")) for name, version, hashes in found}
+    entries = re.findall(
+        r"^([a-z0-9-]+)==(\S+) \\\n((?:    --hash=sha256:[0-9a-f]{64}(?: \\)?\n)+)", text, re.MULTILINE
+    )
+    return {name: (version, hashes.count("sha256")) for name, version, hashes in entries}
 
 
 @pytest.mark.parametrize("lock", LOCKS)
@@ -34,11 +36,11 @@ def test_no_registry_and_no_local_path_is_named(lock: str) -> None:
     assert not re.search(r"://|--index|--find-links|file:|@ ", (REPOSITORY / lock).read_text())
 
 
-def test_both_locks_agree_and_cover_what_the_project_asks_for() -> None:
+def test_lock_files_agree_and_cover_the_projects_dependencies() -> None:
     runtime, development = map(pinned, LOCKS)
     assert runtime.items() <= development.items()
     project = tomllib.loads((REPOSITORY / "pyproject.toml").read_text())["project"]
-    asked = {re.split(r"[<>=]", requirement)[0] for requirement in project["dependencies"]}
-    asked_dev = {re.split(r"[<>=]", requirement)[0] for requirement in project["optional-dependencies"]["dev"]}
-    assert asked <= runtime.keys()
-    assert asked_dev <= development.keys()
+    required = {re.split(r"[<>=]", requirement)[0] for requirement in project["dependencies"]}
+    required_dev = {re.split(r"[<>=]", requirement)[0] for requirement in project["optional-dependencies"]["dev"]}
+    assert required <= runtime.keys()
+    assert required_dev <= development.keys()

@@ -1,9 +1,8 @@
-"""What people import and run by the paths of earlier releases works by them, wherever the modules are now.
+"""Modules can still be imported and run by the paths of earlier releases.
 
-`first_modules.txt` has all modules of the first release, and those of later ones that have moved since.
-
-An installed wheel is asked, because a checkout may hold folders of old modules that only Python's caches are left in.
-Developers' tools are not installed: their paths are tried in an editable installation.
+`first_modules.txt` lists all modules of the first release, and those of later releases that have moved since.
+The tests use an installed wheel, because a checkout may still have old folders that contain only bytecode caches.
+Developer tools are not in the wheel, so their paths are tested in an editable installation.
 """
 
 from __future__ import annotations
@@ -81,40 +80,42 @@ TOOL_COMMANDS = (
 )  # fmt: skip
 
 
-def test_every_module_is_imported_by_its_first_path_and_never_a_second_time(from_wheel: Environment) -> None:
+def test_every_original_path_imports_the_moved_module_itself(from_wheel: Environment) -> None:
     assert set(MOVED) < set(FIRST_MODULES)
-    done = from_wheel.run("python", "-c", IMPORT_EACH, *INSTALLED)
-    assert done.returncode == 0, done.stderr
-    for first, (name, file) in json.loads(done.stdout).items():
-        place = Path(file).relative_to(from_wheel.site_packages / "aulario").with_suffix("")
-        assert name == (first if place.name == "__init__" else ".".join(place.parts))
+    process = from_wheel.run("python", "-c", IMPORT_EACH, *INSTALLED)
+    assert process.returncode == 0, process.stderr
+    for original_path, (name, file) in json.loads(process.stdout).items():
+        relative_path = Path(file).relative_to(from_wheel.site_packages / "aulario").with_suffix("")
+        assert name == (original_path if relative_path.name == "__init__" else ".".join(relative_path.parts))
 
 
-def test_a_tool_is_imported_by_its_first_path_and_never_a_second_time(in_place: Environment) -> None:
+def test_every_original_tool_path_imports_the_moved_module_itself(in_place: Environment) -> None:
     tools = [name for name in FIRST_MODULES if name not in INSTALLED]
-    done = in_place.run("python", "-c", IMPORT_EACH, *tools)
-    assert done.returncode == 0, done.stderr
-    modules = {first: told for first, told in json.loads(done.stdout).items() if told[1] is not None}
+    process = in_place.run("python", "-c", IMPORT_EACH, *tools)
+    assert process.returncode == 0, process.stderr
+    modules = {
+        original_path: origin for original_path, origin in json.loads(process.stdout).items() if origin[1] is not None
+    }
     assert len(modules) > 100, "the others are packages"
     for name, file in modules.values():
         assert name == ".".join(Path(file).relative_to(REPOSITORY).with_suffix("").parts)
 
 
-def test_imports_as_people_write_them_give_one_and_the_same(from_wheel: Environment, in_place: Environment) -> None:
+def test_old_and_new_import_styles_give_the_same_objects(from_wheel: Environment, in_place: Environment) -> None:
     for environment, code in ((from_wheel, AS_PEOPLE_WRITE), (in_place, AS_DEVELOPERS_WRITE)):
-        done = environment.run("python", "-c", code)
-        assert done.returncode == 0, done.stderr
+        process = environment.run("python", "-c", code)
+        assert process.returncode == 0, process.stderr
 
 
-def test_a_command_is_started_by_its_first_path(from_wheel: Environment, in_place: Environment) -> None:
+def test_commands_run_by_their_original_module_paths(from_wheel: Environment, in_place: Environment) -> None:
     for environment, commands in ((from_wheel, COMMANDS), (in_place, TOOL_COMMANDS)):
-        done = environment.run("python", "-c", START_EACH, *commands)
-        assert (done.returncode, done.stderr) == (0, "")
-        assert done.stdout.count("Usage: ") == done.stdout.count("Show this message and exit.") == len(commands)
+        process = environment.run("python", "-c", START_EACH, *commands)
+        assert (process.returncode, process.stderr) == (0, "")
+        assert process.stdout.count("Usage: ") == process.stdout.count("Show this message and exit.") == len(commands)
 
 
-def test_a_load_is_started_by_its_first_path(in_place: Environment) -> None:
-    """It takes its settings from stdin, and here there are none."""
-    done = in_place.run("python", "-m", "nodes.clients.load")
-    assert done.returncode == 1
-    assert "in main" in done.stderr and "JSONDecodeError" in done.stderr
+def test_load_generator_runs_by_its_original_module_path(in_place: Environment) -> None:
+    """It reads its settings from stdin, which is empty here."""
+    process = in_place.run("python", "-m", "nodes.clients.load")
+    assert process.returncode == 1
+    assert "in main" in process.stderr and "JSONDecodeError" in process.stderr

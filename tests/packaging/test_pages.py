@@ -1,4 +1,4 @@
-"""The pages run wherever Aulario is installed: their templates, texts and scripts come with it."""
+"""The wheel includes the templates, texts and scripts of the web interface."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.waiting import WITHIN_S
 
 @contextmanager
 def web(installed: Environment, reader: int, stdout: int) -> Iterator[str]:
-    """Running pages, and the line that they print to `stdout`."""
+    """Run the web server, and yield the address that it prints to `stdout`."""
     with open(reader, encoding="utf-8") as printed, subprocess.Popen(
         [installed.directory / "bin/aulario", "web", "--dir", "pages"], cwd=installed.home, env=installed.environ,
         stdout=stdout, stderr=subprocess.PIPE, text=True,
@@ -33,8 +33,8 @@ def web(installed: Environment, reader: int, stdout: int) -> Iterator[str]:
 
 
 def test_the_pages_are_served_by_an_installation(from_wheel: Environment) -> None:
-    made = from_wheel.run("aulario", "init", "--dir", "pages", "--base-port", free_base_port())
-    assert made.returncode == 0, made.stderr
+    process = from_wheel.run("aulario", "init", "--dir", "pages", "--base-port", free_base_port())
+    assert process.returncode == 0, process.stderr
     with web(from_wheel, *pty.openpty()) as link:
         signed_in(link)
         for file in ("static/live.js", "static/rooms/campus.js", "static/rooms/rooms.css"):
@@ -46,5 +46,5 @@ def test_the_pages_are_served_by_an_installation(from_wheel: Environment) -> Non
 
 
 def fetch(printed: str, file: str) -> None:
-    """What is not there, or not answered in time, is an error."""
+    """Fetch a file from the web server. Raises an error if it is missing or too slow."""
     urlopen(f"{printed.partition('entrar')[0]}{file}", timeout=WITHIN_S).close()

@@ -1,6 +1,6 @@
-"""Functions and classes that a release offered take the arguments that they took then.
+"""Released functions and classes still accept their released arguments.
 
-`signatures.txt` has them as they were. A release adds its new ones, and changes none.
+`signatures.txt` lists the released signatures. A release adds its new ones and changes none.
 """
 
 from __future__ import annotations
@@ -12,27 +12,33 @@ from pkgutil import resolve_name
 RELEASED = Path(__file__).with_name("signatures.txt").read_text(encoding="utf-8").splitlines()
 
 
-def test_what_a_release_offered_takes_the_arguments_that_it_took() -> None:
-    assert [line for line in RELEASED if not _takes_them(line)] == []
+def test_released_signatures_are_still_accepted() -> None:
+    assert [line for line in RELEASED if not _accepts_released_arguments(line)] == []
 
 
-def _takes_them(line: str) -> bool:
-    """Whether it can be called with the fewest arguments, and with all, in their order and by their names."""
+def _accepts_released_arguments(line: str) -> bool:
+    """Return whether the callable accepts its required arguments by name, and all arguments in order."""
     path, _, arguments = line.removesuffix(")").partition("(")
     released = signature(eval(f"lambda {arguments}: ...")).parameters.values()
-    by_name = {one.name: one.name for one in released if one.kind is Parameter.KEYWORD_ONLY}
-    in_order = [one.name for one in released if one.name not in by_name and one.kind is not Parameter.VAR_KEYWORD]
+    by_name = {parameter.name: parameter.name for parameter in released if parameter.kind is Parameter.KEYWORD_ONLY}
+    positional = [
+        parameter.name
+        for parameter in released
+        if parameter.name not in by_name and parameter.kind is not Parameter.VAR_KEYWORD
+    ]
     needed = {
-        one.name: one.name for one in released
-        if one.default is Parameter.empty and one.kind not in (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
-    }  # fmt: skip
+        parameter.name: parameter.name
+        for parameter in released
+        if parameter.default is Parameter.empty
+        and parameter.kind not in (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
+    }
     try:
-        now = signature(resolve_name(path))
-        now.bind(**needed)
-        taken = now.bind(*in_order, **by_name).arguments
+        current_signature = signature(resolve_name(path))
+        current_signature.bind(**needed)
+        bound_arguments = current_signature.bind(*positional, **by_name).arguments
     except (AttributeError, TypeError):
         return False
-    return all(value in (name, (name,)) for name, value in taken.items())
+    return all(value in (name, (name,)) for name, value in bound_arguments.items())
 
 
 def test_released_tuples_keep_their_length() -> None:

@@ -1,4 +1,4 @@
-"""Each state of the project is installed over the one before, because its version is higher."""
+"""Each commit has a higher version than the previous one, so that it installs as an upgrade."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from tests.packaging.environments import REPOSITORY, Environment
 
 def git(folder: Path, *words: str, second: int = 0) -> None:
     at = f"2026-12-01T00:00:{second:02} +0500"
-    who = {f"GIT_{role}_{field}": "t" for role in ("AUTHOR", "COMMITTER") for field in ("NAME", "EMAIL")}
-    environ = os.environ | who | {"GIT_COMMITTER_DATE": at, "GIT_CONFIG_GLOBAL": os.devnull}
+    identity = {f"GIT_{role}_{field}": "t" for role in ("AUTHOR", "COMMITTER") for field in ("NAME", "EMAIL")}
+    environ = os.environ | identity | {"GIT_COMMITTER_DATE": at, "GIT_CONFIG_GLOBAL": os.devnull}
     subprocess.run(["git", *words], cwd=folder, env=environ, check=True, capture_output=True, timeout=30)
 
 
@@ -43,7 +43,7 @@ def test_a_copy_without_history_has_the_time_of_its_newest_file(tmp_path: Path) 
     assert version_of(tmp_path) == "0.2.20261130.5320"
 
 
-def test_what_was_installed_says_the_version_of_its_wheel(wheel: Path, from_wheel: Environment) -> None:
+def test_installed_command_reports_the_version_of_its_wheel(wheel: Path, from_wheel: Environment) -> None:
     assert wheel.name.split("-")[1] == version()
     assert from_wheel.run("aulario", "--version").stdout == f"aulario {version()}\n"
 

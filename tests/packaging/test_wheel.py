@@ -1,4 +1,4 @@
-"""What is installed: one folder, and a line that lets the packages in it be imported by their plain names."""
+"""The wheel contains one folder, and a .pth file that makes its packages importable by their plain names."""
 
 from __future__ import annotations
 
@@ -19,20 +19,23 @@ def top_level_names(distribution: Distribution) -> set[str]:
 
 
 def test_no_dependency_claims_one_of_our_names() -> None:
-    others = [found for found in distributions() if found.metadata["Name"] != "aulario"]
-    assert len(others) > 10, "this looks at what is installed"
-    claims = {found.metadata["Name"]: top_level_names(found) & {"aulario", *PACKAGES} for found in others}
+    dependencies = [distribution for distribution in distributions() if distribution.metadata["Name"] != "aulario"]
+    assert len(dependencies) > 10, "this looks at what is installed"
+    claims = {
+        distribution.metadata["Name"]: top_level_names(distribution) & {"aulario", *PACKAGES}
+        for distribution in dependencies
+    }
     assert {name: claimed for name, claimed in claims.items() if claimed} == {}
 
 
-def test_the_wheel_takes_no_name_but_its_own(wheel: Path) -> None:
+def test_wheel_installs_only_the_aulario_top_level_name(wheel: Path) -> None:
     names = {Path(name).parts[0] for name in zipfile.ZipFile(wheel).namelist()}
     assert {name for name in names if not name.endswith(".dist-info")} == {"aulario", "aulario.pth"}
 
 
-def test_the_wheel_holds_every_module_and_whatever_they_read(wheel: Path) -> None:
+def test_wheel_contains_every_module_and_data_file(wheel: Path) -> None:
     command = ["git", "ls-files", *PACKAGES, "grafana", ":!grafana/source"]
-    listed = subprocess.run(command, cwd=REPOSITORY, check=True, capture_output=True, text=True, timeout=WITHIN_S)
-    tracked = listed.stdout.split()
+    process = subprocess.run(command, cwd=REPOSITORY, check=True, capture_output=True, text=True, timeout=WITHIN_S)
+    tracked = process.stdout.split()
     assert {"ops/data/programs.csv", "grafana/dashboards/cluster.json"} < set(tracked)
     assert {f"aulario/{name}" for name in tracked} <= set(zipfile.ZipFile(wheel).namelist())

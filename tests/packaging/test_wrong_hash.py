@@ -1,4 +1,4 @@
-"""What is installed is what the lock pinned: with one digit of its hashes changed a package is refused."""
+"""pip refuses a package if one digit of its locked hashes is changed."""
 
 from __future__ import annotations
 
@@ -13,19 +13,19 @@ from tests.waiting import WITHIN_S
 
 REPOSITORY = Path(__file__).parents[2]
 PACKAGE = "click"
-"""Small, and without parts in another language."""
+"""A small, pure Python package."""
 
 
 def locked() -> str:
-    """What the lock says of that package."""
+    """Return the package's entry in the lock file."""
     text = (REPOSITORY / "requirements.lock").read_text()
-    found = re.search(rf"^{PACKAGE}==\S+ \\\n(?:    --hash=\S+(?: \\)?\n)+", text, re.MULTILINE)
-    assert found, f"{PACKAGE} is in the lock"
-    return found[0]
+    match = re.search(rf"^{PACKAGE}==\S+ \\\n(?:    --hash=\S+(?: \\)?\n)+", text, re.MULTILINE)
+    assert match, f"{PACKAGE} is in the lock"
+    return match[0]
 
 
 def install(requirement: str, directory: Path) -> subprocess.CompletedProcess[str]:
-    """As `make setup` installs it, but to a place of its own and from the registry alone."""
+    """Install as `make setup` does, but into a separate directory and without the cache."""
     directory.mkdir()
     lock = directory / "requirements.lock"
     lock.write_text(requirement)
@@ -37,16 +37,16 @@ def install(requirement: str, directory: Path) -> subprocess.CompletedProcess[st
 
 
 def test_a_package_with_another_hash_than_the_locked_one_is_not_installed(tmp_path: Path) -> None:
-    done = install(locked(), tmp_path / "sound")
-    if done.returncode != 0 and "DO NOT MATCH THE HASHES" not in done.stderr:
-        pytest.skip(f"no registry gives {PACKAGE} here: {done.stderr.strip().splitlines()[-1:]}")
-    assert done.returncode == 0, done.stderr
+    process = install(locked(), tmp_path / "sound")
+    if process.returncode != 0 and "DO NOT MATCH THE HASHES" not in process.stderr:
+        pytest.skip(f"no registry gives {PACKAGE} here: {process.stderr.strip().splitlines()[-1:]}")
+    assert process.returncode == 0, process.stderr
     assert (tmp_path / "sound" / "installed" / PACKAGE).is_dir()
 
     def changed(match: re.Match[str]) -> str:
         return match[1] + ("0" if match[2] != "0" else "1")
 
-    wrong = install(re.sub(r"(sha256:[0-9a-f]{63})([0-9a-f])", changed, locked()), tmp_path / "wrong")
-    assert wrong.returncode != 0
-    assert "DO NOT MATCH THE HASHES" in wrong.stderr
+    tampered = install(re.sub(r"(sha256:[0-9a-f]{63})([0-9a-f])", changed, locked()), tmp_path / "wrong")
+    assert tampered.returncode != 0
+    assert "DO NOT MATCH THE HASHES" in tampered.stderr
     assert not (tmp_path / "wrong" / "installed" / PACKAGE).exists()

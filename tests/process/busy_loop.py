@@ -1,4 +1,7 @@
-"""A process whose loop is busy again and again, while its peers go on: `subscriber` or `router`. Prints its rounds."""
+"""A `subscriber` or `router` process whose loop blocks repeatedly while its peers keep sending.
+
+It prints the number of rounds that it completed.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +43,7 @@ def subscriber() -> int:
     publisher = Thread(target=flood)
     publisher.start()
     for _ in range(ROUNDS):
-        time.sleep(BUSY_S)  # what a busy loop does with its sockets: nothing
+        time.sleep(BUSY_S)  # a busy loop does not read its sockets
         for _ in range(sockets.BATCH_FRAMES_MAX + 1):
             assert sub.poll(5_000)
             sub.recv()
@@ -56,17 +59,17 @@ def subscriber() -> int:
 def router() -> int:
     """A client fills the router's queue and resets its connection, again and again."""
     context = sockets.context()
-    door = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
-    port = int(sockets.bound_endpoint(door).rpartition(":")[2])
+    router_socket = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
+    port = int(sockets.bound_endpoint(router_socket).rpartition(":")[2])
     for _ in range(ROUNDS):
         client = Thread(target=_flood_and_reset, args=(port,))
         client.start()
         time.sleep(BUSY_S)
-        assert len(door.recv_multipart()) == 3
-        while door.poll(200):
-            door.recv_multipart()
+        assert len(router_socket.recv_multipart()) == 3
+        while router_socket.poll(200):
+            router_socket.recv_multipart()
         client.join()
-    door.close()
+    router_socket.close()
     context.term()
     return ROUNDS
 
@@ -75,11 +78,11 @@ def _flood_and_reset(port: int) -> None:
     with socket.create_connection(("127.0.0.1", port)) as client:
         client.sendall(GREETING)
         client.sendall(bytes([4, len(READY)]) + READY)
-        time.sleep(0.05)  # a client that says all at once is taken for one of an older protocol
+        time.sleep(0.05)  # libzmq treats a client that sends everything at once as an older protocol
         client.settimeout(BUSY_S / 2)
-        with contextlib.suppress(TimeoutError):  # it takes no more
+        with contextlib.suppress(TimeoutError):  # the router's queue is full
             client.sendall(MESSAGE * FLOOD)
-        time.sleep(BUSY_S / 4)  # the queue is full by then: what comes now is the reset alone
+        time.sleep(BUSY_S / 4)  # let the queue fill, so that the reset arrives on its own
         client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
 
 

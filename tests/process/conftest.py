@@ -1,4 +1,4 @@
-"""What the tests with real processes share."""
+"""Fixtures for the tests with real processes."""
 
 from tests.process.fixtures import clients, healed, journal, pytest_runtest_teardown, running, term
 

@@ -1,7 +1,7 @@
-"""Fixtures of every test that runs a whole cluster. One cluster serves a module; each test has a term of its own.
+"""Fixtures for tests that run a whole cluster. Each module has one cluster, and each test its own term.
 
-A module says with `CLUSTER` how its cluster is started, and with `SETTINGS` in which environment. The files in
-`tests.scheduling.SHARE_A_CLUSTER` use one cluster between them.
+A module sets `CLUSTER` to the options of `aulario up`, and `SETTINGS` to its environment variables. The files in
+`tests.scheduling.SHARE_A_CLUSTER` share one cluster.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from tests.process.wire_keys import WireKeys
 from tests.scheduling import SHARED, group_of
 
 SLOW = ("--faculties", 2, "--profile", "slow")
-"""Faculty 1 speaks async, faculty 2 lbb; no pause of a busy machine is taken for a death."""
+"""Faculty 1 uses async and faculty 2 lbb. The slow profile avoids false failovers on a busy machine."""
 
 _open = ExitStack()
 _shared: list[RunningCluster] = []
@@ -37,7 +37,7 @@ def pytest_runtest_teardown(nextitem: pytest.Item | None) -> Iterator[None]:
 
 @pytest.fixture(scope="module")
 def journal() -> Journal:
-    """What the module's clients saw."""
+    """Record the results that the module's clients receive."""
     return Journal()
 
 
@@ -45,28 +45,29 @@ def journal() -> Journal:
 def running(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, journal: Journal
 ) -> Iterator[RunningCluster]:
-    """The module's cluster; in the end its logs must bear out what the clients saw."""
+    """Run the module's cluster. At the end, check its logs against the results that clients received."""
     options = getattr(request.module, "CLUSTER", SLOW)
     if request.config.getoption("--engine") and "--engine" not in options:
         options = (*options, "--engine")
     settings = getattr(request.module, "SETTINGS", None)
-    with ExitStack() as own:
+    with ExitStack() as stack:
         if group_of(request.node.nodeid) == SHARED:
             assert not hasattr(request.module, "CLUSTER") and settings is None, "a shared cluster has default options"
             if not _shared:
                 _shared.append(_open.enter_context(cluster(tmp_path_factory.mktemp("c") / "c", *options)))
-            (started,) = _shared
-            started.wait_ready()
+            (module_cluster,) = _shared
+            module_cluster.wait_ready()
         else:
-            started = own.enter_context(cluster(tmp_path_factory.mktemp("c") / "c", *options, settings=settings))
-        yield started
-        check(started, journal)
+            module_cluster = stack.enter_context(
+                cluster(tmp_path_factory.mktemp("c") / "c", *options, settings=settings)
+            )
+        yield module_cluster
+        check(module_cluster, journal)
 
 
 @pytest.fixture
 def healed(running: RunningCluster) -> Iterator[RunningCluster]:
-    """The module's cluster with everything in its place: what the test before had killed is back. What a
-    test has frozen goes on afterwards, even if the test failed."""
+    """Wait until the cluster has recovered from the previous test. Resume frozen processes afterwards."""
     running.wait_ready()
     yield running
     running.thaw()
@@ -75,11 +76,11 @@ def healed(running: RunningCluster) -> Iterator[RunningCluster]:
 @pytest.fixture
 def clients(running: RunningCluster) -> Iterator[Clients]:
     """Wire clients of the module's cluster, closed after the test."""
-    with wire_clients(WireKeys(running)) as made:
-        yield made
+    with wire_clients(WireKeys(running)) as new_clients:
+        yield new_clients
 
 
 @pytest.fixture
 def term() -> str:
-    """A term nobody else uses: 380 classrooms and 60 labs."""
+    """Return a new term name. The term has 380 classrooms and 60 labs."""
     return f"term-{new_id()[:8]}"

@@ -41,25 +41,25 @@ class LedgerFront(ApplicationFrontend):
         for received in self.door.messages():
             session, command = received.session, command_of(received.frames[-1])
             if session.peer is None or not ROLES.may_ask(REQUESTS, session.peer.principal, command):
-                self._say(session, refused="FORBIDDEN")
+                self._reply(session, refused="FORBIDDEN")
             elif (refusal := self._replica.submit(session, Ledger.name, command, now)) is not None:
-                self._say(session, refused=refusal.code if isinstance(refusal, Refusal) else refusal)
+                self._reply(session, refused=refusal.code if isinstance(refusal, Refusal) else refusal)
 
     def on_answers(self, effect: SendAnswers, now: ClockReading) -> None:
         for session, answer, _ in effect.answers:
-            self._say(session, total=answer.total if isinstance(answer, Credited) else answer)
+            self._reply(session, total=answer.total if isinstance(answer, Credited) else answer)
 
-    def _say(self, session: PeerSession, **answer: Any) -> None:
+    def _reply(self, session: PeerSession, **answer: Any) -> None:
         self.door.send(session, b"", encode_map(answer, Encoding.JSON))
 
 
 def command_of(payload: bytes) -> Credit | ReadTotal | None:
-    """What a client asks for; None: there is no such thing."""
+    """Decode a client's command. Return None if the payload is not a known command."""
     try:
-        asked = parse(payload).items
+        items = parse(payload).items
     except UnreadablePayload:
         return None
-    match asked:
+    match items:
         case [{"id": str(request_id), "amount": int(amount)}] if is_name(request_id):
             return Credit(request_id, amount)
         case [{"unchecked amount": amount}]:  # lets a test make the ledger fail
@@ -77,7 +77,7 @@ def cluster(directory: str, base_port: str) -> ClusterConfig:
 
 
 def make(config: ClusterConfig) -> None:
-    """Its empty logs, the witness's register, and everybody's keys."""
+    """Create the empty logs, the witness's register and all keys."""
     initialise(config)
     make_missing(config.keys, (*nodes_of(config), *LOCAL, TELLER))
 

@@ -1,4 +1,4 @@
-"""Somebody who reads a page of the manual and types its commands, one after the other, in an empty directory."""
+"""Run the commands of a manual page in order, in an empty directory."""
 
 from __future__ import annotations
 
@@ -19,45 +19,45 @@ from tests.process.running_cluster import WITHIN_S, environ, wait_for, without_e
 from tests.pseudo_terminal import pseudo_terminal
 
 HOME: Final = "/srv/aulario"
-"""Where the reader of a page is."""
+"""The working directory that the manual assumes."""
 
 TERMINAL_WIDTH: Final = 100
 
-STAY: Final = ("up", "server", "witness", "faculty")
-"""Verbs of commands that go on until they are told to end."""
+LONG_RUNNING: Final = ("up", "server", "witness", "faculty")
+"""Commands that run until they are stopped."""
 
 IDS: Final = re.compile(
     r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|\b[0-9a-f]{16}\b|(?m:^[0-9a-f]{8}(?=  ))"
     r"|(?<=seq )\d+|(?<=/entrar#)[\w-]+|(?<=cluster aulario-)[0-9a-f]{8}"
 )
-"""What is drawn anew each time, and named by later commands."""
+"""Identifiers that differ in each run and that later commands refer to."""
 
 
-class Shown(NamedTuple):
-    """A command of a page, and what stands below it."""
+class Example(NamedTuple):
+    """A command from a page, and the output shown below it."""
 
     command: str
     output: str
 
 
-def shown_in(text: str) -> Iterator[Shown]:
+def examples_in(text: str) -> Iterator[Example]:
     """Every command after a `$` in the code blocks."""
     text = re.sub(r"(?m)^ready: .*[,;]\n(  .*\n)+", lambda lines: lines[0].replace("\n  ", " "), text)  # as in a pipe
     for block in re.findall(r"^```\w*\n(.*?)^```", text, re.MULTILINE | re.DOTALL):
         for session in re.findall(r"^\$ (.*\n(?:(?!\$ ).*\n)*)", block, re.MULTILINE):
             command, _, output = session.partition("\n")
-            yield Shown(command, output)
+            yield Example(command, output)
 
 
 class Reader:
-    """Runs commands as they stand on a page. Only the ports are others: `aulario` gets free ones."""
+    """Runs commands as a page shows them, except that `aulario` gets free ports."""
 
     def __init__(self, home: Path, *, in_terminal: bool = False) -> None:
         self._in_terminal = in_terminal
         self.home = home
-        self._staying: list[subprocess.Popen[bytes]] = []
+        self._background: list[subprocess.Popen[bytes]] = []
         self._terminals = 0
-        self._meant: dict[str, str] = {}
+        self._real_ids: dict[str, str] = {}
         home.mkdir(exist_ok=True)
         programs = home.parent / "bin"
         programs.mkdir()
@@ -68,15 +68,18 @@ class Reader:
         (programs / "aulario").chmod(0o755)
         self.environ = environ() | {"PATH": f"{programs}:{os.environ['PATH']}"}
 
-    def type(self, shown: Shown) -> str:
-        """Run a command, and leave one that stays. Gives what it says beside log lines, in the words of the page."""
-        command = re.sub(r"[\w-]+", lambda word: self._meant.get(word[0], word[0]), shown.command)
-        said = self._leave(command, shown.output) if stays(shown) else self._finish(command)
-        self._meant |= zip(IDS.findall(shown.output), IDS.findall(said), strict=False)
-        return said.replace(str(self.home), HOME)
+    def type(self, shown: Example) -> str:
+        """Run a command, in the background if it is long-running.
+
+        Return its output without log lines, and with the page's paths.
+        """
+        command = re.sub(r"[\w-]+", lambda word: self._real_ids.get(word[0], word[0]), shown.command)
+        output = self._start_background(command, shown.output) if is_long_running(shown) else self._run_to_end(command)
+        self._real_ids |= zip(IDS.findall(shown.output), IDS.findall(output), strict=False)
+        return output.replace(str(self.home), HOME)
 
     def wait_ready(self) -> None:
-        """Every process of the cluster does its work, and all that was done is signed: who reads takes longer."""
+        """Wait until the cluster is ready and its logs are signed, as they would be for a human reader."""
         config = config_in_force(self.home / "cluster")
         wait_for(lambda: unreadiness(observe(config)) is None, "a ready cluster")
         for server in config.servers:
@@ -84,26 +87,26 @@ class Reader:
 
     def stop(self) -> None:
         """Ctrl-C in every terminal."""
-        for process in self._staying:
+        for process in self._background:
             process.terminate()
-        while self._staying:
-            assert self._staying.pop().wait(WITHIN_S) == 0
+        while self._background:
+            assert self._background.pop().wait(WITHIN_S) == 0
 
-    def _finish(self, command: str) -> str:
+    def _run_to_end(self, command: str) -> str:
         run = partial(subprocess.run, ["bash", "-c", command], cwd=self.home, timeout=WITHIN_S, check=False, text=True)
         if self._in_terminal:
             with pseudo_terminal(TERMINAL_WIDTH) as (terminal, lines):
                 variables = self.environ | {"COLUMNS": str(TERMINAL_WIDTH)}
-                done = run(env=variables, stdin=subprocess.DEVNULL, stdout=terminal, stderr=terminal)
+                process = run(env=variables, stdin=subprocess.DEVNULL, stdout=terminal, stderr=terminal)
             output = "".join(f"{line}\n" for line in lines)
         else:
-            done = run(env=self.environ, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-            output = done.stdout
-        assert done.returncode == 0, f"{command} ended with {done.returncode}: {output}"
+            process = run(env=self.environ, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+            output = process.stdout
+        assert process.returncode == 0, f"{command} ended with {process.returncode}: {output}"
         return output
 
-    def _leave(self, command: str, output: str) -> str:
-        """Start it, and wait until it says what the page shows, or that it has started."""
+    def _start_background(self, command: str, output: str) -> str:
+        """Start a background command, and wait until it prints the page's output or logs that it has started."""
         self._terminals += 1
         terminal = self.home.parent / f"terminal-{self._terminals}"
         with terminal.open("wb") as screen:
@@ -112,17 +115,17 @@ class Reader:
                 stdin=subprocess.DEVNULL, stdout=screen, stderr=subprocess.STDOUT,
                 preexec_fn=partial(die_with_parent, os.getpid()),
             )  # fmt: skip
-        self._staying.append(process)
+        self._background.append(process)
 
         def is_over() -> bool:
             lines = without_events(terminal.read_text()).splitlines()
-            told = [line for line in lines if not line.startswith("{")]
-            return len(told) >= output.count("\n") if output else "started" in " ".join(lines)
+            output_lines = [line for line in lines if not line.startswith("{")]
+            return len(output_lines) >= output.count("\n") if output else "started" in " ".join(lines)
 
         wait_for(lambda: is_over() or process.poll() is not None, f"what {command} says")
         if output.startswith("Error: "):
             assert process.wait(WITHIN_S) != 0
-            self._staying.remove(process)
+            self._background.remove(process)
         lines = without_events(terminal.read_text()).splitlines(keepends=True)
         return "".join(line for line in lines if not line.startswith("{"))
 
@@ -133,14 +136,16 @@ def is_signed(http: str) -> bool:
     return status is not None and status["signed"] == status["seq"]
 
 
-def stays(shown: Shown) -> bool:
-    """Whether a command goes on until it is told to end."""
-    return shown.command.startswith("aulario ") and shown.command.split()[1] in STAY
+def is_long_running(shown: Example) -> bool:
+    """Return whether a command runs until it is stopped."""
+    return shown.command.startswith("aulario ") and shown.command.split()[1] in LONG_RUNNING
 
 
-def alike(text: str) -> str:
-    """A text without what differs each time: numbers, plurals after them, ids, empty lines, widths of columns, and
-    the lines about state digests, which appear only after some seconds."""
+def normalized(text: str) -> str:
+    """Remove what varies between runs: numbers, plurals after them, ids, empty lines and column widths.
+
+    The lines about state digests are removed too, because they appear only after some seconds.
+    """
     text = re.sub(r"(?m)^state digests? .*\n?", "", text)
     text = re.sub(r"\s+\n", "\n", f"\n{text}")
     text = re.sub(r"\b[0-9a-f]{64}\b|(?<=hash |gest )[0-9a-f]{12}\b", "HASH", IDS.sub("ID", text))

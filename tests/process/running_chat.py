@@ -1,4 +1,4 @@
-"""A chat of its own, as `aulario up` runs it, and the people who meet there."""
+"""A chat cluster started by `aulario up`, and clients for it."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ class RunningChat(RunningCluster):
         """Return the status of the one running lock service, waiting until it answers."""
 
         def answering() -> dict[str, Any] | None:
-            alive = [one for one in self.status()["parts"] if one["part"] in ("lock-a", "lock-b") and one["alive"]]
+            alive = [part for part in self.status()["parts"] if part["part"] in ("lock-a", "lock-b") and part["alive"]]
             return alive[0] if len(alive) == 1 else None
 
         return wait_for(answering, "one lock service")
@@ -59,7 +59,7 @@ class RunningChat(RunningCluster):
 
 @contextmanager
 def running_chat(directory: Path, *options: object) -> Iterator[RunningChat]:
-    """A chat that is ready; nothing of it is left afterwards."""
+    """Run a chat for the duration of the block."""
     chat = RunningChat(directory, *options)
     try:
         chat.start()
@@ -70,7 +70,7 @@ def running_chat(directory: Path, *options: object) -> Iterator[RunningChat]:
 
 
 class Guest(NamedTuple, Generic[Role]):
-    """Somebody with a screen, and what has been on it."""
+    """A client and the events that it has received."""
 
     person: Role
     seen: list[ChatEvent]
@@ -80,16 +80,16 @@ class Guest(NamedTuple, Generic[Role]):
         return [event.said["text"] for event in self.seen if "text" in event.said]
 
     def notices(self) -> list[tuple[str, str]]:
-        """Who came and who went."""
+        """Return the presence events as (kind, user)."""
         return [(event.kind, event.said["user"]) for event in self.seen if event.kind in ("HERE", "GONE")]
 
     def missed(self) -> int:
-        """How many events it was told that it missed."""
+        """Return the number of events that were reported as missed."""
         return sum(event.said["count"] for event in self.seen if event.kind == "MISSED")
 
 
 class Party(NamedTuple):
-    """Who meets in a chat, by name. Nobody has signed in yet."""
+    """The clients of a test by name. None has logged in yet."""
 
     users: Mapping[str, Guest[User]]
     censors: Mapping[str, Guest[Censor]]
@@ -105,10 +105,10 @@ async def party(
     censors: Sequence[str] = (),
     advertisers: Sequence[str] = (),
 ) -> AsyncIterator[Party]:
-    """Make the groups of `users` (by name) and everybody's keys; in the end all connections are closed."""
+    """Create the users' groups and all keys, and yield the clients. Close their connections at the end."""
     with open_sockets() as sockets:
-        async with _party(chat, sockets, users, censors, advertisers) as made:
-            yield made
+        async with _party(chat, sockets, users, censors, advertisers) as participants:
+            yield participants
 
 
 @asynccontextmanager
@@ -118,12 +118,12 @@ async def _party(
 ) -> AsyncIterator[Party]:  # fmt: skip
     config = chat.config
     operator = RpcClient(config, OPERATOR, sockets)
-    for group in dict.fromkeys(group for own in users.values() for group in own):
+    for group in dict.fromkeys(group for groups in users.values() for group in groups):
         await operator.ask(MANAGER, CreateGroup(group), WITHIN_S)
-    for name, own in users.items():
-        await add_person(config, operator, Principal(USER, name), own)
-        for group in own:
-            await operator.ask(MANAGER, Join(name, group))  # another test may have made him
+    for name, user_groups in users.items():
+        await add_person(config, operator, Principal(USER, name), user_groups)
+        for group in user_groups:
+            await operator.ask(MANAGER, Join(name, group))  # the user may exist from another test
     for role, names in ((CENSOR, censors), (ADVERTISER, advertisers)):
         for name in names:
             await add_person(config, operator, Principal(role, name), ())
@@ -132,7 +132,7 @@ async def _party(
         seen: list[ChatEvent] = []
         return Guest(role(config, name, sockets, seen.append), seen)
 
-    made = Party(
+    participants = Party(
         {name: guest(User, name) for name in users},
         {name: guest(Censor, name) for name in censors},
         {name: Advertiser(config, name, sockets) for name in advertisers},
@@ -140,20 +140,22 @@ async def _party(
         sockets,
     )
     try:
-        yield made
+        yield participants
     finally:
-        for guest_ in (*made.users.values(), *made.censors.values()):
+        for participant in (*participants.users.values(), *participants.censors.values()):
             with suppress(RequestFailed):
-                await (guest_.person.logout() if isinstance(guest_.person, User) else guest_.person.stop())
-            await guest_.person.close()
-        for advertiser in made.advertisers.values():
+                await (
+                    participant.person.logout() if isinstance(participant.person, User) else participant.person.stop()
+                )
+            await participant.person.close()
+        for advertiser in participants.advertisers.values():
             await advertiser.close()
         await operator.close()
 
 
-async def until(fact: Callable[[], object], what: str, within_s: float = WITHIN_S) -> None:
-    """Wait for a fact; the test fails if it does not come true in time."""
+async def until(condition: Callable[[], object], what: str, within_s: float = WITHIN_S) -> None:
+    """Wait for a condition, and fail the test on timeout."""
     deadline_s = time.monotonic() + within_s
-    while not fact():
+    while not condition():
         assert time.monotonic() < deadline_s, f"not within {within_s:g} s: {what}"
         await asyncio.sleep(POLL_S)

@@ -1,4 +1,4 @@
-"""A whole cluster in processes of its own, as a user starts it: `aulario up`, its ready line, its processes."""
+"""A real cluster started with `aulario up`, and helpers that inspect and disturb its processes."""
 
 from __future__ import annotations
 
@@ -31,10 +31,10 @@ from tests.waiting import WITHIN_S as WITHIN_S
 POLL_S = 0.02
 LOG_TAIL_LINES = 15
 BOTH_PATTERNS = ("--pattern", "both")
-"""Unless a test says otherwise."""
+"""The default, which a test's options override."""
 
 SERVERS = ("--servers", os.environ.get("TEST_SERVERS", "2"))
-"""Unless a test says otherwise. `python -m tests.prove.acceptance` sets the variable."""
+"""The default, which a test's options override. `python -m tests.prove.acceptance` sets the variable."""
 
 CHAT_PORTS = BASE_PORTS + 50
 """With `--chat`."""
@@ -42,21 +42,21 @@ CHAT_PORTS = BASE_PORTS + 50
 Fact = TypeVar("Fact")
 
 
-def wait_for(fact: Callable[[], Fact | None], what: str, within_s: float = WITHIN_S) -> Fact:
-    """The fact, once it is true; the test fails if it does not come true in time."""
+def wait_for(condition: Callable[[], Fact | None], what: str, within_s: float = WITHIN_S) -> Fact:
+    """Poll until `condition` returns a true value, and return that value. Fail the test on timeout."""
     deadline_s = time.monotonic() + within_s
     while True:
         began_s = time.monotonic()
-        if found := fact():
-            return found
+        if result := condition():
+            return result
         now_s = time.monotonic()
         if now_s > deadline_s:
             pytest.fail(f"not within {within_s:g} s: {what}")
-        time.sleep(max(POLL_S, 3 * (now_s - began_s)))  # a look at a whole cluster takes time of its processes
+        time.sleep(max(POLL_S, 3 * (now_s - began_s)))  # polling a whole cluster slows it down
 
 
 def environ(settings: Mapping[str, str] | None = None) -> dict[str, str]:
-    """The environment of a command that knows this checkout and no other configuration."""
+    """Return the environment for a command from this checkout, without inherited `AULARIO_*` variables."""
     clean = {key: value for key, value in os.environ.items() if not key.startswith("AULARIO_")}
     return {**clean, "NO_COLOR": "1", "TZ": "UTC", "PYTHONPATH": str(REPOSITORY), **(settings or {})}
 
@@ -67,22 +67,22 @@ def without_events(console: str) -> str:
 
 
 def spawn(*arguments: object, settings: Mapping[str, str] | None = None, stderr: Path) -> subprocess.Popen[str]:
-    """A command that goes on running; it ends when this process does, however that ends."""
-    with stderr.open("ab") as said:
+    """Start a long-running command that dies with this process."""
+    with stderr.open("ab") as stderr_file:
         return subprocess.Popen(
             [sys.executable, "-m", "ops.cli", *map(str, arguments)],
             cwd=REPOSITORY,
             env=environ(settings),
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
-            stderr=said,
+            stderr=stderr_file,
             text=True,
             preexec_fn=partial(die_with_parent, os.getpid()),
         )
 
 
 class RunningCluster:
-    """One `aulario up`; `ready` is its ready line. Processes that a test killed it may start again itself."""
+    """One `aulario up`. `ready` is its parsed ready line."""
 
     def __init__(
         self, directory: Path, *options: object, settings: Mapping[str, str] | None = None, pages: bool = False
@@ -111,11 +111,11 @@ class RunningCluster:
         self.ready = json.loads(line)
 
     def said(self) -> str:
-        """What `up` wrote to stderr, except cluster events."""
+        """Return the stderr of `up`, without cluster events."""
         return without_events(self.directory.with_suffix(".stderr").read_text())
 
     def stop(self) -> int:
-        """End everything; give `up`'s exit code."""
+        """Stop all processes, and return the exit code of `up`."""
         self.thaw()
         while self._own:
             self.stop_process()
@@ -125,7 +125,7 @@ class RunningCluster:
         self._up.stdout.close()
         return code
 
-    # -- what it says of itself
+    # -- status
 
     @property
     def config(self) -> ClusterConfig:
@@ -154,13 +154,14 @@ class RunningCluster:
         return next(server for server in self.status()["servers"] if server["name"] == name)
 
     def faculty(self, pattern: str) -> dict[str, Any]:
-        """The status of the first faculty that speaks so; waits until it answers."""
+        """Return the status of the first faculty with this pattern, waiting until it answers."""
         return self._answering("faculties", lambda faculty: faculty["pattern"] == pattern)
 
-    def _answering(self, kind: str, fits: Callable[[dict[str, Any]], bool]) -> dict[str, Any]:
-        """On a busy machine a process may miss a question for its status."""
+    def _answering(self, kind: str, matches: Callable[[dict[str, Any]], bool]) -> dict[str, Any]:
+        """Retry, because a process on a busy machine may miss a status request."""
         return wait_for(
-            lambda: next((one for one in self.status()[kind] if one["pid"] and fits(one)), None), f"one of the {kind}"
+            lambda: next((process for process in self.status()[kind] if process["pid"] and matches(process)), None),
+            f"one of the {kind}",
         )
 
     def wait_ready(self) -> None:
@@ -168,13 +169,13 @@ class RunningCluster:
         wait_for(lambda: unreadiness(self.status()) is None, f"a ready cluster: {unreadiness(self.status())}")
 
     def wait_in_sync(self) -> None:
-        """Both servers hold everything that commits."""
+        """Wait until all servers are in sync."""
         wait_for(lambda: len(self.active()["in_sync"]) == len(self.ready["servers"]), "both servers in sync")
 
-    # -- what happens to it
+    # -- faults and restarts
 
     def kill(self, pid: int, number: signal.Signals = signal.SIGKILL) -> None:
-        """A signal to one of its processes; after SIGKILL it is dead when this returns."""
+        """Signal a process. After SIGKILL, wait until it is dead."""
         os.kill(pid, number)
         if number == signal.SIGSTOP:
             self._frozen.add(pid)
@@ -184,15 +185,15 @@ class RunningCluster:
             wait_for(lambda: not _runs(pid), f"the end of process {pid}")
 
     def thaw(self) -> None:
-        """Whatever is frozen goes on."""
+        """Resume all frozen processes."""
         while self._frozen:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(self._frozen.pop(), signal.SIGCONT)
 
     def start_process(self, kind: str, *arguments: object) -> subprocess.Popen[str]:
-        """Start one process of the cluster again, or a further one, as a person would."""
-        where = () if "--config" in arguments else ("--dir", self.directory)
-        process = spawn(kind, *arguments, *where, stderr=self.directory.with_suffix(f".{kind}.stderr"))
+        """Start or restart one process of the cluster, as an operator would."""
+        dir_option = () if "--config" in arguments else ("--dir", self.directory)
+        process = spawn(kind, *arguments, *dir_option, stderr=self.directory.with_suffix(f".{kind}.stderr"))
         self._own.append(process)
         return process
 
@@ -219,7 +220,7 @@ def _runs(pid: int) -> bool:
 
 
 def metrics(http: str) -> dict[str, float]:
-    """The samples of a process's `/metrics`, by name with labels as they stand there."""
+    """Return the samples of a process's `/metrics`, keyed by name and labels."""
     parts = urlsplit(http)
     connection = HTTPConnection(parts.hostname or "", parts.port, timeout=WITHIN_S)
     try:
@@ -232,7 +233,7 @@ def metrics(http: str) -> dict[str, float]:
 
 
 def ignored(http: str) -> float:
-    """Everything a process refused or dropped so far."""
+    """Return the number of messages that a process has refused or dropped."""
     return sum(value for name, value in metrics(http).items() if name.startswith("rsm_ignored_total"))
 
 
@@ -240,7 +241,7 @@ def ignored(http: str) -> float:
 def cluster(
     directory: Path, *options: object, settings: Mapping[str, str] | None = None, pages: bool = False
 ) -> Iterator[RunningCluster]:
-    """A cluster that is ready, with its `pages` or without; nothing of it is left afterwards."""
+    """Run a cluster for the duration of the block. It has a web server only if `pages` is true."""
     running = RunningCluster(directory, *options, settings=settings, pages=pages)
     try:
         running.start()

@@ -1,4 +1,4 @@
-"""What becomes of a process whose loop is too busy to read."""
+"""A process whose loop is too busy to read its sockets."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from tests.waiting import WITHIN_S
 
 
 @pytest.mark.parametrize("kind", ["subscriber", "router"])
-def test_a_busy_process_lives_and_hears_again(kind: str) -> None:
-    """libzmq aborts a process that has ZeroMQ's heartbeats on and a queue that is full."""
-    done = subprocess.run(
+def test_busy_process_survives_a_full_queue_and_receives_again(kind: str) -> None:
+    """libzmq aborts a process whose queue is full while ZeroMQ heartbeats are enabled."""
+    process = subprocess.run(
         [sys.executable, "-m", "tests.process.busy_loop", kind],
         cwd=REPOSITORY, env=environ(), capture_output=True, text=True, timeout=WITHIN_S, check=False,
     )  # fmt: skip
-    assert (done.returncode, done.stdout.split()) == (0, [str(ROUNDS)]), done.stderr
+    assert (process.returncode, process.stdout.split()) == (0, [str(ROUNDS)]), process.stderr

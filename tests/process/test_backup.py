@@ -13,7 +13,7 @@ from subprocess import CompletedProcess
 
 import pytest
 
-from tests.process.reader import Shown, alike, is_signed, shown_in
+from tests.process.reader import Example, examples_in, is_signed, normalized
 from tests.process.running_cluster import REPOSITORY, RunningCluster, aulario, cluster, spawn, wait_for
 
 BackedUp = tuple[Path, list[dict[str, object]]]
@@ -22,12 +22,12 @@ BackedUp = tuple[Path, list[dict[str, object]]]
 CLUSTER = ("--faculties", 1, "--profile", "slow")
 KILLS = 4
 PAGE = (REPOSITORY / "docs/deploy.md").read_text(encoding="utf-8")
-BACKUP, RESTORE, _ = shown_in(PAGE.split("## Backup")[1])
+BACKUP, RESTORE, _ = examples_in(PAGE.split("## Backup")[1])
 
 
-def typed(shown: Shown, places: Mapping[str, Path]) -> CompletedProcess[str]:
-    """Run a command of the page at other places than it names."""
-    result = aulario(*(places.get(word, word) for word in shown.command.split()[1:]))
+def run_documented(example: Example, paths: Mapping[str, Path]) -> CompletedProcess[str]:
+    """Run a command from the page with other paths."""
+    result = aulario(*(paths.get(word, word) for word in example.command.split()[1:]))
     assert result.returncode == 0, result.stderr
     return result
 
@@ -43,25 +43,25 @@ def allocations(directory: Path) -> list[dict[str, object]]:
 
 @pytest.fixture(scope="module")
 def backed_up(running: RunningCluster, tmp_path_factory: pytest.TempPathFactory) -> BackedUp:
-    """Made in two steps."""
+    """Create a backup in two incremental runs."""
     target = tmp_path_factory.mktemp("b") / "target"
     for program in ("Biología", "Física"):
         ask(running, program)
         wait_for(lambda name=program: name in str(allocations(running.directory)), "readers know that it has committed")
-        result = typed(BACKUP, {"/backups/aulario": target, "cluster": running.directory})
-        assert alike(result.stdout.replace(str(target), "/backups/aulario")) == alike(BACKUP.output)
-    had = allocations(running.directory)
+        result = run_documented(BACKUP, {"/backups/aulario": target, "cluster": running.directory})
+        assert normalized(result.stdout.replace(str(target), "/backups/aulario")) == normalized(BACKUP.output)
+    backed_up_allocations = allocations(running.directory)
     ask(running, "Later")
-    return target, had
+    return target, backed_up_allocations
 
 
-def test_a_backup_becomes_a_cluster_that_serves(backed_up: BackedUp, tmp_path: Path) -> None:
-    target, had = backed_up
-    advice = typed(RESTORE, {"/backups/aulario": target, "restored": tmp_path / "new"}).stderr
+def test_restored_backup_serves_with_the_same_allocations(backed_up: BackedUp, tmp_path: Path) -> None:
+    target, backed_up_allocations = backed_up
+    advice = run_documented(RESTORE, {"/backups/aulario": target, "restored": tmp_path / "new"}).stderr
     assert f"while the original cluster is running: aulario up --dir {tmp_path / 'new'} --base-port " in advice
     assert not list((target / "keys").rglob("secret"))
     with cluster(tmp_path / "new", "--profile", "slow") as restored:
-        assert allocations(restored.directory) == had
+        assert allocations(restored.directory) == backed_up_allocations
         ask(restored, "Química")
         restored.wait_in_sync()
     assert aulario("audit", "check", "--dir", tmp_path / "new").returncode == 0
@@ -101,14 +101,14 @@ def test_a_backup_of_another_cluster_is_left_alone(backed_up: BackedUp, tmp_path
     assert "holds a different history" in result.stderr
 
 
-def test_what_is_marked_complete_restores_though_later_backups_were_killed(
+def test_complete_backup_restores_after_later_runs_were_killed(
     running: RunningCluster, backed_up: BackedUp, tmp_path: Path
 ) -> None:
-    target, drawn = Path(shutil.copytree(backed_up[0], tmp_path / "target")), random.Random(5)
+    target, rng = Path(shutil.copytree(backed_up[0], tmp_path / "target")), random.Random(5)
     for number in range(KILLS):
         ask(running, f"P{number}")
         backup = spawn("backup", target, "--dir", running.directory, stderr=tmp_path / "said")
-        time.sleep(drawn.uniform(0.0, 1.0))
+        time.sleep(rng.uniform(0.0, 1.0))
         backup.send_signal(signal.SIGKILL)
         backup.communicate()
     result = aulario("restore", target, "--dir", tmp_path / "new")

@@ -1,4 +1,4 @@
-"""The backup dies and stays dead for a while: the primary goes on alone, says so, and takes it in again."""
+"""The backup dies: the primary continues alone, reports one copy, and readmits the backup later."""
 
 from __future__ import annotations
 
@@ -9,24 +9,26 @@ from tests.process.wire_client import Clients, ack, sol
 CLUSTER = ("--faculties", 0, "--profile", "slow")
 
 
-def test_the_primary_goes_on_alone_when_the_backup_dies_and_says_so(
+def test_primary_reports_one_copy_until_the_dead_backup_rejoins(
     healed: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
     primary, backup = healed.active(), healed.passive()
     client = clients.dealer(primary["requests"])
-    before, between = sol(term, 7, 2), sol(term, 7, 2)
-    client.ask(before)
-    both = journal.saw(before["faculty_id"], client.ask(ack(before)))
-    assert both["recibo"]["copias"] == 2
+    first_request, second_request = sol(term, 7, 2), sol(term, 7, 2)
+    client.ask(first_request)
+    two_copy_result = journal.saw(first_request["faculty_id"], client.ask(ack(first_request)))
+    assert two_copy_result["recibo"]["copias"] == 2
     healed.kill(backup["pid"])
-    client.ask(between)  # waits until the primary is allowed to go on alone
-    alone = journal.saw(between["faculty_id"], client.ask(ack(between)))
-    assert (alone["status"], alone["recibo"]["copias"]) == ("ACCEPTED", 1)
-    assert journal.saw(before["faculty_id"], client.ask(before))["recibo"]["copias"] == 1, "today's number"
+    client.ask(second_request)  # waits until the primary is allowed to go on alone
+    one_copy_result = journal.saw(second_request["faculty_id"], client.ask(ack(second_request)))
+    assert (one_copy_result["status"], one_copy_result["recibo"]["copias"]) == ("ACCEPTED", 1)
+    assert journal.saw(first_request["faculty_id"], client.ask(first_request))["recibo"]["copias"] == 1, (
+        "the current number of copies"
+    )
     assert healed.active()["in_sync"] == [primary["name"]]
 
     healed.start_process("server", backup["name"])
     healed.wait_in_sync()
-    again = journal.saw(between["faculty_id"], client.ask(between))
-    assert again["recibo"]["copias"] == 2
+    repeated_result = journal.saw(second_request["faculty_id"], client.ask(second_request))
+    assert repeated_result["recibo"]["copias"] == 2
     assert healed.active()["name"] == primary["name"]

@@ -24,9 +24,9 @@ STEPS = {
 
 @pytest.mark.parametrize("scenario", STEPS)
 def test_scenario_narrates_its_steps_in_order_and_cites_real_events(scenario, tmp_path):
-    finished = aulario("demo", scenario, "--dir", tmp_path, "--language", "es", "-o", "json", environ=SLOW)
-    assert finished.returncode == 0, finished.stdout + finished.stderr
-    [narration] = json_lines(finished.stdout)
+    process = aulario("demo", scenario, "--dir", tmp_path, "--language", "es", "-o", "json", environ=SLOW)
+    assert process.returncode == 0, process.stdout + process.stderr
+    [narration] = json_lines(process.stdout)
     steps = narration["steps"]
     remaining = iter(step["step"] for step in steps)
     assert all(name in remaining for name in STEPS[scenario].split()), steps
@@ -48,25 +48,25 @@ def test_scenario_narrates_its_steps_in_order_and_cites_real_events(scenario, tm
     ],
 )
 def test_scenario_exits_with_1_if_the_expected_thing_does_not_happen(scenario, settings, observed, tmp_path):
-    finished = aulario("demo", scenario, "--dir", tmp_path, environ=SLOW | settings)
-    assert finished.returncode == 1, finished.stdout + finished.stderr
-    assert observed in finished.stdout
-    assert finished.stdout.endswith("Result: NOT as expected.\n")
+    process = aulario("demo", scenario, "--dir", tmp_path, environ=SLOW | settings)
+    assert process.returncode == 1, process.stdout + process.stderr
+    assert observed in process.stdout
+    assert process.stdout.endswith("Result: NOT as expected.\n")
 
 
 def test_summary_of_the_reference_load_fits_one_screen_and_agrees_with_the_log(tmp_path):
     command = [sys.executable, "-m", "ops.cli", "demo", "--seed", "7", "--dir", "new"]
     in_terminal = [sys.executable, "-c", "import pty, sys; sys.exit(pty.spawn(sys.argv[1:]) != 0)", *command]
-    finished = subprocess.run(
+    process = subprocess.run(
         in_terminal, cwd=tmp_path, env=environ(SLOW | {"COLUMNS": "100"}), stdin=subprocess.DEVNULL,
         capture_output=True, text=True, timeout=WITHIN_S, check=False,
     )  # fmt: skip
-    assert finished.returncode == 0, finished.stdout
-    *summary, _command_with_long_path = click.unstyle(finished.stdout).splitlines()
+    assert process.returncode == 0, process.stdout
+    *summary, _command_with_long_path = click.unstyle(process.stdout).splitlines()
     assert len(summary) < 24
     assert max(map(len, summary)) <= 100
 
     events = json_lines(aulario("log", "export", tmp_path / "new/server-b").stdout)
     confirmed = sum(event["type"] == "Confirmed" for event in events)
-    assert f"50 programs: {confirmed} accepted" in finished.stdout
-    assert sum(map(int, re.findall(r"(\d) of 5", finished.stdout))) == confirmed
+    assert f"50 programs: {confirmed} accepted" in process.stdout
+    assert sum(map(int, re.findall(r"(\d) of 5", process.stdout))) == confirmed

@@ -1,4 +1,4 @@
-"""docs/deploy.md: its commands make three servers on machines of their own, and a pair into three servers."""
+"""The commands in docs/deploy.md create three servers on separate machines, and extend a pair to three."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ import pytest
 
 from ops.cluster.status_polling import observe, unreadiness
 from ops.config.directory import config_in_force
-from tests.process.reader import Reader, Shown, shown_in
+from tests.process.reader import Example, Reader, examples_in
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, aulario, environ, spawn, wait_for
 
 PAGE = (REPOSITORY / "docs/deploy.md").read_text(encoding="utf-8")
@@ -25,20 +25,20 @@ FIRST, OTHERS = slice(1), slice(1, None)
 """Blocks of commands."""
 
 PROCESSES = {("server", "b"): 12, ("witness",): 13, ("faculty", "1"): 13, ("server", "a"): 11, ("server", "c"): 14}
-"""What runs -> the end of its machine's address, in the order in which an upgrade restarts them."""
+"""Each process and the last byte of its machine's address, in the order in which an upgrade restarts them."""
 
 
 class Machines:
-    """The page's machines: directories, and addresses of this host's own network, on which nobody else listens."""
+    """Simulates the page's machines with one directory and one unused loopback address each."""
 
-    def __init__(self, place: Path) -> None:
-        self._place = place
+    def __init__(self, root: Path) -> None:
+        self._root = root
         self._network = f"127.{random.randint(1, 254)}.{random.randint(1, 254)}."
         self._running: dict[tuple[str, ...], subprocess.Popen[str]] = {}
-        programs = place / "bin"
+        programs = root / "bin"
         programs.mkdir()
         (programs / "aulario").write_text(f'#!/bin/sh\nexec {sys.executable} -m ops.cli "$@"\n')
-        (programs / "ssh").write_text(f'#!/bin/sh\nmkdir -p {place}/$1\ncd {place}/$1\nshift\nexec "$@"\n')
+        (programs / "ssh").write_text(f'#!/bin/sh\nmkdir -p {root}/$1\ncd {root}/$1\nshift\nexec "$@"\n')
         for program in programs.iterdir():
             program.chmod(0o755)
         self._environ = environ() | {"PATH": f"{programs}:{os.environ['PATH']}"}
@@ -48,14 +48,14 @@ class Machines:
         return self._home(machine) / "cluster"
 
     def _home(self, machine: int) -> Path:
-        return self._place / f"{self._network}{machine}"
+        return self._root / f"{self._network}{machine}"
 
     def type(self, heading: str, blocks: slice = slice(None)) -> None:
-        """On 10.0.0.11, these blocks of commands below a heading."""
+        """Run the selected command blocks of a section on 10.0.0.11."""
         section = re.search(rf"^##+ {heading}\n(.*?)(?=^##)", PAGE, re.MULTILINE | re.DOTALL)
         assert section is not None
-        found = re.findall(r"^```\n(?!\$)(.*?)^```", section[1], re.MULTILINE | re.DOTALL)
-        for block in found[blocks]:
+        all_blocks = re.findall(r"^```\n(?!\$)(.*?)^```", section[1], re.MULTILINE | re.DOTALL)
+        for block in all_blocks[blocks]:
             command = block.replace("10.0.0.", self._network).replace(HOME, ".")
             subprocess.run(
                 ["bash", "-ec", command], cwd=self._home(11), env=self._environ, check=True, timeout=WITHIN_S
@@ -65,7 +65,7 @@ class Machines:
         """End a process if it runs, and start it."""
         self.end(process)
         directory = self.cluster(PROCESSES[process])
-        self._running[process] = spawn(*process, "--dir", directory, stderr=self._place / "-".join(process))
+        self._running[process] = spawn(*process, "--dir", directory, stderr=self._root / "-".join(process))
 
     def end(self, process: tuple[str, ...]) -> None:
         if process in self._running:
@@ -78,23 +78,23 @@ class Machines:
             self.end(process)
 
     def wait_in_sync(self, names: str) -> None:
-        """These servers and the witness run, and each has the whole log and the address of its machine."""
+        """Wait until the named servers are in sync, and check that each uses its machine's address."""
         config = config_in_force(self.cluster())
         servers = tuple(server for server in config.servers if server.name in names)
         for server in servers:
             assert f"{self._network}{PROCESSES['server', server.name]}:" in server.requests
-        these = replace(config, servers=servers, faculties=())
-        wait_for(lambda: unreadiness(observe(these)) is None, f"servers {names} in sync")
+        selected_config = replace(config, servers=servers, faculties=())
+        wait_for(lambda: unreadiness(observe(selected_config)) is None, f"servers {names} in sync")
 
 
 @pytest.fixture
 def machines(tmp_path: Path) -> Iterator[Machines]:
-    made = Machines(tmp_path)
-    yield made
-    made.end_all()
+    new_machines = Machines(tmp_path)
+    yield new_machines
+    new_machines.end_all()
 
 
-def test_three_servers_begin_on_machines_of_their_own(machines: Machines) -> None:
+def test_three_servers_start_on_separate_machines(machines: Machines) -> None:
     machines.type("A new cluster", FIRST)
     machines.type("Create the cluster", OTHERS)
     machines.type("Copy what belongs to each machine")
@@ -111,8 +111,8 @@ def test_a_pair_becomes_three_servers_and_loses_nothing(machines: Machines) -> N
     for process in pair:
         machines.restart(process)
     machines.wait_in_sync("ab")
-    asked = aulario("request", "--dir", machines.cluster(13), "--faculty", 1, "Historia", 1, 0)
-    assert asked.returncode == 0, asked.stdout + asked.stderr
+    request = aulario("request", "--dir", machines.cluster(13), "--faculty", 1, "Historia", 1, 0)
+    assert request.returncode == 0, request.stdout + request.stderr
 
     machines.type("From a pair to three servers")
     machines.type("A new cluster", OTHERS)
@@ -128,13 +128,13 @@ def test_a_pair_on_one_machine_becomes_three_servers_and_loses_nothing(tmp_path:
     section = PAGE.partition("### From a pair to three servers")[2].partition("\n## ")[0]
     reader = Reader(tmp_path / "home")
     try:
-        reader.type(Shown("aulario up --dir cluster --faculties 1 --no-web", READY))
-        reader.type(Shown("aulario request --dir cluster --faculty 1 Historia 1 0", ""))
+        reader.type(Example("aulario up --dir cluster --faculties 1 --no-web", READY))
+        reader.type(Example("aulario request --dir cluster --faculty 1 Historia 1 0", ""))
         reader.stop()
-        for shown in shown_in(section):
-            reader.type(shown._replace(output=READY))
+        for example in examples_in(section):
+            reader.type(example._replace(output=READY))
         reader.wait_ready()
-        assert "Historia" in reader.type(Shown("aulario allocations --dir cluster", ""))
+        assert "Historia" in reader.type(Example("aulario allocations --dir cluster", ""))
         assert len(config_in_force(reader.home / "cluster").servers) == 3
     finally:
         reader.stop()

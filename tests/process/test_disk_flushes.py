@@ -1,4 +1,4 @@
-"""What strace sees: on each server a data flush per batch, between the request and its reply."""
+"""strace shows that each server flushes each batch between the request and its reply."""
 
 from __future__ import annotations
 
@@ -41,33 +41,33 @@ class Watched:
 
     def __init__(self, pid: int, trace: Path) -> None:
         self._trace = trace
-        said = trace.with_suffix(".stderr")
-        with said.open("wb") as stderr:
+        stderr_path = trace.with_suffix(".stderr")
+        with stderr_path.open("wb") as stderr:
             calls = f"trace={FLUSHES.replace('|', ',')}"
             command = ["strace", "-f", "-ttt", "-T", "-e", calls, "-o", str(trace), "-p", str(pid)]
             self._strace = subprocess.Popen(command, stderr=stderr)
-        wait_for(lambda: "attached" in said.read_text() or self._strace.poll() is not None, "strace is attached")
+        wait_for(lambda: "attached" in stderr_path.read_text() or self._strace.poll() is not None, "strace is attached")
         if self._strace.poll() is not None:
-            pytest.skip(f"strace may not look at a process here: {said.read_text().strip()}")
+            pytest.skip(f"strace may not look at a process here: {stderr_path.read_text().strip()}")
 
     def flushes(self) -> list[Flush]:
         """Every flush that succeeded, in order."""
-        found = []
+        flushes = []
         for line in self._trace.read_text().splitlines():
             if call := CALL.match(line):
                 began_s = float(call["began"])
-                found.append(Flush(began_s, began_s + float(call["took"])))
+                flushes.append(Flush(began_s, began_s + float(call["took"])))
             elif resumed := RESUMED.match(line):
                 ended_s = float(resumed["ended"])
-                found.append(Flush(ended_s - float(resumed["took"]), ended_s))
-        return found
+                flushes.append(Flush(ended_s - float(resumed["took"]), ended_s))
+        return flushes
 
     def has_written_up_to(self, at_s: float) -> bool:
-        """Whether a flush that ended at or after that time has been written down."""
+        """Return whether the trace includes a flush that ended at or after `at_s`."""
         return any(flush.ended_s >= at_s for flush in self.flushes())
 
     def close(self) -> None:
-        """Let the server go on unwatched."""
+        """Detach strace."""
         self._strace.send_signal(signal.SIGINT)
         self._strace.wait()
 
@@ -83,12 +83,12 @@ def watched(running: RunningCluster, tmp_path: Path) -> Iterator[list[Watched]]:
             all_watched.append(Watched(server["pid"], tmp_path / server["name"]))
         yield all_watched
     finally:
-        for one in all_watched:
-            one.close()
+        for traced_server in all_watched:
+            traced_server.close()
 
 
 @pytest.mark.parametrize("pattern", ["async", "lbb"])
-def test_each_server_has_flushed_the_batch_before_its_reply_is_there(
+def test_each_server_flushes_the_batch_before_the_reply_arrives(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, pattern: str, watched: list[Watched]
 ) -> None:
     client = clients.peer(pattern, running.active()["requests"])

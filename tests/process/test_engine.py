@@ -1,4 +1,4 @@
-"""A cluster whose log NATS holds, as docs/jetstream.md has it. Tests of other clusters run so, too, with `--engine`."""
+"""A cluster whose log is in NATS (docs/jetstream.md). With `--engine`, the other cluster tests use NATS too."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ CLUSTER = ("--faculties", 2, "--engine")
 """Each test leaves a cluster that runs, and in the end both logs must be equal."""
 
 
-def test_a_result_stays_although_its_server_is_lost(
+def test_result_survives_the_loss_of_its_server(
     healed: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
     first, request = healed.active(), sol(term, 7, 2)
@@ -28,21 +28,21 @@ def test_a_result_stays_although_its_server_is_lost(
     assert second["name"] != first["name"]
     journal.saw(request["faculty_id"], clients.peer("async", second["requests"]).ask(request))
     shutil.rmtree(first["data"])
-    made = aulario("init", "--only", first["name"], "--dir", healed.directory)
-    assert made.returncode == 0, made.stderr
+    process = aulario("init", "--only", first["name"], "--dir", healed.directory)
+    assert process.returncode == 0, process.stderr
     healed.start_process("server", first["name"])
     wait_for(lambda: healed.server(first["name"])["ready"], "the new directory has everything")
 
 
-def test_while_nats_stands_still_the_servers_say_so_and_then_go_on(
+def test_servers_report_a_frozen_nats_and_resume_afterwards(
     healed: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
     leader, request, pid = healed.active(), sol(term, 1, 0), read_processes(healed.directory)[SERVE]
     healed.kill(pid, signal.SIGSTOP)
     client = clients.dealer(leader["requests"])
     client.send(request)
-    why = wait_for(lambda: healed.server(leader["name"])["waits_for"], "it says what it waits for")
-    assert "the engine, which is not acknowledging writes" in why
+    reason = wait_for(lambda: healed.server(leader["name"])["waits_for"], "it says what it waits for")
+    assert "the engine, which is not acknowledging writes" in reason
     wait_for(lambda: metrics(leader["http"])[f'rsm_engine_up{{node="{leader["name"]}"}}'] == 0, "the alert")
     assert not healed.server(leader["name"])["ready"]
     healed.kill(pid, signal.SIGCONT)

@@ -1,4 +1,4 @@
-"""Who floods a server neither stops nor starves the others, and what they send does not pile up in it."""
+"""A flood neither starves other clients nor makes a server's memory grow without bound."""
 
 from __future__ import annotations
 
@@ -24,15 +24,16 @@ FIRST = 601
 
 TRANSACTIONS = 25
 GROWTH_MIB_MAX = 256
-"""What a server may grow by while it is flooded; what is sent meanwhile is more than that by far."""
+"""The allowed memory growth of a flooded server. The flood sends far more than this."""
 
 
 def flooders(running: RunningCluster, server: str, kind: str) -> list[Settings]:
-    own = [principals.faculty(FIRST + number) for number in range(FLOODERS)]
-    ensure_keys(running.config, own)
+    flooder_principals = [principals.faculty(FIRST + number) for number in range(FLOODERS)]
+    ensure_keys(running.config, flooder_principals)
     config_file = run_directory(running.directory) / "cluster.toml"
     targets = [
-        Target(str(config_file), str(running.directory), authorization.REQUESTS, server, str(one)) for one in own
+        Target(str(config_file), str(running.directory), authorization.REQUESTS, server, str(principal))
+        for principal in flooder_principals
     ]
     return [Settings(target, kind, "async", kind) for target in targets]
 
@@ -43,9 +44,9 @@ def resident_mib(pid: int) -> int:
 
 
 def dropped(http: str, kind: str) -> float:
-    """Frames that were dropped for what they are, or for want of room."""
-    whys = ("backlog full",) if kind == REQUESTS else ("not_encoded", "not_a_map")
-    return sum(metrics(http).get(f'rsm_ignored_total{{why="{why}"}}', 0.0) for why in whys)
+    """Return the number of frames dropped as malformed or because the backlog was full."""
+    reasons = ("backlog full",) if kind == REQUESTS else ("not_encoded", "not_a_map")
+    return sum(metrics(http).get(f'rsm_ignored_total{{why="{reason}"}}', 0.0) for reason in reasons)
 
 
 @pytest.mark.parametrize("kind", [REQUESTS, GARBAGE])
@@ -55,7 +56,7 @@ def test_a_polite_client_is_served_while_others_flood(
     server = running.active()
     before_mib, before = resident_mib(server["pid"]), dropped(server["http"], kind)
     polite = clients.dealer(server["requests"])
-    with flooding(flooders(running, server["name"], kind), partial(os.nice, 19)) as said:
+    with flooding(flooders(running, server["name"], kind), partial(os.nice, 19)) as reports:
         wait_for(lambda: dropped(server["http"], kind) > before, f"a flood of {kind}")
         for _ in range(TRANSACTIONS):
             request = sol(term, 1, 0)
@@ -63,6 +64,6 @@ def test_a_polite_client_is_served_while_others_flood(
             assert journal.saw(request["faculty_id"], polite.ask(ack(request)))["status"] == "ACCEPTED"
     assert running.active()["pid"] == server["pid"]
     assert resident_mib(server["pid"]) - before_mib < GROWTH_MIB_MAX
-    assert all(flooder["frames"] for flooder in said)
+    assert all(flooder["frames"] for flooder in reports)
     if kind == REQUESTS:
-        assert all(flooder["answers"].get("PROP", 0) for flooder in said), "each has its share"
+        assert all(flooder["answers"].get("PROP", 0) for flooder in reports), "each has its share"

@@ -1,4 +1,4 @@
-"""A server's disk is full: it says so and ends, the other goes on, and nothing that was acknowledged is lost."""
+"""A server with a full disk exits with a message, the other continues, and no acknowledged result is lost."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ FILL_BYTES = 65_536
 
 
 @pytest.fixture(params=["primary", "backup"])
-def small(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[tuple[Path, Path]]:
-    """The directory of a cluster one of whose servers has a small disk of its own, and where that is mounted."""
+def small_disk_cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[tuple[Path, Path]]:
+    """Return a cluster directory in which one server has a small disk, and that disk's mount point."""
     directory = tmp_path / "c"
     disk = directory / ("server-a" if request.param == "primary" else "server-b")
     disk.mkdir(parents=True)
@@ -37,7 +37,7 @@ def small(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[tuple[Path
 
 
 def fill(disk: Path) -> Path:
-    """Leave no byte free; give the file that takes them."""
+    """Fill the disk, and return the file that fills it."""
     ballast = disk / "ballast"
     with ballast.open("wb", buffering=0) as file, pytest.raises(OSError, match="No space left"):
         _write_for_ever(file)
@@ -49,10 +49,10 @@ def _write_for_ever(file: IO[bytes]) -> None:
         file.write(os.urandom(FILL_BYTES))
 
 
-def test_a_full_disk_ends_its_server_with_a_sentence_and_nothing_acknowledged_is_lost(
-    small: tuple[Path, Path], term: str
+def test_full_disk_stops_its_server_without_losing_acknowledged_results(
+    small_disk_cluster: tuple[Path, Path], term: str
 ) -> None:
-    directory, disk = small
+    directory, disk = small_disk_cluster
     name = disk.name.removeprefix("server-")
     other = "b" if name == "a" else "a"
     journal = Journal()
@@ -62,14 +62,16 @@ def test_a_full_disk_ends_its_server_with_a_sentence_and_nothing_acknowledged_is
         ballast = fill(disk)
         pid = running.server(name)["pid"]
         faculty = running.ready["faculties"][0]
-        while running.server(name)["alive"]:  # its log has grown ahead, and its pages are used again for a while
+        while running.server(name)["alive"]:  # the preallocated log file lasts for a while
             request = {"programa": "Arte", "salones": 380, "laboratorios": 0, "semestre": new_id()}
             res = clients.request(faculty["endpoint"], request)
             assert (res["status"], res.get("code")) not in LATER
             journal.saw(faculty["id"], res)
-        said = wait_for(lambda: next((one for one in running.said().splitlines() if name in one), ""), "its sentence")
-        assert said.startswith(f"server-{name}: ") and str(disk) in said
-        assert "No space left on device" in said or "full" in said
+        message = wait_for(
+            lambda: next((line for line in running.said().splitlines() if name in line), ""), "its sentence"
+        )
+        assert message.startswith(f"server-{name}: ") and str(disk) in message
+        assert "No space left on device" in message or "full" in message
 
         wait_for(lambda: running.server(other)["active"], "the other server serves")
         assert _grant(running, clients, journal, term) == 1
@@ -80,7 +82,7 @@ def test_a_full_disk_ends_its_server_with_a_sentence_and_nothing_acknowledged_is
 
 
 def _grant(running: RunningCluster, clients: Clients, journal: Journal, term: str) -> int:
-    """A transaction to its ACCEPTED; how many copies of it there are."""
+    """Complete a transaction, and return its number of copies."""
     client, request = clients.dealer(running.active()["requests"]), sol(term, 7, 2)
     assert client.ask(request)["tipo"] == "PROP"
     res = journal.saw(request["faculty_id"], client.ask(ack(request)))

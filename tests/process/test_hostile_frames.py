@@ -1,4 +1,4 @@
-"""Frames that no client should send: refused or dropped, counted, and nobody else notices."""
+"""Malformed frames are refused or dropped and counted, without affecting other clients."""
 
 from __future__ import annotations
 
@@ -27,8 +27,8 @@ def _serves(running: RunningCluster, clients: Clients, journal: Journal, term: s
     return True
 
 
-def _random(drawn: random.Random) -> list[bytes]:
-    return [b"", drawn.randbytes(drawn.randrange(1, 300))]
+def _random(rng: random.Random) -> list[bytes]:
+    return [b"", rng.randbytes(rng.randrange(1, 300))]
 
 
 def _nested(depth: int) -> object:
@@ -62,18 +62,20 @@ HOSTILE: dict[str, Callable[[random.Random], list[bytes]]] = {
 def test_hostile_frames_are_counted_and_service_goes_on(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, hostile: str, kind: str
 ) -> None:
-    server, drawn = running.active(), random.Random(SEED)
+    server, rng = running.active(), random.Random(SEED)
     before, seq = ignored(server["http"]), server["seq"]
-    sent = 1 if kind == "REQ" else 20 if hostile != "random bytes" else FRAMES
+    frame_count = 1 if kind == "REQ" else 20 if hostile != "random bytes" else FRAMES
     peer = clients.peer("lbb" if kind == "REQ" else "async", server["requests"])
-    for _ in range(sent):
-        frames = HOSTILE[hostile](drawn)
+    for _ in range(frame_count):
+        frames = HOSTILE[hostile](rng)
         if kind == "REQ":
             peer.socket.send_multipart(frames[1:] or [b""])  # the socket itself puts the delimiter in front
         else:
             peer.socket.send_multipart(frames)
-    counted = sent if (kind, hostile) != ("REQ", "no delimiter") else 1
-    wait_for(lambda: ignored(server["http"]) >= before + counted, f"{counted} counted ({hostile}, seed {SEED})")
+    expected_count = frame_count if (kind, hostile) != ("REQ", "no delimiter") else 1
+    wait_for(
+        lambda: ignored(server["http"]) >= before + expected_count, f"{expected_count} counted ({hostile}, seed {SEED})"
+    )
     assert askers_after(running, seq) == [], "nothing of it is in the log"
     assert _serves(running, clients, journal, term)
     assert running.active()["pid"] == server["pid"]
@@ -81,7 +83,7 @@ def test_hostile_frames_are_counted_and_service_goes_on(
 
 @pytest.mark.parametrize("depth", [4, 60])
 @pytest.mark.parametrize("encoding", [JSON, MSGPACK])
-def test_what_can_be_answered_is_answered(
+def test_oversized_or_deeply_nested_fields_get_an_invalid_reply(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, encoding: str, depth: int
 ) -> None:
     server = running.active()
@@ -89,12 +91,12 @@ def test_what_can_be_answered_is_answered(
     nested = client.ask(sol(term, 1, 0, extra=_nested(depth)))
     long = client.ask(sol(term, 1, 0, extra="x" * 201))
     large = client.ask(sol(term, 1, 0, extra="x" * (64 << 10)))
-    assert [one["status"] for one in (nested, long, large)] == ["INVALID"] * 3
+    assert [reply["status"] for reply in (nested, long, large)] == ["INVALID"] * 3
     assert ignored(server["http"]) >= before + 3
     assert _serves(running, clients, journal, term)
 
 
-def test_a_frame_beyond_any_limit_costs_its_sender_the_connection_and_nobody_else_anything(
+def test_frame_above_the_size_limit_does_not_affect_other_clients(
     running: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
     server = running.active()
@@ -104,7 +106,9 @@ def test_a_frame_beyond_any_limit_costs_its_sender_the_connection_and_nobody_els
     assert running.active()["pid"] == server["pid"]
 
 
-def test_a_faculty_takes_no_harm_either(running: RunningCluster, clients: Clients, journal: Journal, term: str) -> None:
+def test_faculty_counts_malformed_frames_and_keeps_serving(
+    running: RunningCluster, clients: Clients, journal: Journal, term: str
+) -> None:
     for faculty in running.status()["faculties"]:
         before = ignored_by_faculty(faculty["http"])
         hostile = clients.dealer(faculty["endpoint"])
@@ -113,8 +117,8 @@ def test_a_faculty_takes_no_harm_either(running: RunningCluster, clients: Client
         wait_for(partial(_has_ignored, faculty["http"], before + 4), "all four counted")
         res = clients.req(faculty["endpoint"], JSON).ask({"programa": "", "salones": 1, "laboratorios": 0})
         assert (res["status"], res["code"]) == ("INVALID", "BAD_FIELD")
-        asked = {"programa": "Buena", "salones": 1, "laboratorios": 0, "semestre": term, "transaction_id": new_id()}
-        assert journal.saw(faculty["id"], clients.request(faculty["endpoint"], asked))["status"] == "ACCEPTED"
+        request = {"programa": "Buena", "salones": 1, "laboratorios": 0, "semestre": term, "transaction_id": new_id()}
+        assert journal.saw(faculty["id"], clients.request(faculty["endpoint"], request))["status"] == "ACCEPTED"
 
 
 def _has_ignored(http: str, count: float) -> bool:
@@ -126,13 +130,13 @@ def ignored_by_faculty(http: str) -> float:
     return sum(value for name, value in metrics(http).items() if "ignored_total" in name)
 
 
-def test_a_stranger_that_never_reads_stops_nobody(
+def test_client_that_never_reads_does_not_block_other_clients(
     running: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
-    """Its answers are dropped once its queue is full; the others are served."""
-    deaf: Dealer = clients.dealer(running.active()["requests"])
-    deaf.socket.set(zmq.RCVHWM, 1)
+    """Its replies are dropped once its queue is full."""
+    stalled_client: Dealer = clients.dealer(running.active()["requests"])
+    stalled_client.socket.set(zmq.RCVHWM, 1)
     request = sol(term, 1, 0)
     for _ in range(3_000):
-        deaf.send(request)
+        stalled_client.send(request)
     assert _serves(running, clients, journal, term)

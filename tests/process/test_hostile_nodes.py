@@ -1,4 +1,4 @@
-"""A server that sends others what breaks the protocol: all of it is counted, and changes nothing."""
+"""Messages from a server that break the protocol are counted and change nothing."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from tests.property.hostile_frames import crafted
 from tests.property.raw_peer import RawPeer
 
 ROOM_BYTES = 64
-"""What encryption adds to a frame. One that is too long for the connection ends it."""
+"""The overhead of encryption per frame. A frame above the size limit would close the connection."""
 
 
 @pytest.mark.parametrize("port", ["repair", "witness"])
-def test_what_no_server_may_send_is_counted_and_service_goes_on(
+def test_invalid_peer_messages_are_counted_and_service_continues(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, port: str
 ) -> None:
     config, before = running.config, running.active()
@@ -32,11 +32,11 @@ def test_what_no_server_may_send_is_counted_and_service_goes_on(
         else:
             socket = sockets.witness_dealer(context, config.witness.endpoint, security)
         http = (leader if port == "repair" else config.witness).http
-        peer, counted = RawPeer(socket), ignored(http)
+        peer, ignored_before = RawPeer(socket), ignored(http)
         try:
             for frame in frames:
                 assert peer.send([frame], round(WITHIN_S * 1_000)), "it takes nothing any more"
-            wait_for(lambda: ignored(http) >= counted + len(frames), f"{len(frames)} frames counted")
+            wait_for(lambda: ignored(http) >= ignored_before + len(frames), f"{len(frames)} frames counted")
         finally:
             peer.close()
     client, request = clients.dealer(leader.requests), sol(term, 1, 0)

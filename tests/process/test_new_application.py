@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from ops.lab.scratch_directory import free_base_port
-from tests.process.reader import HOME, alike
+from tests.process.reader import HOME, normalized
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, environ
 
 PAGE = (REPOSITORY / "docs/new-application.md").read_text(encoding="utf-8")
@@ -31,12 +31,12 @@ wait_for(lambda: (fetch_status(http) or {}).get("in_sync") == ["a", "b"], "both 
 
 
 @pytest.mark.parametrize("session", SESSIONS, ids=("simulated", "real"))
-def test_the_programs_of_the_page_print_what_the_page_says(session: str, tmp_path: Path) -> None:
+def test_example_programs_print_the_documented_output(session: str, tmp_path: Path) -> None:
     for program in PROGRAMS.glob("*.py"):
         shutil.copy(program, tmp_path)
     lines = session.splitlines()
-    typed = "\n".join(line.removeprefix("$ ") for line in lines if line.startswith("$ "))
-    script = typed.replace("kill -9", f"{ONCE_IN_SYNC}kill -9") + "\nwait"
+    commands = "\n".join(line.removeprefix("$ ") for line in lines if line.startswith("$ "))
+    script = commands.replace("kill -9", f"{ONCE_IN_SYNC}kill -9") + "\nwait"
     script = script.replace("aulario init", f"aulario init --base-port {free_base_port()}")
     shell = subprocess.Popen(
         ["bash", "-c", script], cwd=tmp_path, stdout=subprocess.PIPE, text=True, start_new_session=True,
@@ -47,5 +47,5 @@ def test_the_programs_of_the_page_print_what_the_page_says(session: str, tmp_pat
     except subprocess.TimeoutExpired:
         os.killpg(shell.pid, signal.SIGKILL)
         raise
-    shown = "\n".join([*(line for line in lines if not line.startswith("$ ")), ""])
-    assert alike(printed.replace(str(tmp_path), HOME)) == alike(shown)
+    expected = "\n".join([*(line for line in lines if not line.startswith("$ ")), ""])
+    assert normalized(printed.replace(str(tmp_path), HOME)) == normalized(expected)

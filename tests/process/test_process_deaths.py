@@ -1,4 +1,4 @@
-"""Any one process dies, or is frozen, at a bad moment: service goes on, nothing is lost, nothing is double."""
+"""Any one process dies or freezes at a bad moment: service continues, and no result is lost or duplicated."""
 
 from __future__ import annotations
 
@@ -36,13 +36,13 @@ def _workers(server: dict[str, Any]) -> list[int]:
 
 
 def _lived_s(pid: int) -> float:
-    """How long a process has been there."""
+    """Return a process's age in seconds."""
     began_ticks = int(Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[19])
     return time.clock_gettime(time.CLOCK_BOOTTIME) - began_ticks / os.sysconf("SC_CLK_TCK")
 
 
-def _worked(healed: RunningCluster, clients: Clients, journal: Journal, term: str) -> None:
-    """A client of each pattern gets its rooms from whoever serves."""
+def _assert_serves(healed: RunningCluster, clients: Clients, journal: Journal, term: str) -> None:
+    """Check that a client of each pattern gets rooms from the primary."""
     for pattern in PATTERNS:
         client, request = clients.peer(pattern, healed.active()["requests"]), sol(term, 1, 0)
         assert client.ask(request)["tipo"] == "PROP"
@@ -60,19 +60,19 @@ def test_a_request_is_answered_although_its_worker_is_killed(
     wait_for(lambda: len(_workers(server)) == 2, "both workers")
     workers = _workers(server)
     for pid in workers:
-        healed.kill(pid, signal.SIGSTOP)  # whoever is given a request holds it and does nothing
+        healed.kill(pid, signal.SIGSTOP)  # a frozen worker holds its request
     requests = [sol(term, 7, 2) for _ in workers]
     peers = [clients.req(server["requests"]) for _ in workers]
     for peer, request in zip(peers, requests, strict=True):
         peer.send(request)
-    # What a DEALER sends passes the workers by: once it is answered, both requests have been handed out.
+    # DEALER requests bypass the workers, so this reply proves that both requests have been dispatched.
     barrier = sol(term, 1, 0)
     assert clients.dealer(server["requests"]).ask(barrier)["tipo"] == "PROP"
-    died = metrics(server["http"])['rsm_ignored_total{why="worker died"}']
-    doomed = workers if killed == "all" else workers[:1]
-    for pid in doomed:
+    deaths_before = metrics(server["http"])['rsm_ignored_total{why="worker died"}']
+    victims = workers if killed == "all" else workers[:1]
+    for pid in victims:
         healed.kill(pid)
-    for pid in set(workers) - set(doomed):
+    for pid in set(workers) - set(victims):
         healed.kill(pid, signal.SIGCONT)
 
     for peer, request in zip(peers, requests, strict=True):
@@ -81,8 +81,8 @@ def test_a_request_is_answered_although_its_worker_is_killed(
         assert journal.saw(request["faculty_id"], peer.ask(ack(request)))["status"] == "ACCEPTED"
         types = [event["type"] for event in events_of(Path(server["data"]), request["transaction_id"])]
         assert types == ["Reserved", "Confirmed"]
-    wait_for(lambda: len(_workers(server)) == 2 and not set(doomed) & set(_workers(server)), "new workers")
-    assert metrics(server["http"])['rsm_ignored_total{why="worker died"}'] == died + len(doomed)
+    wait_for(lambda: len(_workers(server)) == 2 and not set(victims) & set(_workers(server)), "new workers")
+    assert metrics(server["http"])['rsm_ignored_total{why="worker died"}'] == deaths_before + len(victims)
 
 
 def test_a_worker_that_hangs_is_replaced_and_its_request_answered(
@@ -92,26 +92,26 @@ def test_a_worker_that_hangs_is_replaced_and_its_request_answered(
     wait_for(lambda: len(_workers(server)) == 2, "both workers")
     for pid in _workers(server):
         healed.kill(pid, signal.SIGSTOP)
-    stuck = metrics(server["http"])['rsm_ignored_total{why="worker stuck"}']
+    stuck_before = metrics(server["http"])['rsm_ignored_total{why="worker stuck"}']
     client, request = clients.req(server["requests"]), sol(term, 7, 2)
     assert client.ask(request)["tipo"] == "PROP"
     assert journal.saw(request["faculty_id"], client.ask(ack(request)))["status"] == "ACCEPTED"
-    assert metrics(server["http"])['rsm_ignored_total{why="worker stuck"}'] > stuck
+    assert metrics(server["http"])['rsm_ignored_total{why="worker stuck"}'] > stuck_before
 
 
 # -- a faculty
 
 
 @per_pattern
-@pytest.mark.parametrize("returns", [True, False], ids=["asked again", "never again"])
-def test_a_faculty_dies_between_proposal_and_answer(
-    healed: RunningCluster, clients: Clients, journal: Journal, term: str, pattern: str, returns: bool
+@pytest.mark.parametrize("is_retried", [True, False], ids=["asked again", "never again"])
+def test_hold_is_resumed_or_expires_after_its_faculty_dies(
+    healed: RunningCluster, clients: Clients, journal: Journal, term: str, pattern: str, is_retried: bool
 ) -> None:
     server, backup, faculty = healed.active(), healed.passive(), healed.faculty(pattern)
     transaction_id = new_id()
     request = {"programa": "Filosofía", "salones": 7, "laboratorios": 2, "semestre": term,
                "transaction_id": transaction_id}  # fmt: skip
-    if returns:  # who died a moment ago is started again after a longer pause than the hold lasts
+    if is_retried:  # a process that died recently is restarted only after the hold has expired
         wait_for(lambda: _lived_s(faculty["pid"]) > 2 * SETTLED_AFTER_S, "the faculty is settled")
     healed.kill(backup["pid"], signal.SIGSTOP)  # no proposal leaves before the backup has it, too
     clients.req(faculty["endpoint"]).send(request)
@@ -122,24 +122,24 @@ def test_a_faculty_dies_between_proposal_and_answer(
     (reserved,) = wait_for(lambda: events_of(data, transaction_id), "the rooms are held")
     healed.kill(faculty["pid"])
 
-    if returns:
+    if is_retried:
         wait_for(lambda: (fetch_status(faculty["http"]) or {}).get("follows") is not None, "the faculty is back")
         res = journal.saw(faculty["id"], clients.request(faculty["endpoint"], request))
         assert res["status"] == "ACCEPTED"
         assert (res["aulas"], res["laboratorios"]) == (reserved["body"]["classrooms"], reserved["body"]["labs"])
         ending = "Confirmed"
     else:
-        whole = sol(term, 380, 60)
+        request_for_all = sol(term, 380, 60)
         waiting = clients.dealer(server["requests"])
         wait_for(lambda: len(events_of(data, transaction_id)) == 2, "the hold has expired")
-        assert waiting.ask(whole)["tipo"] == "PROP", "every room is free again"
-        journal.saw(whole["faculty_id"], waiting.ask(ack(whole, "REJECT")))
+        assert waiting.ask(request_for_all)["tipo"] == "PROP", "every room is free again"
+        journal.saw(request_for_all["faculty_id"], waiting.ask(ack(request_for_all, "REJECT")))
         ending = "Expired"
     assert [event["type"] for event in events_of(data, transaction_id)] == ["Reserved", ending]
 
 
 @per_pattern
-def test_a_faculty_that_is_told_to_end_answers_the_programs_that_wait(
+def test_terminated_faculty_answers_waiting_programs_with_unknown(
     healed: RunningCluster, clients: Clients, term: str, pattern: str
 ) -> None:
     faculty = healed.faculty(pattern)
@@ -164,8 +164,8 @@ def test_service_goes_on_while_the_witness_is_dead(
     healed.kill(healed.status()["witness"]["pid"])
     assert not healed.status()["witness"]["alive"]
     for faculty in healed.ready["faculties"]:
-        asked = {"programa": "Teología", "salones": 7, "laboratorios": 2, "semestre": term}
-        res = journal.saw(faculty["id"], clients.request(faculty["endpoint"], asked))
+        request = {"programa": "Teología", "salones": 7, "laboratorios": 2, "semestre": term}
+        res = journal.saw(faculty["id"], clients.request(faculty["endpoint"], request))
         assert (res["status"], res["recibo"]["copias"]) == ("ACCEPTED", 2)
         assert res["recibo"]["epoch"] == server["epoch"], "no role can change without the witness"
     healed.wait_alive(witness["http"])
@@ -197,8 +197,10 @@ def test_a_primary_that_was_frozen_is_fenced_and_each_transaction_has_one_result
     assert healed.server(frozen["name"])["pid"] == frozen["pid"], "it was fenced, not restarted"
     late = clients.dealer(frozen["requests"]).ask(sol(term, 1, 0))
     assert (late["status"], late["code"]) == ("UNAVAILABLE", "NOT_ACTIVE")
-    said = [(one["status"], one.get("code")) if one["tipo"] == "RES" else one["tipo"] for one in old.everything()]
-    assert set(said) <= {("UNAVAILABLE", "NOT_ACTIVE")}, "nothing it said late counts"
+    late_replies = [
+        (reply["status"], reply.get("code")) if reply["tipo"] == "RES" else reply["tipo"] for reply in old.everything()
+    ]
+    assert set(late_replies) <= {("UNAVAILABLE", "NOT_ACTIVE")}, "the fenced primary decides nothing"
     assert journal.saw(held["faculty_id"], new.ask(held))["status"] == "ACCEPTED"
     assert new.ask(fresh)["tipo"] == "PROP"
     assert journal.saw(fresh["faculty_id"], new.ask(ack(fresh)))["status"] == "ACCEPTED"
@@ -209,7 +211,7 @@ def test_everything_accepted_is_there_after_both_servers_were_killed_at_once(
 ) -> None:
     dealer = clients.dealer(healed.active()["requests"])
     requests = [sol(term, 1, 0) for _ in range(60)]
-    _converse(dealer, requests[:40], journal)
+    _complete_all(dealer, requests[:40], journal)
     dealer.send_array(requests[40:])  # and these are under way
     dealer.answer(requests[40]["transaction_id"])
     for server in healed.status()["servers"]:
@@ -222,11 +224,11 @@ def test_everything_accepted_is_there_after_both_servers_were_killed_at_once(
     for request in requests[40:]:
         assert serving.ask(request)["tipo"] == "PROP"
         assert journal.saw(request["faculty_id"], serving.ask(ack(request)))["status"] == "ACCEPTED"
-    _worked(healed, clients, journal, term)
+    _assert_serves(healed, clients, journal, term)
 
 
-def _converse(dealer: Dealer, requests: list[dict[str, Any]], journal: Journal) -> None:
-    """All of them to their ACCEPTED."""
+def _complete_all(dealer: Dealer, requests: list[dict[str, Any]], journal: Journal) -> None:
+    """Send the requests and accept their proposals."""
     dealer.send_array(requests)
     for request in requests:
         assert dealer.answer(request["transaction_id"])["tipo"] == "PROP"
@@ -267,9 +269,9 @@ def _pid_of(healed: RunningCluster, victim: str, faculty_id: int) -> int:
 def test_status_waits_until_all_servers_are_in_sync(healed: RunningCluster) -> None:
     passive = healed.passive()
     healed.kill(passive["pid"], signal.SIGSTOP)
-    in_vain = aulario("status", "--wait", 1, "--dir", healed.directory)
-    assert in_vain.returncode == 3
-    assert f"not ready within 1 s: no answer from server-{passive['name']}" in in_vain.stderr
+    timed_out = aulario("status", "--wait", 1, "--dir", healed.directory)
+    assert timed_out.returncode == 3
+    assert f"not ready within 1 s: no answer from server-{passive['name']}" in timed_out.stderr
     healed.kill(passive["pid"])
     assert aulario("status", "--wait", "--dir", healed.directory).returncode == 0
     assert unreadiness(healed.status()) is None
@@ -286,33 +288,33 @@ def test_status_names_a_key_that_this_machine_does_not_allow(healed: RunningClus
     wait_for(lambda: aulario("status", "--config", config).stderr == warning, f"no other warning than {warning}")
 
 
-# -- leaving in good order
+# -- switchover
 
 
 def _switchovers(server: dict[str, Any]) -> float:
     return metrics(server["http"])['rsm_failovers_total{kind="switchover"}']
 
 
-def test_the_lead_is_handed_over_on_request(
+def test_switchover_makes_the_backup_primary(
     healed: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
-    before, heir = healed.active(), healed.passive()
-    taken_over = _switchovers(heir)
+    before, successor = healed.active(), healed.passive()
+    switchovers_before = _switchovers(successor)
     result = aulario("switchover", "--dir", healed.directory)
-    assert result.stdout.startswith(f"server {heir['name']} is now the primary"), result.stderr
-    assert healed.active()["name"] == heir["name"]
-    assert _switchovers(heir) == taken_over + 1
+    assert result.stdout.startswith(f"server {successor['name']} is now the primary"), result.stderr
+    assert healed.active()["name"] == successor["name"]
+    assert _switchovers(successor) == switchovers_before + 1
     healed.wait_in_sync()
     assert healed.passive()["pid"] == before["pid"], "it goes on as the backup"
-    _worked(healed, clients, journal, term)
+    _assert_serves(healed, clients, journal, term)
 
 
-def test_a_primary_that_is_told_to_end_hands_the_lead_over_first(
+def test_terminated_primary_hands_over_before_exiting(
     healed: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
-    before, heir = healed.active(), healed.passive()
-    taken_over = _switchovers(heir)
+    before, successor = healed.active(), healed.passive()
+    switchovers_before = _switchovers(successor)
     healed.kill(before["pid"], signal.SIGTERM)
-    wait_for(lambda: healed.active()["name"] == heir["name"], "the heir leads")
-    assert _switchovers(heir) == taken_over + 1
-    _worked(healed, clients, journal, term)
+    wait_for(lambda: healed.active()["name"] == successor["name"], "the successor is primary")
+    assert _switchovers(successor) == switchovers_before + 1
+    _assert_serves(healed, clients, journal, term)

@@ -9,15 +9,15 @@ from pathlib import Path
 
 import pytest
 
-from tests.process.reader import Reader, Shown, alike, shown_in
+from tests.process.reader import Example, Reader, examples_in, normalized
 from tests.process.running_cluster import REPOSITORY
 
 PAGE = (REPOSITORY / "docs/alerts.md").read_text(encoding="utf-8")
 PROCESSES = ("witness", "server a", "server b", "faculty 1")
 WITNESS, A, B, FACULTY = (f"aulario {process} --dir cluster" for process in PROCESSES)
-UP = Shown("aulario up --dir cluster --faculties 1", "ready: …\n")
-REQUEST = Shown("aulario request --dir cluster --faculty 1 Historia 1 0", "")
-AUDIT = Shown("aulario audit check --dir cluster", "")
+UP = Example("aulario up --dir cluster --faculties 1", "ready: …\n")
+REQUEST = Example("aulario request --dir cluster --faculty 1 Historia 1 0", "")
+AUDIT = Example("aulario audit check --dir cluster", "")
 
 
 @pytest.fixture(scope="module")
@@ -59,7 +59,7 @@ def _revoke(home: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("section", "harm", "beside", "afterwards"),
+    ("section", "cause_fault", "started_before", "started_after"),
     [
         ("The backup is down", lambda home: None, (WITNESS, A, FACULTY), ()),
         ("A damaged log", _damage_a_log, (WITNESS, A, FACULTY), ()),
@@ -69,26 +69,26 @@ def _revoke(home: Path) -> None:
         ("A revoked key", _revoke, (WITNESS, A, FACULTY), ()),
     ],
 )
-def test_what_the_page_says_mends_it(
+def test_documented_procedure_recovers_the_cluster(
     stopped: Path,
     tmp_path: Path,
     section: str,
-    harm: Callable[[Path], None],
-    beside: Sequence[str],
-    afterwards: Sequence[str],
+    cause_fault: Callable[[Path], None],
+    started_before: Sequence[str],
+    started_after: Sequence[str],
 ) -> None:
     shutil.copytree(stopped, tmp_path / "home", ignore=shutil.ignore_patterns("workers", "run"))
-    harm(tmp_path / "home")
+    cause_fault(tmp_path / "home")
     reader = Reader(tmp_path / "home")
     try:
-        for command in beside:
-            reader.type(Shown(command, ""))
+        for command in started_before:
+            reader.type(Example(command, ""))
         for shown in _commands_of(section):
-            output = alike(reader.type(shown))
-            pattern = ".+".join(map(re.escape, alike(shown.output).split("…")))
+            output = normalized(reader.type(shown))
+            pattern = ".+".join(map(re.escape, normalized(shown.output).split("…")))
             assert re.fullmatch(pattern, output, re.DOTALL), f"{shown.command}: {output}"
-        for command in afterwards:
-            reader.type(Shown(command, ""))
+        for command in started_after:
+            reader.type(Example(command, ""))
         reader.wait_ready()
         reader.type(REQUEST)
         assert "logs equal" in reader.type(AUDIT)
@@ -96,17 +96,17 @@ def test_what_the_page_says_mends_it(
         reader.stop()
 
 
-def test_a_machine_takes_the_place_of_the_witnesss(stopped: Path, tmp_path: Path) -> None:
+def test_new_machine_replaces_a_lost_witness_machine(stopped: Path, tmp_path: Path) -> None:
     def machine(name: str) -> Reader:
         (tmp_path / name).mkdir()
         return Reader(tmp_path / name / "home")
 
     a, b, new = map(machine, ("a", "b", "new"))
-    for reader, others in ((a, ("server-b", "witness", "faculty-1")), (b, ("server-a", "witness", "faculty-1"))):
+    for reader, remote_nodes in ((a, ("server-b", "witness", "faculty-1")), (b, ("server-a", "witness", "faculty-1"))):
         shutil.copytree(stopped, reader.home, ignore=shutil.ignore_patterns("workers", "run"), dirs_exist_ok=True)
-        for other in others:
-            shutil.rmtree(reader.home / "cluster" / other)
-            (reader.home / f"cluster/keys/secret/{other}.toml").unlink()
+        for node in remote_nodes:
+            shutil.rmtree(reader.home / "cluster" / node)
+            (reader.home / f"cluster/keys/secret/{node}.toml").unlink()
         (reader.home / "cluster/keys/secret/program-1-all.toml").unlink()
     first, second, third = _commands_of("A lost machine of the witness")
     try:
@@ -116,7 +116,7 @@ def test_a_machine_takes_the_place_of_the_witnesss(stopped: Path, tmp_path: Path
         shutil.copytree(b.home / "new", new.home / "cluster")
         new.type(third)
         for reader, command in ((a, A), (b, B), (new, FACULTY)):
-            reader.type(Shown(command, ""))
+            reader.type(Example(command, ""))
         new.wait_ready()
         new.type(REQUEST)
     finally:
@@ -124,7 +124,7 @@ def test_a_machine_takes_the_place_of_the_witnesss(stopped: Path, tmp_path: Path
             reader.stop()
 
 
-def _commands_of(section: str) -> list[Shown]:
+def _commands_of(section: str) -> list[Example]:
     text = re.search(rf"^### {section}\n(.*?)(?=^##)", PAGE, re.MULTILINE | re.DOTALL)
     assert text is not None
-    return list(shown_in(text[1]))
+    return list(examples_in(text[1]))

@@ -1,4 +1,4 @@
-"""Whatever keeps a process from starting is one clear sentence and an exit code; nothing is changed, nothing lost."""
+"""A process that cannot start prints one line, sets its exit code, and changes nothing."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def stopped(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture
 def directory(stopped: Path, tmp_path: Path) -> Path:
-    """A copy of it, on ports of its own."""
+    """Return a copy of the stopped cluster with its own ports."""
     copy = tmp_path / "c"
     shutil.copytree(stopped, copy, ignore=shutil.ignore_patterns("workers", "run"))
     port = free_base_port()
@@ -58,13 +58,13 @@ def directory(stopped: Path, tmp_path: Path) -> Path:
 
 
 def refusal(code: int, *arguments: object) -> str:
-    """The one sentence with which a command ends, beside its log lines."""
-    done = aulario(*arguments)
-    assert done.returncode == code, done.stderr
-    sentences = [line for line in done.stderr.splitlines() if not line.startswith("{")]
-    assert len(sentences) == 1, f"more than one sentence: {done.stderr}"
-    assert "Traceback" not in done.stderr
-    return sentences[0].removeprefix("Error: ")
+    """Run a command that must fail, and return its single error line, ignoring log lines."""
+    process = aulario(*arguments)
+    assert process.returncode == code, process.stderr
+    error_lines = [line for line in process.stderr.splitlines() if not line.startswith("{")]
+    assert len(error_lines) == 1, f"more than one sentence: {process.stderr}"
+    assert "Traceback" not in process.stderr
+    return error_lines[0].removeprefix("Error: ")
 
 
 def config_of(directory: Path) -> ClusterConfig:
@@ -73,8 +73,8 @@ def config_of(directory: Path) -> ClusterConfig:
 
 
 @pytest.fixture
-def alone(directory: Path, tmp_path: Path) -> Iterator[Path]:
-    """The directory while its server `a` runs, alone."""
+def lone_server(directory: Path, tmp_path: Path) -> Iterator[Path]:
+    """Run only server `a`, and return the cluster directory."""
     process = spawn("server", "a", "--dir", directory, stderr=tmp_path / "a.stderr")
     wait_for(lambda: "server started" in (tmp_path / "a.stderr").read_text(), "server a has started")
     yield directory
@@ -84,20 +84,20 @@ def alone(directory: Path, tmp_path: Path) -> Iterator[Path]:
     process.stdout.close()
 
 
-def test_a_second_process_on_one_data_directory(alone: Path) -> None:
-    said = refusal(REFUSED, "server", "a", "--dir", alone)
-    assert str(alone / "server-a") in said and "in use" in said
+def test_second_process_on_one_data_directory_is_refused(lone_server: Path) -> None:
+    message = refusal(REFUSED, "server", "a", "--dir", lone_server)
+    assert str(lone_server / "server-a") in message and "in use" in message
 
 
-def test_a_second_cluster_in_one_directory(tmp_path: Path) -> None:
+def test_second_up_in_one_directory_is_refused(tmp_path: Path) -> None:
     with cluster(tmp_path / "c", "--faculties", 0, "--profile", "slow") as first:
-        said = refusal(REFUSED, "up", "--dir", first.directory)
-        assert said == f"a cluster is already running in {first.directory}"
+        message = refusal(REFUSED, "up", "--dir", first.directory)
+        assert message == f"a cluster is already running in {first.directory}"
         assert first.active()["name"] == "a"
 
 
 @pytest.mark.parametrize("kind", ["server", "witness", "faculty"])
-def test_a_port_in_use(directory: Path, kind: str) -> None:
+def test_port_in_use_is_reported_with_its_endpoint(directory: Path, kind: str) -> None:
     config = config_of(directory)
     endpoint, arguments = {
         "server": (config.server("a").requests, ("server", "a")),
@@ -105,32 +105,32 @@ def test_a_port_in_use(directory: Path, kind: str) -> None:
         "faculty": (config.faculty(1).endpoint, ("faculty", 1)),
     }[kind]
     with socket.create_server(("127.0.0.1", int(endpoint.rpartition(":")[2]))):
-        said = refusal(UNREACHABLE, *arguments, "--dir", directory)
-    assert endpoint in said and "in use" in said
+        message = refusal(UNREACHABLE, *arguments, "--dir", directory)
+    assert endpoint in message and "in use" in message
 
 
 def test_up_says_which_process_found_its_port_in_use(directory: Path) -> None:
     endpoint = config_of(directory).server("b").requests
     with socket.create_server(("127.0.0.1", int(endpoint.rpartition(":")[2]))):
-        said = refusal(UNREACHABLE, "up", "--dir", directory)
-    assert said.startswith("server-b: ") and endpoint in said
+        message = refusal(UNREACHABLE, "up", "--dir", directory)
+    assert message.startswith("server-b: ") and endpoint in message
 
 
-def test_the_directory_of_another_cluster(directory: Path) -> None:
+def test_data_of_another_cluster_is_refused(directory: Path) -> None:
     toml = directory / "aulario.toml"
-    ours = config_of(directory).cluster_id
-    toml.write_text(toml.read_text().replace(ours, "aulario-other"))
+    cluster_id = config_of(directory).cluster_id
+    toml.write_text(toml.read_text().replace(cluster_id, "aulario-other"))
     for arguments in (("server", "a"), ("witness",), ("up",)):
-        said = refusal(INTEGRITY, *arguments, "--dir", directory)
-        assert ours in said and "aulario-other" in said
+        message = refusal(INTEGRITY, *arguments, "--dir", directory)
+        assert cluster_id in message and "aulario-other" in message
 
 
-def test_the_directory_of_the_other_server(directory: Path) -> None:
+def test_data_of_the_other_server_is_refused(directory: Path) -> None:
     toml = directory / "aulario.toml"
     swapped = toml.read_text().replace("server-a", "server-x").replace("server-b", "server-a")
     toml.write_text(swapped.replace("server-x", "server-b"))
-    said = refusal(INTEGRITY, "server", "a", "--dir", directory)
-    assert "belongs to server 'b'" in said
+    message = refusal(INTEGRITY, "server", "a", "--dir", directory)
+    assert "belongs to server 'b'" in message
 
 
 def _flip(path: Path, mark: bytes) -> None:
@@ -140,34 +140,34 @@ def _flip(path: Path, mark: bytes) -> None:
     path.write_bytes(content.replace(mark, bytes([mark[0] ^ 1]) + mark[1:]))
 
 
-def test_a_damaged_log(directory: Path) -> None:
+def test_damaged_log_stops_its_server_and_is_left_unchanged(directory: Path) -> None:
     data = directory / "server-a" / "data.mdb"
-    sound = data.read_bytes()
+    intact_content = data.read_bytes()
     _flip(data, b"Programa de pruebas")
     for arguments in (("server", "a", "--dir", directory), ("log", "verify", directory / "server-a")):
-        said = refusal(INTEGRITY, *arguments)
-        assert str(directory / "server-a") in said and "damage" in said
+        message = refusal(INTEGRITY, *arguments)
+        assert str(directory / "server-a") in message and "damage" in message
     before = data.read_bytes()
     _serves_without(directory, "server-a", "`aulario server a --rebuild --dir ")
     assert data.read_bytes() == before, "nothing was repaired or changed in place"
     assert aulario("log", "verify", directory / "server-b").returncode == 0
 
-    data.write_bytes(sound)
+    data.write_bytes(intact_content)
     _flip(directory / "server-b" / "data.mdb", b"Programa de pruebas")
-    said = refusal(INTEGRITY, "up", "--dir", directory)
-    assert said.startswith("server-b: ")
-    assert "so none can become primary" in said, "it has what the other one lacks"
+    message = refusal(INTEGRITY, "up", "--dir", directory)
+    assert message.startswith("server-b: ")
+    assert "so none can become primary" in message, "it has what the other one lacks"
 
 
 def _serves_without(directory: Path, process: str, advice: str) -> None:
-    """`up` brings up the others, and says in one sentence what to do about that one."""
+    """Check that `up` starts the other processes and prints one line of advice about this one."""
     running = RunningCluster(directory, "--profile", "slow")
     try:
         running.start()
-        (said,) = running.said().splitlines()
-        assert said.startswith(f"{process}: ") and advice in said
+        (message,) = running.said().splitlines()
+        assert message.startswith(f"{process}: ") and advice in message
         assert running.active()["alive"], "a server serves"
-        faculties = [one for one in running.status()["faculties"] if one["alive"]]
+        faculties = [faculty for faculty in running.status()["faculties"] if faculty["alive"]]
         for faculty in faculties:
             granted = aulario("request", "--dir", directory, "--faculty", faculty["id"], "Historia", 1, 0)
             assert granted.returncode == 0, granted.stderr
@@ -176,7 +176,7 @@ def _serves_without(directory: Path, process: str, advice: str) -> None:
 
 
 def _give_to_another_cluster(directory: Path) -> None:
-    """The directory of server b becomes one that was made for another cluster."""
+    """Replace server b's directory with one from another cluster."""
     shutil.rmtree(directory / "server-b")
     LmdbLog.create(directory / "server-b", NodeIdentity("aulario-other", "b", "b1")).close()
 
@@ -186,20 +186,20 @@ def _damage_the_programs(directory: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("harm", "process", "advice"),
+    ("cause_fault", "process", "advice"),
     [
         (_give_to_another_cluster, "server-b", "belongs to server 'b' of cluster 'aulario-other'"),
         (_damage_the_programs, "faculty-1", FILE_NAME),
     ],
 )
-def test_what_keeps_one_process_from_running_keeps_no_other_from_it(
-    directory: Path, harm: Callable[[Path], None], process: str, advice: str
+def test_process_that_cannot_start_does_not_stop_the_others(
+    directory: Path, cause_fault: Callable[[Path], None], process: str, advice: str
 ) -> None:
-    harm(directory)
+    cause_fault(directory)
     _serves_without(directory, process, advice)
 
 
-def test_a_disk_that_is_read_only_keeps_no_other_server_from_running(directory: Path) -> None:
+def test_read_only_disk_of_one_server_does_not_stop_the_other(directory: Path) -> None:
     disk = directory / "server-b"
     mounted = subprocess.run(["mount", "--bind", disk, disk], capture_output=True, text=True, check=False)
     if mounted.returncode != 0:
@@ -217,9 +217,9 @@ def test_a_damaged_log_is_rebuilt_from_the_peer_and_nothing_accepted_is_lost(dir
     started = []
     try:
         for arguments in (("witness",), ("server", "a"), ("server", "b", "--rebuild")):
-            said = tmp_path / f"{'-'.join(arguments)}.stderr"
-            started.append(spawn(*arguments, "--dir", directory, stderr=said))
-            wait_for(partial(_says, said, "started"), f"{arguments} has started")
+            stderr_path = tmp_path / f"{'-'.join(arguments)}.stderr"
+            started.append(spawn(*arguments, "--dir", directory, stderr=stderr_path))
+            wait_for(partial(_contains, stderr_path, "started"), f"{arguments} has started")
         rebuilt = directory / "server-b"
         wait_for(lambda: _export(rebuilt)[: len(before)] == before, "server b has the history again")
     finally:
@@ -231,7 +231,7 @@ def test_a_damaged_log_is_rebuilt_from_the_peer_and_nothing_accepted_is_lost(dir
     assert list(directory.glob("server-b.damaged-*")), "the damaged log is kept"
 
 
-def _says(path: Path, word: str) -> bool:
+def _contains(path: Path, word: str) -> bool:
     return word in path.read_text()
 
 
@@ -239,47 +239,47 @@ def _export(data: Path) -> list[str]:
     return aulario("log", "export", data, "-o", "json").stdout.splitlines()
 
 
-def test_a_truncated_log(directory: Path) -> None:
+def test_truncated_log_is_an_integrity_error(directory: Path) -> None:
     data = directory / "server-b" / "data.mdb"
-    used = data.read_bytes().rstrip(b"\0")  # beyond, it has only grown ahead
+    used = data.read_bytes().rstrip(b"\0")  # the rest is preallocated
     os.truncate(data, len(used) // 2)
-    said = refusal(INTEGRITY, "server", "b", "--dir", directory)
-    assert str(directory / "server-b") in said
+    message = refusal(INTEGRITY, "server", "b", "--dir", directory)
+    assert str(directory / "server-b") in message
 
 
-def test_a_damaged_register(directory: Path) -> None:
+def test_damaged_register_is_an_integrity_error(directory: Path) -> None:
     register = directory / "witness" / "register"
     content = register.read_bytes()
     register.write_bytes(content[:-1] + bytes([content[-1] ^ 1]))
     for arguments in (("witness",), ("up",)):
-        said = refusal(INTEGRITY, *arguments, "--dir", directory)
-        assert str(register) in said and "checksum" in said
+        message = refusal(INTEGRITY, *arguments, "--dir", directory)
+        assert str(register) in message and "checksum" in message
 
 
 @pytest.mark.parametrize("kind", [("server", "a"), ("witness",)])
-def test_a_missing_data_directory(directory: Path, kind: tuple[str, ...]) -> None:
+def test_missing_data_directory_is_an_integrity_error(directory: Path, kind: tuple[str, ...]) -> None:
     data = directory / ("server-a" if kind[0] == "server" else "witness")
     shutil.rmtree(data)
-    said = refusal(INTEGRITY, *kind, "--dir", directory)
-    assert str(data) in said
-    assert "aulario init" in said or "no log" in said
+    message = refusal(INTEGRITY, *kind, "--dir", directory)
+    assert str(data) in message
+    assert "aulario init" in message or "no log" in message
 
 
-def test_a_missing_register_beside_servers_with_a_history(directory: Path) -> None:
+def test_missing_register_with_nonempty_logs_is_an_integrity_error(directory: Path) -> None:
     (directory / "witness" / "register").unlink()
-    said = refusal(INTEGRITY, "up", "--dir", directory)
-    assert "register" in said and "history" in said
+    message = refusal(INTEGRITY, "up", "--dir", directory)
+    assert "register" in message and "history" in message
 
 
-def test_a_directory_without_a_cluster(tmp_path: Path) -> None:
+def test_directory_without_a_cluster_is_a_usage_error(tmp_path: Path) -> None:
     request = ("request", "--faculty", 1, "P", 1, 1)
     for arguments in (("server", "a"), ("witness",), ("faculty", 1), ("status",), request):
-        said = refusal(USAGE, *arguments, "--dir", tmp_path / "none")
-        assert "there is no cluster in" in said
+        message = refusal(USAGE, *arguments, "--dir", tmp_path / "none")
+        assert "there is no cluster in" in message
 
 
 @pytest.mark.parametrize(
-    ("wrong", "names"),
+    ("original_line", "names"),
     [
         ('profile = "slow"', ("beacon_ms", "lease_ms")),
         ("workers = 2", ("workers",)),
@@ -288,30 +288,31 @@ def test_a_directory_without_a_cluster(tmp_path: Path) -> None:
     ],
     ids=["contradictory", "of the wrong type", "unknown key", "no TOML"],
 )
-def test_a_bad_configuration_names_file_line_and_key(directory: Path, wrong: str, names: tuple[str, ...]) -> None:
+def test_a_bad_configuration_names_file_line_and_key(
+    directory: Path, original_line: str, names: tuple[str, ...]
+) -> None:
     toml = directory / "aulario.toml"
-    instead = {
+    invalid_line = {
         'profile = "slow"': "beacon_ms = 5000",
         "workers = 2": 'workers = "two"',
         'security = "curve"': 'securty = "none"',
         "[timing]": "[timing",
-    }[wrong]
+    }[original_line]
     text = toml.read_text()
-    assert wrong in text
-    toml.write_text(text.replace(wrong, instead))
-    line = text[: text.index(wrong)].count("\n") + 1
+    assert original_line in text
+    toml.write_text(text.replace(original_line, invalid_line))
+    line = text[: text.index(original_line)].count("\n") + 1
     for arguments in (("server", "a"), ("up",), ("config", "validate")):
-        said = refusal(USAGE, *arguments, "--dir", directory)
-        assert f"{toml}:{line}" in said
-        assert all(name in said for name in names)
+        message = refusal(USAGE, *arguments, "--dir", directory)
+        assert f"{toml}:{line}" in message
+        assert all(name in message for name in names)
 
 
-def test_nobody_answers(directory: Path) -> None:
-    """The cluster exists and does not run."""
+def test_status_of_a_stopped_cluster_exits_3(directory: Path) -> None:
     assert aulario("status", "--dir", directory).returncode == UNREACHABLE
 
 
-def test_a_cluster_started_again_goes_on_from_its_state(directory: Path) -> None:
+def test_restarted_cluster_continues_from_its_state(directory: Path) -> None:
     before = _export(directory / "server-a")
     running = RunningCluster(directory, "--profile", "slow")
     try:
@@ -326,4 +327,4 @@ def test_a_cluster_started_again_goes_on_from_its_state(directory: Path) -> None
     assert result["status"] == "ACCEPTED"
     after = _export(directory / "server-a")
     assert after[: len(before)] == before
-    assert len(after) >= result["recibo"]["seq"], "stopped at once, it still says that what it confirmed is committed"
+    assert len(after) >= result["recibo"]["seq"], "the commit point is stored before stopping"

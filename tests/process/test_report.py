@@ -1,4 +1,4 @@
-"""`aulario report` on a real cluster: what it tells follows from the raw timings, reckoned here once more."""
+"""`aulario report` on a real cluster, checked against an independent calculation from the raw timings."""
 
 from __future__ import annotations
 
@@ -24,9 +24,9 @@ LOADS = (("async", 7, 2), ("async", 10, 4), ("lbb", 7, 2), ("lbb", 10, 4))
 def run(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A finished run of everything, each load once."""
     directory = tmp_path_factory.mktemp("r") / "run"
-    done = aulario("report", directory, "--run", "--all", "--repeat", 1, within_s=600)
-    assert done.returncode == 0, done.stdout + done.stderr
-    assert "Table 3" in done.stdout
+    process = aulario("report", directory, "--run", "--all", "--repeat", 1, within_s=600)
+    assert process.returncode == 0, process.stdout + process.stderr
+    assert "Table 3" in process.stdout
     return directory
 
 
@@ -35,7 +35,7 @@ def rows(path: Path) -> Rows:
         return list(csv.DictReader(file))
 
 
-def told(directory: Path) -> dict[str, Any]:
+def read_figures(directory: Path) -> dict[str, Any]:
     figures: dict[str, Any] = json.loads((directory / "report.json").read_text())
     return figures
 
@@ -55,7 +55,7 @@ def percentile_ms(durations_us: list[int], percent: int) -> Decimal:
 
 
 @pytest.mark.prove
-def test_every_leg_of_every_request_was_measured_and_told_exactly(run: Path) -> None:
+def test_every_leg_summary_matches_the_raw_timings(run: Path) -> None:
     requests = rows(run / "requests.csv")
     legs = {
         (leg["pattern"], leg["classrooms"], leg["labs"], leg["measured_by"], leg["leg"]): leg
@@ -69,11 +69,11 @@ def test_every_leg_of_every_request_was_measured_and_told_exactly(run: Path) -> 
     }  # fmt: skip
     assert len(legs) == len(LOADS) * len(columns)
     for pattern, classrooms, labs in LOADS:
-        own = [row for row in requests if row["term"] == f"{pattern}-{classrooms}-{labs}-1"]
-        assert len(own) == PROGRAMS
-        for (who, leg), column in columns.items():
-            durations = [int(row[column]) for row in own]
-            summary = legs[pattern, str(classrooms), str(labs), who, leg]
+        load_rows = [row for row in requests if row["term"] == f"{pattern}-{classrooms}-{labs}-1"]
+        assert len(load_rows) == PROGRAMS
+        for (measured_by, leg), column in columns.items():
+            durations = [int(row[column]) for row in load_rows]
+            summary = legs[pattern, str(classrooms), str(labs), measured_by, leg]
             assert int(summary["measured"]) == len(durations)
             assert Decimal(summary["min_ms"]) == Decimal(min(durations)) / 1_000
             assert Decimal(summary["max_ms"]) == Decimal(max(durations)) / 1_000
@@ -82,30 +82,35 @@ def test_every_leg_of_every_request_was_measured_and_told_exactly(run: Path) -> 
 
 
 @pytest.mark.prove
-def test_legs_lie_within_one_another(run: Path) -> None:
+def test_inner_legs_are_no_longer_than_outer_legs(run: Path) -> None:
     for row in of_table3(run):
-        took = {name: int(value) for name, value in row.items() if name.endswith("_us") and value}
-        assert took["server_sol_prop_us"] + took["server_ack_res_us"] <= took["server_sol_res_us"]
-        assert took["faculty_sol_prop_us"] + took["faculty_ack_res_us"] <= took["faculty_sol_res_us"]
-        assert took["faculty_sol_res_us"] <= took["faculty_us"] <= took["program_us"]
+        durations_us = {name: int(value) for name, value in row.items() if name.endswith("_us") and value}
+        assert (
+            durations_us["server_sol_prop_us"] + durations_us["server_ack_res_us"] <= durations_us["server_sol_res_us"]
+        )
+        assert (
+            durations_us["faculty_sol_prop_us"] + durations_us["faculty_ack_res_us"]
+            <= durations_us["faculty_sol_res_us"]
+        )
+        assert durations_us["faculty_sol_res_us"] <= durations_us["faculty_us"] <= durations_us["program_us"]
 
 
 @pytest.mark.prove
-def test_table3_counts_what_each_program_was_told(run: Path) -> None:
-    figures = told(run)
+def test_table3_counts_each_programs_results(run: Path) -> None:
+    figures = read_figures(run)
     statuses = Counter(row["term"] for row in of_table3(run) if row["told"] == "ACCEPTED")
     for load, (pattern, classrooms, labs) in zip(figures["loads"], LOADS, strict=True):
         assert (load["pattern"], load["classrooms"], load["labs"]) == (pattern, classrooms, labs)
         assert load["satisfied"] == statuses[f"{pattern}-{classrooms}-{labs}-1"] == PROGRAMS
         assert (load["unsatisfied"], load["requests"], load["seen_by"]) == (0, PROGRAMS, "program")
-    asked = [load for program in figures["programs"] for load in program["loads"]]
-    assert Counter((load["satisfied"], load["unsatisfied"]) for load in asked) == {(1, 0): 4 * PROGRAMS}
-    assert {"server-a", "server-b", "witness", "faculty-1"} <= {one["process"] for one in figures["usage"]}
+    program_loads = [load for program in figures["programs"] for load in program["loads"]]
+    assert Counter((load["satisfied"], load["unsatisfied"]) for load in program_loads) == {(1, 0): 4 * PROGRAMS}
+    assert {"server-a", "server-b", "witness", "faculty-1"} <= {usage["process"] for usage in figures["usage"]}
 
 
 @pytest.mark.prove
-def test_the_kill_the_stress_and_every_case_are_told(run: Path) -> None:
-    figures = told(run)
+def test_report_includes_failover_stress_steps_and_every_case(run: Path) -> None:
+    figures = read_figures(run)
     assert [case["name"] for case in figures["cases"]] == [f"CP{number}" for number in range(1, 12)]
     assert all(case["is_met"] for case in figures["cases"]), figures["cases"]
     strike, first = figures["strike"], figures["recoveries"][0]
@@ -119,29 +124,32 @@ def test_the_kill_the_stress_and_every_case_are_told(run: Path) -> None:
 
 
 @pytest.mark.prove
-def test_a_finished_run_is_told_again_without_changing(run: Path) -> None:
-    before, timings = told(run), (run / "timings.json").read_text()
-    again = aulario("report", run, "--language", "es", "-o", "json")
-    assert again.returncode == 0, again.stderr
-    assert json.loads(again.stdout) == before == told(run)
+def test_reporting_a_finished_run_again_gives_the_same_figures(run: Path) -> None:
+    before, timings = read_figures(run), (run / "timings.json").read_text()
+    process = aulario("report", run, "--language", "es", "-o", "json")
+    assert process.returncode == 0, process.stderr
+    assert json.loads(process.stdout) == before == read_figures(run)
     assert (run / "timings.json").read_text() == timings
     assert "Tabla 3" in (run / "report.html").read_text(encoding="utf-8")
     assert aulario("report", run, "--run").returncode == 1, "a run is never overwritten"
 
 
 @pytest.mark.prove
-def test_any_cluster_directory_is_told_from_what_its_processes_kept(run: Path) -> None:
-    done = aulario("report", run / "cluster", "-o", "csv")
-    assert done.returncode == 0, done.stderr
-    assert done.stdout.splitlines()[0] == "Measure,async,lbb"
-    figures = told(run / "cluster" / "report")
-    assert [(one["pattern"], one["seen_by"]) for one in figures["loads"]] == [("async", "faculty"), ("lbb", "faculty")]
+def test_report_works_on_any_cluster_directory(run: Path) -> None:
+    process = aulario("report", run / "cluster", "-o", "csv")
+    assert process.returncode == 0, process.stderr
+    assert process.stdout.splitlines()[0] == "Measure,async,lbb"
+    figures = read_figures(run / "cluster" / "report")
+    assert [(load["pattern"], load["seen_by"]) for load in figures["loads"]] == [
+        ("async", "faculty"),
+        ("lbb", "faculty"),
+    ]
     assert Counter(row["status"] for row in of_table3(run / "cluster" / "report")) == {"ACCEPTED": 4 * PROGRAMS}
 
 
-def test_what_is_no_run_and_no_cluster_is_said_in_one_sentence(tmp_path: Path) -> None:
-    nothing = aulario("report", tmp_path / "nothing")
-    assert nothing.returncode == 2
-    assert nothing.stderr.count("\n") == 1
+def test_missing_directory_and_options_without_run_are_usage_errors(tmp_path: Path) -> None:
+    process = aulario("report", tmp_path / "nothing")
+    assert process.returncode == 2
+    assert process.stderr.count("\n") == 1
     for options in (("--all",), ("--mirrored",), ("--repeat", 3)):
         assert "requires --run" in aulario("report", tmp_path, *options).stderr

@@ -38,14 +38,14 @@ ANSWER_MS = 500
 
 
 class LedgerCluster:
-    """Its processes, and whoever asks them."""
+    """The ledger's processes, and a client for them."""
 
     def __init__(self, directory: Path) -> None:
-        where = str(directory), str(free_base_port())
-        self.config = ledger_server.cluster(*where)
+        arguments = str(directory), str(free_base_port())
+        self.config = ledger_server.cluster(*arguments)
         ledger_server.make(self.config)
         self.context = sockets.context()
-        self.processes = {name: self._start(*where, name) for name in ("witness", "a", "b")}
+        self.processes = {name: self._start(*arguments, name) for name in ("witness", "a", "b")}
 
     def _start(self, *arguments: str) -> subprocess.Popen[bytes]:
         return subprocess.Popen(
@@ -54,23 +54,23 @@ class LedgerCluster:
         )  # fmt: skip
 
     def in_sync(self) -> bool:
-        """Whether what commits from now on is on both servers."""
-        told = [fetch_status(server.http) for server in self.config.servers]
-        return all(one is not None and one["in_sync"] == ["a", "b"] for one in told)
+        """Return whether both servers are in sync."""
+        statuses = [fetch_status(server.http) for server in self.config.servers]
+        return all(status is not None and status["in_sync"] == ["a", "b"] for status in statuses)
 
-    def ask(self, own: Principal, **fields: Any) -> Any:
-        """What the server answers that leads, once there is one."""
-        return wait_for(lambda: self._ask_each(own, fields), f"an answer to {fields}")
+    def ask(self, principal: Principal, **fields: Any) -> Any:
+        """Send a request, and return the primary's reply once there is a primary."""
+        return wait_for(lambda: self._ask_each(principal, fields), f"an answer to {fields}")
 
-    def _ask_each(self, own: Principal, fields: dict[str, Any]) -> Any:
+    def _ask_each(self, principal: Principal, fields: dict[str, Any]) -> Any:
         for server in self.config.servers:
-            answer = self._ask(server, own, fields)
+            answer = self._ask(server, principal, fields)
             if answer not in (None, {"refused": "NOT_ACTIVE"}):
                 return answer
         return None
 
-    def _ask(self, server: ServerConfig, own: Principal, fields: dict[str, Any]) -> Any:
-        security = security_of(self.config, own)
+    def _ask(self, server: ServerConfig, principal: Principal, fields: dict[str, Any]) -> Any:
+        security = security_of(self.config, principal)
         peer = principals.server(server.name)
         with closing(sockets.request_req(self.context, server.requests, peer, security)) as socket:
             socket.send(encode_map(fields, Encoding.MSGPACK))

@@ -1,4 +1,4 @@
-"""Every command that these pages show works as it stands there, and says what stands below it."""
+"""Every command on these pages works as shown and prints the output shown below it."""
 
 from __future__ import annotations
 
@@ -8,36 +8,36 @@ from pathlib import Path
 
 import pytest
 
-from tests.process.reader import Reader, Shown, alike, shown_in, stays
+from tests.process.reader import Example, Reader, examples_in, is_long_running, normalized
 from tests.process.running_cluster import REPOSITORY, wait_for
 
 PAGES = ("README.md", "docs/commands.md", "docs/security.md", "docs/lists.md", "docs/terms.md")
-UP = Shown("aulario up", "ready: …\nterm: …\nrooms: …\n")
+UP = Example("aulario up", "ready: …\nterm: …\nrooms: …\n")
 
 
 @pytest.mark.parametrize("page", PAGES)
-def test_what_a_page_shows_is_what_a_reader_sees(page: str, tmp_path: Path) -> None:
-    shown = list(shown_in((REPOSITORY / page).read_text(encoding="utf-8")))
+def test_commands_print_the_output_shown_on_the_page(page: str, tmp_path: Path) -> None:
+    examples = list(examples_in((REPOSITORY / page).read_text(encoding="utf-8")))
     reader = Reader(tmp_path / "home", in_terminal=True)
     reader.environ["AULARIO_TERM"] = "2026-2"  # the default follows the date
     try:
-        if not any(one.command.startswith((UP.command, "aulario init")) for one in shown):
+        if not any(example.command.startswith((UP.command, "aulario init")) for example in examples):
             reader.type(UP)
-        for one in shown:
-            if one.command.startswith("aulario init"):
+        for example in examples:
+            if example.command.startswith("aulario init"):
                 reader.stop()
-            elif not stays(one):
+            elif not is_long_running(example):
                 reader.wait_ready()
-            assert alike(reader.type(one)) == alike(one.output), f"{page}: {one.command}"
+            assert normalized(reader.type(example)) == normalized(example.output), f"{page}: {example.command}"
     finally:
         reader.stop()
 
 
 def test_the_audit_page_finds_the_previous_occupant_of_a_room(tmp_path: Path) -> None:
     """Run the page's session, replacing its "last Tuesday" with a moment between the first request and the move."""
-    first, *rest = shown_in((REPOSITORY / "docs/audit.md").read_text(encoding="utf-8"))
+    first, *rest = examples_in((REPOSITORY / "docs/audit.md").read_text(encoding="utf-8"))
     last_tuesday = "2026-12-22 14:30"
-    assert any(last_tuesday in one.command for one in rest)
+    assert any(last_tuesday in example.command for example in rest)
     reader = Reader(tmp_path / "home", in_terminal=True)
     try:
         reader.type(UP)
@@ -46,9 +46,9 @@ def test_the_audit_page_finds_the_previous_occupant_of_a_room(tmp_path: Path) ->
         second = int(time.time())
         wait_for(lambda: time.time() >= second + 1, "the next second")  # --at includes the whole second
         moment = f"{datetime.fromtimestamp(second, UTC):%Y-%m-%d %H:%M:%S}Z"
-        for one in rest:
+        for example in rest:
             reader.wait_ready()
-            printed = reader.type(one._replace(command=one.command.replace(last_tuesday, moment)))
-            assert alike(printed) == alike(one.output), one.command
+            printed = reader.type(example._replace(command=example.command.replace(last_tuesday, moment)))
+            assert normalized(printed) == normalized(example.output), example.command
     finally:
         reader.stop()

@@ -1,4 +1,4 @@
-"""Servers and readers begin at a snapshot. What they say must not depend on it."""
+"""Servers and readers start from a snapshot, and give the same results as without one."""
 
 from __future__ import annotations
 
@@ -43,40 +43,45 @@ def directory(tmp_path: Path) -> Path:
     for last in (driver.batches[-3], driver.batches[-1]):
         for server in config.servers:
             log = LmdbLog.open(server.data)
-            log.write(LogWrite([one for one in driver.batches if log.head().seq < one.last_seq <= last.last_seq],
+            log.write(LogWrite([batch for batch in driver.batches if log.head().seq < batch.last_seq <= last.last_seq],
                             commit_seq=last.last_seq))  # fmt: skip
             log.close()
         if last is not driver.batches[-1]:
-            own, keys = config.server("a"), SigningKeys(config.keys, "a")
-            job = SnapshotJob(SnapshotFiles(own.data, keys.of("a")), projections_of(config), keys.seed, os.getpid())
+            server_a, keys = config.server("a"), SigningKeys(config.keys, "a")
+            job = SnapshotJob(
+                SnapshotFiles(server_a.data, keys.of("a")), projections_of(config), keys.seed, os.getpid()
+            )
             command = [sys.executable, "-m", "nodes.replication.snapshots.writer_process"]
             subprocess.run(command, input=pickle.dumps(job), check=True)
     return directory
 
 
-def flip(path: Path, place: Callable[[bytes], Iterator[int]]) -> None:
+def flip(path: Path, find_offsets: Callable[[bytes], Iterator[int]]) -> None:
     """Flip a bit at these places of a file."""
     content = bytearray(path.read_bytes())
-    for at in place(bytes(content)):
-        content[at] ^= 1
+    for offset in find_offsets(bytes(content)):
+        content[offset] ^= 1
     path.write_bytes(content)
 
 
 def damage_first_events(directory: Path) -> None:
-    """In the log of server a. LMDB may have several copies of their page."""
-    flip(directory / "server-a" / DATA_FILE, lambda data: (one.start() for one in re.finditer(b"FacultyRegist", data)))
+    """Damage the first events in server a's log, in every copy of their LMDB page."""
+    flip(
+        directory / "server-a" / DATA_FILE,
+        lambda data: (match.start() for match in re.finditer(b"FacultyRegist", data)),
+    )
 
 
 @contextmanager
 def running(directory: Path) -> Iterator[tuple[subprocess.Popen[str], Path]]:
-    """The witness and server a, which leads, and the file with what that says."""
-    said = directory / "a.stderr"
+    """Run the witness and server a. Yield the server's process and the path of its stderr."""
+    stderr_path = directory / "a.stderr"
     processes = [
         spawn("witness", "--dir", directory, stderr=directory / "w.stderr"),
-        spawn("server", "a", "--dir", directory, stderr=said),
+        spawn("server", "a", "--dir", directory, stderr=stderr_path),
     ]
     try:
-        yield processes[1], said
+        yield processes[1], stderr_path
     finally:
         for process in processes:
             process.terminate()
@@ -86,28 +91,30 @@ def running(directory: Path) -> Iterator[tuple[subprocess.Popen[str], Path]]:
 
 
 def allocations(directory: Path) -> list[str]:
-    """Who has which rooms, by the log of server a."""
-    listed = aulario("allocations", directory / "server-a", "-o", "json")
-    assert listed.returncode == 0, listed.stderr
-    return listed.stdout.splitlines()
+    """Return the allocations in server a's log."""
+    process = aulario("allocations", directory / "server-a", "-o", "json")
+    assert process.returncode == 0, process.stderr
+    return process.stdout.splitlines()
 
 
 def test_a_server_starts_from_its_snapshot_and_ends_if_the_events_before_are_damaged(directory: Path) -> None:
     damage_first_events(directory)
-    with running(directory) as (server, said):
+    with running(directory) as (server, stderr_path):
         assert server.wait() == INTEGRITY
-        assert "server started" in said.read_text()
-        assert READS_ALL not in said.read_text()
-        assert "--rebuild" in said.read_text().splitlines()[-1]
+        assert "server started" in stderr_path.read_text()
+        assert READS_ALL not in stderr_path.read_text()
+        assert "--rebuild" in stderr_path.read_text().splitlines()[-1]
 
 
 @pytest.mark.parametrize("is_damaged", [False, True])
-def test_a_server_decides_alike_with_and_without_its_snapshot(directory: Path, is_damaged: bool) -> None:
+def test_server_decides_the_same_with_and_without_its_snapshot(directory: Path, is_damaged: bool) -> None:
     if is_damaged:
         flip(directory / "server-a" / DIRECTORY / "state", lambda data: iter([len(data) // 2]))
-    with running(directory) as (_, said):
-        wait_for(lambda: "another epoch" in said.read_text() or "leading" in said.read_text(), "server a leads")
-        assert said.read_text().count(READS_ALL) == is_damaged
+    with running(directory) as (_, stderr_path):
+        wait_for(
+            lambda: "another epoch" in stderr_path.read_text() or "leading" in stderr_path.read_text(), "server a leads"
+        )
+        assert stderr_path.read_text().count(READS_ALL) == is_damaged
         released = aulario("release", "t3", "--faculty", 1, "--reason", "roof", "--dir", directory, "-o", "json")
         assert released.returncode == 0, released.stderr
     assert len(allocations(directory)) == 19

@@ -37,8 +37,8 @@ class Diverged(NamedTuple):
         return json.loads(aulario("status", "--dir", self.directory, "-o", "json").stdout)
 
     def request(self) -> None:
-        done = aulario("request", "Historia", 1, 0, "--faculty", 1, "--dir", self.directory)
-        assert done.returncode == 0, done.stderr
+        process = aulario("request", "Historia", 1, 0, "--faculty", 1, "--dir", self.directory)
+        assert process.returncode == 0, process.stderr
 
     def run_c(self, mode: str) -> None:
         if self.modes["server-c"] != mode:
@@ -91,7 +91,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Diverged]:
 def diverged(cluster: Diverged) -> Diverged:
     cluster.run_c("divergent")
     wait_for(
-        lambda: all((one["state_digest"] or {}).get("outliers") for one in cluster.status()["servers"]),
+        lambda: all((server["state_digest"] or {}).get("outliers") for server in cluster.status()["servers"]),
         "every server has identified an outlier",
     )
     return cluster

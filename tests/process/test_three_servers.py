@@ -8,11 +8,11 @@ from pathlib import Path
 from tests.process.running_cluster import aulario, cluster, wait_for
 
 
-def test_two_of_three_servers_may_die_at_once(tmp_path: Path) -> None:
+def test_cluster_survives_the_death_of_two_of_three_servers(tmp_path: Path) -> None:
     def copies(program: str) -> int:
-        asked = aulario("request", "--dir", running.directory, "--faculty", 1, program, 1, 0, "-o", "json")
-        assert asked.returncode == 0, asked.stdout + asked.stderr
-        number: int = json.loads(asked.stdout)["recibo"]["copias"]
+        process = aulario("request", "--dir", running.directory, "--faculty", 1, program, 1, 0, "-o", "json")
+        assert process.returncode == 0, process.stdout + process.stderr
+        number: int = json.loads(process.stdout)["recibo"]["copias"]
         return number
 
     with cluster(tmp_path / "c", "--servers", 3, "--faculties", 1) as running:

@@ -1,4 +1,4 @@
-"""`python -m tests.bench.throughput` loads a cluster, each way."""
+"""`python -m tests.bench.throughput` loads a cluster directly and through faculties."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from tests.process.running_cluster import WITHIN_S, environ
 
 
 @pytest.mark.prove
-@pytest.mark.parametrize("way", ["server", "faculties"])
-def test_transactions_are_carried_out_and_counted(way: str) -> None:
-    words = ("--through", way, "--in-flight", "5", "--seconds", "0.2", "--runs", "1", "-o", "json")
-    done = subprocess.run(
+@pytest.mark.parametrize("route", ["server", "faculties"])
+def test_transactions_are_carried_out_and_counted(route: str) -> None:
+    words = ("--through", route, "--in-flight", "5", "--seconds", "0.2", "--runs", "1", "-o", "json")
+    process = subprocess.run(
         [sys.executable, "-m", "tests.bench.throughput", *words],
         env=environ(), capture_output=True, text=True, timeout=2 * WITHIN_S, check=False,
     )  # fmt: skip
-    assert done.returncode == 0, done.stderr
-    [row] = json.loads(done.stdout)
+    assert process.returncode == 0, process.stderr
+    [row] = json.loads(process.stdout)
     assert row["in_flight"] == 5 and row["per_second"] > 0 and row["cluster_cpu_us"] > 0

@@ -49,9 +49,9 @@ def up(directory: Path, *options: str, pages: bool = False) -> Iterator[tuple[su
 
 
 def status(directory: Path) -> dict[str, Any]:
-    (found,) = json_lines(aulario("status", "--dir", directory, "-o", "json").stdout)
-    assert isinstance(found, dict)
-    return found
+    (cluster_status,) = json_lines(aulario("status", "--dir", directory, "-o", "json").stdout)
+    assert isinstance(cluster_status, dict)
+    return cluster_status
 
 
 def pids(cluster: dict[str, Any]) -> list[int | None]:
@@ -67,7 +67,7 @@ def exists(pid: int) -> bool:
     return Path(f"/proc/{pid}").exists()
 
 
-def test_up_serves_status_tells_the_living_from_the_dead_and_stopping_leaves_nothing(tmp_path: Path) -> None:
+def test_up_serves_status_shows_dead_processes_and_stopping_leaves_none(tmp_path: Path) -> None:
     base = free_base_port()
     with up(tmp_path, "--base-port", str(base), "--faculties", "2") as (process, ready):
         assert [server["requests"] for server in ready["servers"]] == [f"tcp://127.0.0.1:{base + i}" for i in (0, 1)]
@@ -85,26 +85,26 @@ def test_up_serves_status_tells_the_living_from_the_dead_and_stopping_leaves_not
         assert (denied.returncode, denied.stdout.split()[0]) == (1, "DENIED")
 
         for option in ([], ["-o", "json"]):
-            lost = granted_in_vain(tmp_path, *option)
-            again = aulario("request", *lost, "-o", "json")
-            assert (again.returncode, json.loads(again.stdout)["transaction_id"] in lost) == (0, True)
+            retry_arguments = retry_arguments_after_lost_output(tmp_path, *option)
+            repeated = aulario("request", *retry_arguments, "-o", "json")
+            assert (repeated.returncode, json.loads(repeated.stdout)["transaction_id"] in retry_arguments) == (0, True)
 
         copy = tmp_path / "copy"
         shutil.copytree(tmp_path, copy, ignore=shutil.ignore_patterns("workers", "control.sock", "copy"))
         refused = aulario("up", "--dir", copy)
         assert (refused.returncode, refused.stdout, refused.stderr.count("\n")) == (3, "", 1), refused.stderr
-        assert "in use" in refused.stderr, "what answers on its ports is not what it started"
+        assert "in use" in refused.stderr, "the ports belong to the first cluster"
 
         second = aulario("up", "--dir", tmp_path)
         assert (second.returncode, second.stderr) == (1, f"Error: a cluster is already running in {tmp_path}\n")
 
-        *others, faculty, same = pids(ready)
-        assert faculty == same, "the faculties share a process"
-        dead = os.pidfd_open(faculty)
+        *other_pids, faculty, second_faculty = pids(ready)
+        assert faculty == second_faculty, "the faculties share a process"
+        pidfd = os.pidfd_open(faculty)
         os.kill(faculty, signal.SIGKILL)
-        assert select.select([dead], [], [], WITHIN_S)[0]
-        os.close(dead)
-        assert pids(status(tmp_path)) == [*others, None, None]
+        assert select.select([pidfd], [], [], WITHIN_S)[0]
+        os.close(pidfd)
+        assert pids(status(tmp_path)) == [*other_pids, None, None]
 
         process.send_signal(signal.SIGINT)
         assert process.wait(WITHIN_S) == 0
@@ -112,28 +112,28 @@ def test_up_serves_status_tells_the_living_from_the_dead_and_stopping_leaves_not
     assert aulario("status", "--dir", tmp_path).returncode == 3
 
 
-def granted_in_vain(directory: Path, *option: str) -> list[str]:
-    """Ask for rooms with a full disk for a stdout: what the command says to ask again with."""
+def retry_arguments_after_lost_output(directory: Path, *option: str) -> list[str]:
+    """Request rooms with stdout on a full disk, and return the arguments of the suggested retry command."""
     command = ["request", "--dir", str(directory), "--faculty", "1", "Historia del Arte", "1", "0", "--new", *option]
     with open("/dev/full", "wb") as full:
-        ended = subprocess.run(
+        process = subprocess.run(
             [sys.executable, "-m", "ops.cli", *command], cwd=REPOSITORY, stdout=full, stderr=subprocess.PIPE, text=True,
             timeout=WITHIN_S, check=False,
         )  # fmt: skip
-    said = "Error: the output was lost: stdout: No space left on device; the outcome is ACCEPTED"
-    assert (ended.returncode, ended.stderr.startswith(said)) == (3, True), ended.stderr
-    assert ended.stderr.count("\n") == 1
-    return shlex.split(ended.stderr.partition(": aulario request ")[2])
+    expected = "Error: the output was lost: stdout: No space left on device; the outcome is ACCEPTED"
+    assert (process.returncode, process.stderr.startswith(expected)) == (3, True), process.stderr
+    assert process.stderr.count("\n") == 1
+    return shlex.split(process.stderr.partition(": aulario request ")[2])
 
 
-def test_a_port_that_the_pages_cannot_have_stops_no_cluster(tmp_path: Path) -> None:
+def test_taken_web_port_does_not_stop_the_cluster(tmp_path: Path) -> None:
     base = free_base_port()
     options = ("--base-port", str(base), "--faculties", "0")
     with socket.create_server(("127.0.0.1", base + 198)), up(tmp_path, *options, pages=True) as (process, ready):
         assert "web" not in ready
         assert process.stderr is not None
-        why = f"web: the web server cannot listen on 127.0.0.1:{base + 198}: Address already in use"
-        assert lines_up_to(process.stderr, "`") == [f"{why}; to start it again run `aulario web --dir {tmp_path}`"]
+        message = f"web: the web server cannot listen on 127.0.0.1:{base + 198}: Address already in use"
+        assert lines_up_to(process.stderr, "`") == [f"{message}; to start it again run `aulario web --dir {tmp_path}`"]
         assert unreadiness(status(tmp_path)) is None
 
 
@@ -177,14 +177,14 @@ def test_a_trial_engine_runs_in_any_directory_and_its_settings_stay_private(tmp_
 def test_a_cluster_continues_from_its_directory(tmp_path: Path) -> None:
     rooms = tmp_path / "salones.csv"
     rooms.write_text("Salón;Tipo;Cupo\n101;Aula;40\n102;Aula;40\n103;Taller;24\n", encoding="utf-8")
-    own = ("--rooms", str(rooms), "--kind", "taller=lab")
-    options = ("--base-port", str(free_base_port()), "--faculties", "1", *own)
-    asked = ("request", "--dir", tmp_path, "--faculty", 1, "Física", 2, 1, "--transaction-id", "again", "-o", "json")
+    room_options = ("--rooms", str(rooms), "--kind", "taller=lab")
+    options = ("--base-port", str(free_base_port()), "--faculties", "1", *room_options)
+    request = ("request", "--dir", tmp_path, "--faculty", 1, "Física", 2, 1, "--transaction-id", "again", "-o", "json")
     with up(tmp_path, *options) as (_, ready):
         assert not ready["term"]["sample_rooms"]
-        first = json.loads(aulario(*asked).stdout)
-    with up(tmp_path, *own):
-        second = json.loads(aulario(*asked).stdout)
+        first = json.loads(aulario(*request).stdout)
+    with up(tmp_path, *room_options):
+        second = json.loads(aulario(*request).stdout)
     assert (first["status"], first["aulas"], first["laboratorios"]) == ("ACCEPTED", ["101", "102"], ["103"])
     assert (second["aulas"], second["recibo"]["seq"]) == (first["aulas"], first["recibo"]["seq"])
     refused = aulario("up", "--dir", tmp_path, "--rooms", rooms)
@@ -200,8 +200,8 @@ def test_a_list_with_a_problem_starts_nothing(tmp_path: Path) -> None:
     assert refused.stderr == f"Error: {rooms}: 1 problem; the cluster was not started\n"
 
 
-def test_the_next_start_is_the_cluster_that_the_first_one_was_asked_for(tmp_path: Path) -> None:
-    """`up` itself adds --profile slow."""
+def test_options_of_the_first_start_are_stored_for_the_next(tmp_path: Path) -> None:
+    """The `up` helper adds --profile slow."""
     options = ("--base-port", str(free_base_port()), "--faculties", "1", "--pattern", "lbb", "--security", "none")
     with up(tmp_path, *options):
         running = aulario("config", "show", "--dir", tmp_path, "--running").stdout
@@ -209,7 +209,7 @@ def test_the_next_start_is_the_cluster_that_the_first_one_was_asked_for(tmp_path
     assert aulario("config", "show", "--dir", tmp_path).stdout == running
 
 
-def test_the_next_start_has_the_messages_and_guests_of_the_first(tmp_path: Path) -> None:
+def test_chat_groups_and_guests_persist_across_restarts(tmp_path: Path) -> None:
     base = free_base_port(BASE_PORTS + 50)
     with up(tmp_path, "--base-port", str(base), "--faculties", "0", "--chat", "--guests") as (_, ready):
         first = ready["chat"]
@@ -221,47 +221,47 @@ def test_the_next_start_has_the_messages_and_guests_of_the_first(tmp_path: Path)
 def test_a_child_dies_with_up_even_when_up_is_killed(tmp_path: Path) -> None:
     with up(tmp_path, "--base-port", str(free_base_port()), "--faculties", "2", "--apart") as (process, ready):
         assert len({*pids(ready)}) == len(pids(ready)), "every faculty is a process of its own"
-        ended = [os.pidfd_open(pid) for pid in pids(ready) if pid is not None]
+        pidfds = [os.pidfd_open(pid) for pid in pids(ready) if pid is not None]
         process.kill()
-        for pidfd in ended:
+        for pidfd in pidfds:
             assert select.select([pidfd], [], [], WITHIN_S)[0]
             os.close(pidfd)
 
 
-def test_a_restart_that_cannot_be_written_down_ends_nothing_and_is_written_down_later(tmp_path: Path) -> None:
+def test_failed_write_of_the_process_list_is_reported_once_and_retried(tmp_path: Path) -> None:
     with up(tmp_path, "--base-port", str(free_base_port()), "--faculties", "1", "--restart") as (process, ready):
         assert process.stderr is not None
-        in_the_way = tmp_path / "run" / f"processes.{process.pid}.part"
-        in_the_way.mkdir()
+        obstacle = tmp_path / "run" / f"processes.{process.pid}.part"
+        obstacle.mkdir()
         faculty = ready["faculties"][0]["pid"]
         os.kill(faculty, signal.SIGKILL)
-        said = lines_up_to(process.stderr, "; trying again")
-        assert said[0] == "faculty-1 was killed by SIGKILL; restarting it in 1 s"
-        assert said[1].startswith("could not write the process list: ")
+        lines = lines_up_to(process.stderr, "; trying again")
+        assert lines[0] == "faculty-1 was killed by SIGKILL; restarting it in 1 s"
+        assert lines[1].startswith("could not write the process list: ")
         assert read_processes(tmp_path)["faculty-1"] == faculty
 
-        in_the_way.rmdir()
+        obstacle.rmdir()
         deadline_s = time.monotonic() + WITHIN_S
         while read_processes(tmp_path)["faculty-1"] == faculty:
             assert time.monotonic() < deadline_s
         assert pids(status(tmp_path))[:3] == pids(ready)[:3], "nothing else was stopped"
         process.send_signal(signal.SIGINT)
         assert process.wait(WITHIN_S) == 0
-        assert without_events(process.stderr.read()) == "", "a trouble that lasts is said once"
+        assert without_events(process.stderr.read()) == "", "a lasting problem is reported once"
 
 
-def test_what_says_that_a_process_was_killed_says_how_it_is_started_again(tmp_path: Path) -> None:
+def test_killed_process_message_has_a_working_restart_command(tmp_path: Path) -> None:
     directory = tmp_path / "our cluster"
     with up(directory, "--base-port", str(free_base_port()), "--faculties", "1") as (process, ready):
         assert process.stderr is not None
         killed = {"server-a": ready["servers"][0], "witness": ready["witness"], "faculty-1": ready["faculties"][0]}
         started = []
         try:
-            for name, one in killed.items():
-                os.kill(one["pid"], signal.SIGKILL)
-                (said,) = lines_up_to(process.stderr, "`")
-                why, _, command = said.removesuffix("`").partition("; to start it again run `")
-                assert why == f"{name} was killed by SIGKILL"
+            for name, entry in killed.items():
+                os.kill(entry["pid"], signal.SIGKILL)
+                (line,) = lines_up_to(process.stderr, "`")
+                message, _, command = line.removesuffix("`").partition("; to start it again run `")
+                assert message == f"{name} was killed by SIGKILL"
                 program, *arguments = shlex.split(command)
                 assert program == "aulario"
                 started.append(
@@ -271,15 +271,15 @@ def test_what_says_that_a_process_was_killed_says_how_it_is_started_again(tmp_pa
                     )
                 )  # fmt: skip
             deadline_s = time.monotonic() + WITHIN_S
-            while (why_not := unreadiness(status(directory))) is not None:
-                assert time.monotonic() < deadline_s, why_not
+            while (reason := unreadiness(status(directory))) is not None:
+                assert time.monotonic() < deadline_s, reason
         finally:
-            for one in started:
-                one.terminate()
-                one.wait(WITHIN_S)
+            for entry in started:
+                entry.terminate()
+                entry.wait(WITHIN_S)
 
 
-def test_up_ends_when_every_process_has(tmp_path: Path) -> None:
+def test_up_exits_when_all_its_processes_have_died(tmp_path: Path) -> None:
     with up(tmp_path, "--base-port", str(free_base_port()), "--faculties", "0") as (process, ready):
         for pid in (*pids(ready)[:-1], ready["witness"]["pid"]):
             if pid is not None and exists(pid):
@@ -289,7 +289,7 @@ def test_up_ends_when_every_process_has(tmp_path: Path) -> None:
         assert process.stderr.read().splitlines()[-1] == "Error: every process of the cluster has ended"
 
 
-def test_a_ready_line_that_is_lost_stops_no_cluster(tmp_path: Path) -> None:
+def test_lost_ready_line_does_not_stop_the_cluster(tmp_path: Path) -> None:
     command = ["up", "--dir", str(tmp_path), "--base-port", str(free_base_port()), "--faculties", "0"]
     with open("/dev/full", "wb") as full:
         process = subprocess.Popen(
@@ -298,8 +298,8 @@ def test_a_ready_line_that_is_lost_stops_no_cluster(tmp_path: Path) -> None:
     with process:
         try:
             assert process.stderr is not None
-            said = lines_up_to(process.stderr, "; the cluster runs")
-            assert said == ["the ready line was lost: stdout: No space left on device; the cluster runs"]
+            lines = lines_up_to(process.stderr, "; the cluster runs")
+            assert lines == ["the ready line was lost: stdout: No space left on device; the cluster runs"]
             assert aulario("status", "--dir", tmp_path).returncode == 0
         finally:
             process.send_signal(signal.SIGINT)
@@ -317,10 +317,10 @@ def lines_up_to(stream: IO[str], ending: str) -> list[str]:
     return without_events(written).splitlines()
 
 
-def test_demo_keeps_every_promise_through_a_killed_primary(tmp_path: Path) -> None:
-    finished = aulario("demo", "--seed", 7, "--dir", tmp_path, "-o", "json")
-    assert finished.returncode == 0, finished.stderr
-    (summary,) = json_lines(finished.stdout)
+def test_demo_loses_and_duplicates_nothing_when_the_primary_is_killed(tmp_path: Path) -> None:
+    process = aulario("demo", "--seed", 7, "--dir", tmp_path, "-o", "json")
+    assert process.returncode == 0, process.stderr
+    (summary,) = json_lines(process.stdout)
     assert summary["programs"] == 50
     assert sum(summary[name] for name in ("accepted", "denied", "canceled", "unknown")) == 50
     assert (summary["conservation"], summary["logs_equal"]) == (True, True)
@@ -329,11 +329,11 @@ def test_demo_keeps_every_promise_through_a_killed_primary(tmp_path: Path) -> No
     assert summary["seconds"] > 0
     assert summary["seed"] == 7
     assert aulario("audit", "check", "--dir", tmp_path).returncode == 0
-    assert finished.stderr.splitlines()[-1].endswith(f": aulario up --dir {tmp_path}")
+    assert process.stderr.splitlines()[-1].endswith(f": aulario up --dir {tmp_path}")
 
-    again = aulario("demo", "--dir", tmp_path)
+    repeated = aulario("demo", "--dir", tmp_path)
     refusal = f"{tmp_path} already contains a cluster: give the demo a new directory"
-    assert (again.returncode, again.stderr.splitlines()[-1]) == (1, f"Error: {refusal}")
+    assert (repeated.returncode, repeated.stderr.splitlines()[-1]) == (1, f"Error: {refusal}")
 
 
 def test_an_import_adds_its_faculties_to_the_running_cluster_or_changes_nothing(tmp_path: Path) -> None:
@@ -365,11 +365,11 @@ def test_an_import_adds_its_faculties_to_the_running_cluster_or_changes_nothing(
         assert added.returncode == 0, added.stderr
         assert config.read_bytes().startswith(before[config])
         assert config.stat().st_mode & 0o777 == 0o640
-        now = status(directory)
-        assert pids(now)[:4] == pids(ready)
-        with urlopen(f"{now['servers'][0]['http']}/metrics", timeout=WITHIN_S) as metrics:
+        cluster_status = status(directory)
+        assert pids(cluster_status)[:4] == pids(ready)
+        with urlopen(f"{cluster_status['servers'][0]['http']}/metrics", timeout=WITHIN_S) as metrics:
             assert b'aulario_results_total{faculty="2",pattern="async",status="ACCEPTED"}' in metrics.read()
-        with urlopen(f"{now['faculties'][1]['http']}/metrics", timeout=WITHIN_S) as metrics:
+        with urlopen(f"{cluster_status['faculties'][1]['http']}/metrics", timeout=WITHIN_S) as metrics:
             assert b'aulario_faculty_info{faculty="2",name="Law"} 1' in metrics.read()
     with up(directory) as (_, ready):
         assert [faculty["name"] for faculty in ready["faculties"]] == ["Ingeniería", "Law", "Nursing"]

@@ -1,4 +1,4 @@
-"""What the wire protocol promises to clients written by others, at the requests port, in both encodings."""
+"""The wire protocol's guarantees to third-party clients at the requests port, in both encodings."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tests.process.verdict import Journal, events_of
 from tests.process.wire_client import ENCODINGS, JSON, MSGPACK, Clients, Dealer, Message, ack, dump, new_id, sol
 
 CLUSTER = ("--faculties", 0, "--security", "none")
-"""As in a laboratory: a connection may speak for any faculty, and is believed."""
+"""Without security, a connection may act for any faculty."""
 
 SETTINGS = {"AULARIO_TIMING_PROFILE": "slow", "AULARIO_TIMING_ACK_TIMEOUT_MS": "1000"}
 """A hold expires after a second."""
@@ -45,7 +45,7 @@ def _has_expired(data: Path, request: Message) -> bool:
 
 @per_pattern
 @per_encoding
-def test_an_answer_after_the_deadline_is_too_late(
+def test_ack_after_the_deadline_gets_ack_timeout(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, pattern: str, encoding: str
 ) -> None:
     server = running.active()
@@ -57,8 +57,8 @@ def test_an_answer_after_the_deadline_is_too_late(
         journal.saw(request["faculty_id"], client.answer(request["transaction_id"]))  # pushed
     late = journal.saw(request["faculty_id"], client.ask(ack(request)))
     assert (late["status"], late["code"]) == ("CANCELED", "ACK_TIMEOUT")
-    again = journal.saw(request["faculty_id"], clients.peer(pattern, server["requests"], encoding).ask(request))
-    assert again["status"] == "CANCELED"
+    repeated = journal.saw(request["faculty_id"], clients.peer(pattern, server["requests"], encoding).ask(request))
+    assert repeated["status"] == "CANCELED"
 
 
 @per_pattern
@@ -73,8 +73,8 @@ def test_repeated_messages_get_the_first_answers(
     assert other.ask(request) == proposal
     result = journal.saw(request["faculty_id"], client.ask(ack(request)))
     assert result["status"] == "ACCEPTED"
-    for asked in (request, ack(request), ack(request, "REJECT")):
-        assert journal.saw(request["faculty_id"], other.ask(asked)) == result
+    for message in (request, ack(request), ack(request, "REJECT")):
+        assert journal.saw(request["faculty_id"], other.ask(message)) == result
     types = [event["type"] for event in events_of(Path(running.active()["data"]), request["transaction_id"])]
     assert types == ["Reserved", "Confirmed"]
 
@@ -99,46 +99,48 @@ def test_the_same_id_with_another_body_is_a_conflict(
     assert client.ask({**request, "programa": "Otro nombre"}) == result, "a differing name is no error"
 
 
-def test_an_answer_that_leaves_out_the_faculty_means_the_one_of_its_connection(
+def test_ack_without_faculty_id_uses_the_faculty_of_its_connection(
     running: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
     endpoint = running.active()["requests"]
-    mine = sol(term, 7, 2, faculty_id=601)
-    theirs = {**mine, "faculty_id": 602}
-    one, two = clients.dealer(endpoint), clients.req(endpoint)
-    proposals = one.ask(mine), two.ask(theirs)
+    first_request = sol(term, 7, 2, faculty_id=601)
+    second_request = {**first_request, "faculty_id": 602}
+    first_client, second_client = clients.dealer(endpoint), clients.req(endpoint)
+    proposals = first_client.ask(first_request), second_client.ask(second_request)
     results = (
-        journal.saw(601, one.ask(ack(mine, named=False))),
-        journal.saw(602, two.ask(ack(theirs, named=False))),
+        journal.saw(601, first_client.ask(ack(first_request, named=False))),
+        journal.saw(602, second_client.ask(ack(second_request, named=False))),
     )
     assert [res["status"] for res in results] == ["ACCEPTED", "ACCEPTED"]
     assert [res["aulas"] for res in results] == [proposal["aulas"] for proposal in proposals]
 
 
 @per_pattern
-def test_on_a_new_connection_it_means_the_only_hold_with_that_id_and_several_are_ambiguous(
+def test_ack_without_faculty_id_on_a_new_connection_needs_a_unique_hold(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, pattern: str
 ) -> None:
     endpoint = running.active()["requests"]
-    only = sol(term, 7, 2)
-    clients.peer(pattern, endpoint).ask(only)
-    res = journal.saw(only["faculty_id"], clients.peer(pattern, endpoint).ask(ack(only, named=False)))
+    single_request = sol(term, 7, 2)
+    clients.peer(pattern, endpoint).ask(single_request)
+    res = journal.saw(
+        single_request["faculty_id"], clients.peer(pattern, endpoint).ask(ack(single_request, named=False))
+    )
     assert res["status"] == "ACCEPTED"
 
-    shared = new_id()
-    both = [sol(term, 1, 0, transaction_id=shared, faculty_id=faculty_id) for faculty_id in (603, 604)]
-    for request in both:
+    shared_id = new_id()
+    requests = [sol(term, 1, 0, transaction_id=shared_id, faculty_id=faculty_id) for faculty_id in (603, 604)]
+    for request in requests:
         assert clients.peer(pattern, endpoint).ask(request)["tipo"] == "PROP"
-    ambiguous = clients.peer(pattern, endpoint).ask(ack(both[0], named=False))
+    ambiguous = clients.peer(pattern, endpoint).ask(ack(requests[0], named=False))
     assert (ambiguous["status"], ambiguous["code"]) == ("INVALID", "AMBIGUOUS")
-    for request in both:
+    for request in requests:
         res = clients.peer(pattern, endpoint).ask(ack(request))
         assert journal.saw(request["faculty_id"], res)["status"] == "ACCEPTED"
 
 
 @per_pattern
 @per_encoding
-def test_an_answer_to_nothing_is_an_unknown_transaction(
+def test_ack_without_a_hold_is_an_unknown_transaction(
     running: RunningCluster, clients: Clients, term: str, pattern: str, encoding: str
 ) -> None:
     client = clients.peer(pattern, running.active()["requests"], encoding)
@@ -178,10 +180,10 @@ def test_a_request_reply_peer_gets_all_answers_to_an_array_in_one(
     requests = [sol(term, 1, 0) for _ in range(5)]
     client.send(requests)
     answers = client.answers()
-    assert {one["transaction_id"] for one in answers} == {one["transaction_id"] for one in requests}
-    assert {one["tipo"] for one in answers} == {"PROP"}
-    client.send([ack(one, "REJECT") for one in requests])
-    assert [one["status"] for one in client.answers()] == ["CANCELED"] * 5
+    assert {message["transaction_id"] for message in answers} == {message["transaction_id"] for message in requests}
+    assert {answer["tipo"] for answer in answers} == {"PROP"}
+    client.send([ack(request, "REJECT") for request in requests])
+    assert [answer["status"] for answer in client.answers()] == ["CANCELED"] * 5
 
 
 def test_a_peer_that_sends_no_arrays_gets_none(running: RunningCluster, clients: Clients, term: str) -> None:
@@ -217,15 +219,15 @@ def test_the_passive_server_refuses_and_names_the_active_one(
 
 @per_pattern
 @per_encoding
-def test_what_has_no_transaction_id_is_answered_under_none(
+def test_message_without_valid_transaction_id_is_answered_with_an_empty_id(
     running: RunningCluster, clients: Clients, term: str, pattern: str, encoding: str
 ) -> None:
-    """Each on the same connection: a REQ peer could not ask again if one were left without an answer."""
+    """All use one connection: a REQ socket could not send again if one message got no reply."""
     client = clients.peer(pattern, running.active()["requests"], encoding)
     request = sol(term, 1, 0)
     del request["transaction_id"]
-    ids = [{}, *({"transaction_id": wrong} for wrong in (None, 5, "", ["t"], "x" * 201))]
-    payloads = [dump(message, encoding) for message in (*(request | one for one in ids), [request], [], [7])]
+    ids = [{}, *({"transaction_id": invalid_id} for invalid_id in (None, 5, "", ["t"], "x" * 201))]
+    payloads = [dump(message, encoding) for message in (*(request | id_field for id_field in ids), [request], [], [7])]
     undecodable = {JSON: (b"{", b"[", b"{}{}", b'{"a":\xff}'), MSGPACK: (b"", b"\xc1", b"\x81", b" {}", b"hello")}
     for payload in (*payloads, *undecodable[encoding]):
         if isinstance(client, Dealer):
@@ -260,7 +262,7 @@ def test_a_field_outside_its_limits_is_named(
 
 
 @per_encoding
-def test_nothing_asked_and_a_repeated_key_are_invalid(
+def test_request_for_no_rooms_and_duplicate_key_are_invalid(
     running: RunningCluster, clients: Clients, term: str, encoding: str
 ) -> None:
     client = clients.dealer(running.active()["requests"], encoding)

@@ -1,4 +1,4 @@
-"""What must hold when all is over: the logs are whole, equal, break no rule and bear out what clients saw."""
+"""Final checks: the logs are intact, equal, break no rule, and match the results that clients received."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ LATER_STATUSES = ("UNAVAILABLE", "UNKNOWN", "INVALID")
 
 
 class Journal:
-    """Every definite result that clients saw. The same id must always bring the same one (A10)."""
+    """Every definite result that clients received. An id must always get the same result (A10)."""
 
     def __init__(self) -> None:
         self._first: dict[tuple[int, str], Message] = {}
 
     def saw(self, faculty_id: int, result: Message) -> Message:
-        """Note a RES and give it back."""
+        """Record a RES and return it."""
         if result["status"] not in LATER_STATUSES:
             first = self._first.setdefault((faculty_id, result["transaction_id"]), result)
-            assert _lasting(first) == _lasting(result), "one transaction, two results"
+            assert _without_copies(first) == _without_copies(result), "one transaction, two results"
         return result
 
     def accepted(self) -> list[ObservedAllocation]:
@@ -42,8 +42,8 @@ class Journal:
         ]  # fmt: skip
 
 
-def _lasting(result: Message) -> Message:
-    """All of a result but how many copies of it there are today."""
+def _without_copies(result: Message) -> Message:
+    """Return a result without its number of copies, which may change."""
     receipt = {key: value for key, value in result.get("recibo", {}).items() if key != "copias"}
     return {**result, "recibo": receipt}
 
@@ -54,8 +54,7 @@ def data_dirs(cluster: RunningCluster) -> list[Path]:
 
 
 def wait_at_rest(cluster: RunningCluster) -> int:
-    """Every server has the same log, all of it committed and stored as such; up to that seq. What is held may expire
-    afterwards."""
+    """Wait until all servers have the same, fully committed log, and return its seq. Holds may still expire later."""
 
     def at_rest() -> int | None:
         ends = set()
@@ -70,9 +69,9 @@ def wait_at_rest(cluster: RunningCluster) -> int:
 
 def export(data: Path) -> list[dict[str, Any]]:
     """Every committed event, as `aulario log export` prints it."""
-    done = aulario("log", "export", data, "-o", "json")
-    assert done.returncode == 0, done.stderr
-    return [json.loads(line) for line in done.stdout.splitlines()]
+    process = aulario("log", "export", data, "-o", "json")
+    assert process.returncode == 0, process.stderr
+    return [json.loads(line) for line in process.stdout.splitlines()]
 
 
 def events_of(data: Path, transaction_id: str) -> list[dict[str, Any]]:
@@ -96,8 +95,10 @@ def is_written(data: Path, transaction_id: str, after_seq: int) -> bool:
 
 
 def askers_after(cluster: RunningCluster, seq: int) -> list[str]:
-    """Who has had something written after that event, besides the cluster itself: where the machine is busy it may note
-    meanwhile that a backup is late."""
+    """Return the actors of the events after `seq`.
+
+    The cluster's own events are left out, because on a busy machine it may record a lagging backup at any time.
+    """
     active = cluster.active()
     data = Path(active["data"])
 
@@ -118,8 +119,10 @@ def check(cluster: RunningCluster, journal: Journal) -> None:
     for data in data_dirs(cluster):
         verified = aulario("log", "verify", data)
         assert verified.returncode == 0, verified.stderr
-    first, *others = [[batch.data for batch in _batches(data) if batch.last_seq <= end] for data in data_dirs(cluster)]
-    assert all(other == first for other in others), "the servers' logs differ"
+    first, *other_logs = [
+        [batch.data for batch in _batches(data) if batch.last_seq <= end] for data in data_dirs(cluster)
+    ]
+    assert all(other == first for other in other_logs), "the servers' logs differ"
     with opened(data_dirs(cluster)[0]) as log:
         assert broken_rules(log, journal.accepted()) == []
 

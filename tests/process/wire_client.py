@@ -1,6 +1,6 @@
-"""Clients written from the wire protocol's page alone, for any program that speaks it: no code of ours is used.
+"""Clients written only from the protocol's documentation, without any of the product's code.
 
-Each waits for what it expects and fails the test if it does not come in time.
+Each waits for the reply that it expects, and fails the test on timeout.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ JSON = "json"
 MSGPACK = "msgpack"
 ENCODINGS = (JSON, MSGPACK)
 LATER = (("UNAVAILABLE", "NOT_ACTIVE"), ("UNAVAILABLE", "BUSY"), ("UNKNOWN", None))
-"""Results that say nothing definite: ask again with the same id."""
+"""Indefinite results, after which a client retries with the same id."""
 
 Message = dict[str, Any]
 
@@ -47,7 +47,7 @@ def new_id() -> str:
 
 
 def sol(term: str, classrooms: int, labs: int, **fields: Any) -> Message:
-    """A SOL; `fields` replaces or adds."""
+    """Return a SOL. `fields` overrides or adds fields."""
     return {
         "tipo": "SOL", "transaction_id": new_id(), "faculty_id": 501, "facultad": "Facultad de pruebas",
         "program_id": 1, "programa": "Programa de pruebas", "semester": term,
@@ -56,13 +56,13 @@ def sol(term: str, classrooms: int, labs: int, **fields: Any) -> Message:
 
 
 def ack(request: Message, confirm: str = "ACCEPT", *, named: bool = True) -> Message:
-    """The ACK to a SOL; not `named`, it leaves the faculty out as some clients do."""
+    """Return the ACK for a SOL. Unless `named`, omit the faculty id, as some clients do."""
     answer = {"tipo": "ACK", "transaction_id": request["transaction_id"], "confirm": confirm}
     return {**answer, "faculty_id": request["faculty_id"]} if named else answer
 
 
 def lib(request: Message, reason: str = "gotera") -> Message:
-    """A LIB for what a SOL got."""
+    """Return the LIB that releases a SOL's rooms."""
     return {
         "tipo": "LIB", "transaction_id": request["transaction_id"], "faculty_id": request["faculty_id"],
         "reason": reason,
@@ -110,7 +110,7 @@ class Req(_Client):
         self.socket.send(dump(message, self.encoding))
 
     def answers(self, within_s: float = WITHIN_S) -> list[Message]:
-        """What one payload brings; it must be in the encoding of the request."""
+        """Receive the messages of one payload, which must be in the request's encoding."""
         frames = self._frames(within_s)
         if frames is None:
             pytest.fail(f"no answer within {within_s:g} s")
@@ -133,19 +133,19 @@ class Dealer(_Client):
         self.payloads_of_many = 0
 
     def send(self, *messages: Message) -> None:
-        """Each in a frame of its own."""
+        """Send each message in its own frame."""
         for message in messages:
             self.send_payload(dump(message, self.encoding))
 
     def send_array(self, messages: Sequence[Message]) -> None:
-        """All in one frame."""
+        """Send all messages in one frame."""
         self.send_payload(dump(list(messages), self.encoding))
 
     def send_payload(self, payload: bytes) -> None:
         self.socket.send_multipart([b"", payload])
 
     def answer(self, transaction_id: str, within_s: float = WITHIN_S) -> Message:
-        """The next answer about that transaction; others wait for their turn."""
+        """Return the next reply for a transaction, and buffer the other replies."""
         deadline_s = time.monotonic() + within_s
         while True:
             for message in self._arrived:
@@ -171,7 +171,7 @@ class Dealer(_Client):
         return self.answer(message["transaction_id"], within_s)
 
     def everything(self) -> list[Message]:
-        """What has arrived and was not asked for."""
+        """Return and clear all buffered replies."""
         while (frames := self._frames(0)) is not None:
             self._take(frames)
         arrived, self._arrived = self._arrived, []
@@ -187,7 +187,7 @@ class Clients:
     def __init__(self, prepare: Prepare) -> None:
         self._prepare = prepare
         self._context: zmq.Context[zmq.Socket[bytes]] = zmq.Context()
-        self._made: list[_Client] = []
+        self._clients: list[_Client] = []
 
     def req(self, endpoint: str, encoding: str = MSGPACK) -> Req:
         """A REQ peer of a server or a faculty."""
@@ -202,16 +202,16 @@ class Clients:
         return self.req(endpoint, encoding) if pattern == "lbb" else self.dealer(endpoint, encoding)
 
     def _keep(self, client: SomeClient) -> SomeClient:
-        self._made.append(client)
+        self._clients.append(client)
         return client
 
     def close(self) -> None:
-        for client in self._made:
+        for client in self._clients:
             client.close()
         self._context.term()
 
     def request(self, endpoint: str, request: Message, encoding: str = MSGPACK) -> Message:
-        """A program's request to its faculty, asked again with its id until the result is definite."""
+        """Send a program's request to its faculty, and retry with the same id until the result is definite."""
         request = {"transaction_id": new_id(), **request}
         deadline_s = time.monotonic() + 2 * WITHIN_S
         while True:

@@ -1,5 +1,6 @@
-"""Keys for clients that are written from the wire protocol's page alone: the files of a cluster's keys are read as what
-they are, TOML. Only a missing key is made by code of ours."""
+"""Keys for the independent wire clients. Key files are read as plain TOML; only missing keys are created by
+the product's code.
+"""
 
 from __future__ import annotations
 
@@ -14,15 +15,17 @@ from nodes.rooms.principals import principal as principal_of
 from tests.process.running_cluster import RunningCluster
 
 FACULTY = "faculty:501"
-"""Whom a test's SOLs speak for (wire_client.sol)."""
+"""The principal of the tests' SOLs (wire_client.sol)."""
 
 FACULTY_PORTS = 100
-"""A faculty's port is the cluster's base, this and its id."""
+"""A faculty's port is the base port plus this offset plus its id."""
 
 
 class WireKeys:
-    """Prepares sockets for one cluster: at a server as faculty 501, at a faculty as its coordinators; not at all if its
-    security is switched off."""
+    """Sets a socket's keys: as faculty 501 for a server, and as a program for a faculty.
+
+    It does nothing if the cluster has no security.
+    """
 
     def __init__(self, cluster: RunningCluster) -> None:
         self._cluster = cluster
@@ -32,21 +35,21 @@ class WireKeys:
         if self._cluster.config.security == "curve":
             self.give(socket, *self._parties(endpoint))
 
-    def give(self, socket: zmq.Socket[bytes], listens: str, speaks: str) -> None:
-        """The key of the one who listens, and those of the one who speaks, which are made if there are none."""
-        secret = self.secret(speaks)
-        socket.set(zmq.CURVE_SERVERKEY, self.public(listens).encode())
+    def give(self, socket: zmq.Socket[bytes], listener: str, client: str) -> None:
+        """Set the listener's public key and the client's key pair, which is created if it is missing."""
+        secret = self.secret(client)
+        socket.set(zmq.CURVE_SERVERKEY, self.public(listener).encode())
         socket.set(zmq.CURVE_PUBLICKEY, secret["curve_public"].encode())
         socket.set(zmq.CURVE_SECRETKEY, secret["curve_secret"].encode())
 
     def public(self, principal: str) -> str:
-        """The CURVE key (Z85) of somebody who is let in."""
+        """Return the CURVE public key (Z85) of an allowed principal."""
         (path,) = (self._keys / "allowed").glob(f"{_file_name(principal)}.????????????????.toml")
         public: str = tomllib.loads(path.read_text())["curve_public"]
         return public
 
     def secret(self, principal: str) -> Mapping[str, Any]:
-        """Both halves."""
+        """Return a principal's key pair."""
         path = self._keys / "secret" / f"{_file_name(principal)}.toml"
         if not path.exists():
             ensure_keys(self._cluster.config, [principal_of(principal)])

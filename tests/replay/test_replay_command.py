@@ -23,7 +23,7 @@ from projections.rooms.commands import Change, Correct, OpenTerm, Release
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
-from tests.unit.ops.command import BOUND_BY_MODES, aulario, json_lines
+from tests.unit.ops.command import WITHOUT_ROOT_FILE_ACCESS, aulario, json_lines
 from tests.unit.rooms.driver import Driver
 
 TERM = "2025-2"
@@ -213,7 +213,7 @@ def test_read_commands_give_the_same_result_on_cluster_copy_and_backup(cluster, 
 
 @pytest.mark.parametrize("command", [("replay",), ("room", "list"), ("audit", "check"), ("log", "export")])
 def test_copy_is_readable_without_write_permission(copy, command):
-    result = aulario(*command, copy.name, cwd=copy.parent, started_with=BOUND_BY_MODES)
+    result = aulario(*command, copy.name, cwd=copy.parent, started_with=WITHOUT_ROOT_FILE_ACCESS)
     assert result.returncode == 0, result.stderr
 
 

@@ -1,4 +1,4 @@
-"""The catalog as a spreadsheet leaves it."""
+"""Room catalogs as spreadsheets save them."""
 
 from __future__ import annotations
 
@@ -15,23 +15,23 @@ ROWS = "id,kind,building,seats\nB01-C01,classroom,B01,40\nB01-L01,lab,B01,20\n"
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
-def test_a_byte_order_mark_is_no_part_of_the_first_column(tmp_path: Path, encoding: str) -> None:
+def test_byte_order_mark_is_not_part_of_the_first_column(tmp_path: Path, encoding: str) -> None:
     path = tmp_path / "rooms.csv"
     path.write_text(ROWS, encoding=encoding)
     assert [room.id for room in load_catalog(path).rooms] == ["B01-C01", "B01-L01"]
 
 
-def test_a_list_that_was_read_with_options_is_kept_as_it_was_understood(tmp_path: Path) -> None:
-    """Joined rooms, numbers of several buildings, labels, and a name that looks like a total are no other ones then."""
+def test_list_read_with_options_round_trips_through_the_catalog_file(tmp_path: Path) -> None:
+    """Covers combined rooms, one number in several buildings, labels, and a name that looks like a total."""
     rows = (
         "Norte;7;Aula;40;TV, mesas\nNorte;8;Aula;;\nNorte;7+8;Aula;80;\nSur;7;Taller;24;\n=Sur;Total 1;Aula;10;no\n"
         'Norte;"Sala ""A"", 1";Aula;12;sí\n'
     )
-    found = read_rooms(rows.encode(), columns="building,room,type,seats,labels", kinds={"taller": "lab"})
-    assert found.catalog is not None, found.problems
+    room_list = read_rooms(rows.encode(), columns="building,room,type,seats,labels", kinds={"taller": "lab"})
+    assert room_list.catalog is not None, room_list.problems
     path = tmp_path / "rooms.csv"
-    path.write_text(catalog_text(found.rooms), encoding="utf-8")
-    assert load_catalog(path).rows == found.catalog.rows
+    path.write_text(catalog_text(room_list.rooms), encoding="utf-8")
+    assert load_catalog(path).rows == room_list.catalog.rows
 
 
 @pytest.mark.parametrize(("has_error", "note"), [(True, "cell B2"), (False, "no room is named 1.10")])

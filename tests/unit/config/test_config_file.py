@@ -1,4 +1,4 @@
-"""aulario.toml: precedence, errors that say where, and a faithful round trip."""
+"""aulario.toml: precedence, error locations and round trips."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def refusal(
     return str(caught.value).removeprefix(f"{directory}/")
 
 
-def test_an_empty_file_is_a_working_cluster_with_the_usual_ports(tmp_path: Path) -> None:
+def test_empty_file_gives_a_valid_cluster_with_default_ports(tmp_path: Path) -> None:
     config = read(tmp_path, "")
     first, second = config.servers
     assert (first.requests, first.heartbeats) == ("tcp://127.0.0.1:5555", "tcp://127.0.0.1:7000")
@@ -50,7 +50,7 @@ def test_an_empty_file_is_a_working_cluster_with_the_usual_ports(tmp_path: Path)
     assert first.data == tmp_path / "server-a"
 
 
-def test_command_line_beats_environment_beats_file_beats_default(tmp_path: Path) -> None:
+def test_precedence_is_command_line_then_environment_then_file_then_default(tmp_path: Path) -> None:
     file = 'term = "file"\n'
     environ = {"AULARIO_TERM": "environment", "HOME": "/root"}
     assert read(tmp_path, "").term == "2025-2"
@@ -59,13 +59,13 @@ def test_command_line_beats_environment_beats_file_beats_default(tmp_path: Path)
     assert read(tmp_path, file, environ, {"term": "option"}).term == "option"
 
 
-def test_a_variable_that_is_not_known_is_not_laid_to_the_file(tmp_path: Path) -> None:
+def test_error_for_unknown_variable_names_the_variable_instead_of_the_file(tmp_path: Path) -> None:
     with pytest.raises(ConfigError) as refused:
         read(tmp_path, "", {"AULARIO_TERN": "x"})
     assert str(refused.value) == "environment variable AULARIO_TERN: unknown setting; did you mean AULARIO_TERM?"
 
 
-def test_a_profile_replaces_what_lies_below_it_and_is_refined_by_what_stands_beside_it(tmp_path: Path) -> None:
+def test_profile_overrides_lower_layers_and_is_refined_by_its_own_layer(tmp_path: Path) -> None:
     file = "[timing]\nbeacon_ms = 40\nretry_ms = 900\n"
     assert read(tmp_path, file).timing == TimingConfig(beacon_ms=40, retry_ms=900)
     assert read(tmp_path, file, overrides={"timing.profile": "slow"}).timing.beacon_ms == 100
@@ -74,7 +74,7 @@ def test_a_profile_replaces_what_lies_below_it_and_is_refined_by_what_stands_bes
     assert (refined.beacon_ms, refined.grace_ms) == (90, 1_500)
 
 
-def test_terms_are_listed_in_the_file_or_in_the_environment_and_go_round(tmp_path: Path) -> None:
+def test_terms_are_read_from_file_or_environment_and_round_trip(tmp_path: Path) -> None:
     assert read(tmp_path, "").terms is None
     config = read(tmp_path, 'term = "2025-1"\nterms = ["2025-1", "2025, \\"2\\""]')
     assert config.terms == ("2025-1", '2025, "2"')
@@ -82,22 +82,22 @@ def test_terms_are_listed_in_the_file_or_in_the_environment_and_go_round(tmp_pat
     assert read(tmp_path, "", {"AULARIO_TERMS": "2025-1,2025-2"}).terms == ("2025-1", "2025-2")
 
 
-def test_names_are_composed_however_they_are_typed(tmp_path: Path) -> None:
-    """A file that was written on a system that decomposes is no other configuration."""
-    typed = """term = "Otoño"
+def test_names_are_normalized_to_nfc(tmp_path: Path) -> None:
+    """A file in decomposed Unicode must give the same configuration."""
+    text = """term = "Otoño"
 terms = ["Otoño", "Oton\u0303o", "Primavera"]
 [[faculties]]
 id = 1
 name = "Educación"
 programs = {1 = "Biología"}
 """
-    decomposed = read(tmp_path, normalize("NFD", typed))
-    assert decomposed == read(tmp_path, typed)
+    decomposed = read(tmp_path, normalize("NFD", text))
+    assert decomposed == read(tmp_path, text)
     assert (decomposed.term, decomposed.terms) == ("Oto\u00f1o", ("Oto\u00f1o", "Primavera"))
     assert (decomposed.faculty(1).name, decomposed.faculty(1).programs) == ("Educaci\u00f3n", {1: "Biolog\u00eda"})
 
 
-def test_numbers_from_the_environment_are_numbers(tmp_path: Path) -> None:
+def test_numeric_variables_are_parsed_or_rejected(tmp_path: Path) -> None:
     assert read(tmp_path, "", {"AULARIO_WORKERS": "4"}).workers == 4
     assert "AULARIO_WORKERS: workers: must be a whole number, not 'four'" in refusal(
         tmp_path, "", {"AULARIO_WORKERS": "four"}
@@ -195,7 +195,7 @@ def test_timings_are_checked_against_each_other(timing: dict[str, int], expected
     assert str(caught.value).startswith(expected)
 
 
-def test_an_error_of_a_variable_or_an_option_names_it(tmp_path: Path) -> None:
+def test_error_names_the_variable_or_option_that_caused_it(tmp_path: Path) -> None:
     assert refusal(tmp_path, "", {"AULARIO_TIMING_BEACON_MS": "4000"}).startswith(
         "environment variable AULARIO_TIMING_BEACON_MS: timing.beacon_ms: must be < lease_ms"
     )
@@ -216,7 +216,7 @@ def test_an_error_of_a_variable_or_an_option_names_it(tmp_path: Path) -> None:
     )
 
 
-def test_a_file_that_cannot_be_read_is_named(tmp_path: Path) -> None:
+def test_error_names_a_missing_or_undecodable_file(tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match=r"missing\.toml: No such file"):
         load(tmp_path / "missing.toml", {}, {})
     (tmp_path / "latin.toml").write_bytes(b'term = "x"\nsecurity = "\xf1"\n')
@@ -224,11 +224,11 @@ def test_a_file_that_cannot_be_read_is_named(tmp_path: Path) -> None:
         load(tmp_path / "latin.toml", {}, {})
 
 
-def test_a_byte_order_mark_is_no_part_of_the_text(tmp_path: Path) -> None:
+def test_byte_order_mark_is_ignored(tmp_path: Path) -> None:
     assert read(tmp_path, '\ufeffterm = "2031-1"\n').term == "2031-1"
 
 
-def test_every_order_of_the_protocol_is_kept_by_the_configuration_and_no_profile_breaks_it() -> None:
+def test_protocol_timing_orders_are_enforced_and_hold_in_every_profile() -> None:
     for order in ORDERS:
         lesser, greater = f"{order.lesser}_ms", f"{order.greater}_ms"
         for timing in PROFILES.values():
@@ -237,14 +237,17 @@ def test_every_order_of_the_protocol_is_kept_by_the_configuration_and_no_profile
                 replace(timing, **{lesser: getattr(timing, greater) + 1})
 
 
-def test_what_a_file_with_a_base_leaves_out_lies_below_it(tmp_path: Path) -> None:
+def test_omitted_endpoints_are_derived_from_the_base_port(tmp_path: Path) -> None:
     config = read(tmp_path, 'base_port = 20000\n[witness]\nhttp = "http://h:1"\n')
     assert config == replace(
         one_host(tmp_path, cluster_id="aulario", base_port=20_000),
         witness=replace(config.witness, endpoint="tcp://127.0.0.1:20026", http="http://h:1"),
     )
-    far = '[[faculties]]\nid = 5000\nendpoint = "tcp://h:1"\nhttp = "http://h:2"\n'
-    assert read(tmp_path, 'security = "none-exposed"\nbase_port = 20000\n' + far).faculty(5_000).endpoint == "tcp://h:1"
+    explicit_endpoints = '[[faculties]]\nid = 5000\nendpoint = "tcp://h:1"\nhttp = "http://h:2"\n'
+    assert (
+        read(tmp_path, 'security = "none-exposed"\nbase_port = 20000\n' + explicit_endpoints).faculty(5_000).endpoint
+        == "tcp://h:1"
+    )
 
 
 @given(
@@ -257,7 +260,7 @@ def test_what_a_file_with_a_base_leaves_out_lies_below_it(tmp_path: Path) -> Non
         [None, JetStreamConfig(("tls://n:1", "tls://m:1"), "s", 5, Path("/nats.creds"), Path("/ca"))]
     ),
 )
-def test_what_is_rendered_is_read_back(
+def test_rendered_configuration_round_trips(
     tmp_path_factory: pytest.TempPathFactory,
     faculties: int,
     base_port: int | None,
@@ -280,7 +283,7 @@ def test_what_is_rendered_is_read_back(
     assert read(directory, render(config, directory)) == config
 
 
-def test_a_program_can_have_the_code_of_its_university(tmp_path: Path) -> None:
+def test_programs_can_be_keyed_by_course_code(tmp_path: Path) -> None:
     table = '[faculties.programs]\nCIT1000 = "Física"\n"MAT 2" = "MAT 2 Álgebra"\n7 = "Derecho"\n'
     config = read(tmp_path, f"[[faculties]]\nid = 1\n{table}")
     assert config.faculty(1).programs == {"CIT1000": "CIT1000 Física", "MAT 2": "MAT 2 Álgebra", 7: "Derecho"}
@@ -294,35 +297,35 @@ def test_a_directory_can_be_moved_with_its_configuration(tmp_path: Path) -> None
     assert read(moved, render(config, tmp_path / "here")).servers[0].data == moved / "server-a"
 
 
-def test_keys_lie_beside_the_configuration_or_where_it_says(tmp_path: Path) -> None:
+def test_keys_directory_defaults_to_the_configurations_directory(tmp_path: Path) -> None:
     assert read(tmp_path, "").keys == tmp_path / "keys"
     assert read(tmp_path, 'keys = "../our-keys"').keys == tmp_path / "../our-keys"
     assert read(tmp_path, "", {"AULARIO_KEYS": "/etc/aulario/keys"}).keys == Path("/etc/aulario/keys")
 
 
 @pytest.mark.parametrize(
-    ("host", "reached"),
+    ("host", "is_exposed"),
     [("127.0.0.1", False), ("127.9.9.9", False), ("localhost", False), ("LOCALHOST", False),
      ("10.0.0.1", True), ("0.0.0.0", True), ("localhost.example", True), ("lo", True), ("128.0.0.1", True)],
 )  # fmt: skip
-def test_without_keys_no_other_host_may_reach_a_cluster_unless_that_is_asked_for(
-    tmp_path: Path, host: str, reached: bool
+def test_security_none_is_refused_for_endpoints_that_other_hosts_can_reach(
+    tmp_path: Path, host: str, is_exposed: bool
 ) -> None:
-    for place in (f'[witness]\nendpoint = "tcp://{host}:1"', f'[[faculties]]\nid = 1\nendpoint = "tcp://{host}:1"'):
+    for table in (f'[witness]\nendpoint = "tcp://{host}:1"', f'[[faculties]]\nid = 1\nendpoint = "tcp://{host}:1"'):
         for security in SECURITY:
-            text = f'security = "{security}"\n{place}'
-            if reached and security == "none":
+            text = f'security = "{security}"\n{table}'
+            if is_exposed and security == "none":
                 assert refusal(tmp_path, text).startswith("aulario.toml:1: security: 'none' would expose")
             else:
                 assert read(tmp_path, text).security == security
     assert read(tmp_path, f'security = "none"\n[witness]\nhttp = "http://{host}:1"').security == "none"
-    if reached:
-        assert refusal(tmp_path, place, overrides={"security": "none"}).startswith("command line: security: 'none'")
+    if is_exposed:
+        assert refusal(tmp_path, table, overrides={"security": "none"}).startswith("command line: security: 'none'")
 
 
-def test_a_base_keeps_everything_within_two_hundred_ports(tmp_path: Path) -> None:
+def test_base_port_keeps_all_endpoints_within_200_ports(tmp_path: Path) -> None:
     config = one_host(tmp_path, cluster_id="c", faculties=87, base_port=20_000)
-    ports = [int(place.rpartition(":")[2]) for _, place in config.endpoints()]
+    ports = [int(endpoint.rpartition(":")[2]) for _, endpoint in config.endpoints()]
     assert len(set(ports)) == len(ports)
     assert min(ports) == 20_000
     assert max(ports) <= 20_199
@@ -332,12 +335,12 @@ def test_a_base_keeps_everything_within_two_hundred_ports(tmp_path: Path) -> Non
 
 
 @pytest.mark.parametrize(("base_port", "faculties"), [(20_000, 88), (0, 1), (65_337, 1)])
-def test_a_base_that_does_not_fit_is_refused(tmp_path: Path, base_port: int, faculties: int) -> None:
+def test_base_port_or_faculty_count_out_of_range_is_refused(tmp_path: Path, base_port: int, faculties: int) -> None:
     with pytest.raises(ConfigError, match=r"base_port: must be|faculty 88 does not fit the 200 ports"):
         one_host(tmp_path, cluster_id="c", faculties=faculties, base_port=base_port)
 
 
-def test_an_unknown_server_or_faculty_is_named_beside_the_known_ones(tmp_path: Path) -> None:
+def test_error_for_unknown_server_or_faculty_lists_the_known_ones(tmp_path: Path) -> None:
     config = one_host(tmp_path, cluster_id="c", faculties=2)
     assert config.server("b").name == "b"
     with pytest.raises(ConfigError, match=r"no server 'c' \(known: a, b\)"):

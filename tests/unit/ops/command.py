@@ -1,4 +1,4 @@
-"""Runs the real command in a process of its own, as a shell would."""
+"""Run the real command in its own process."""
 
 from __future__ import annotations
 
@@ -17,23 +17,23 @@ from tests.pseudo_terminal import pseudo_terminal
 from tests.waiting import WITHIN_S
 
 REPOSITORY = Path(__file__).parents[3]
-BOUND_BY_MODES = ("setpriv", "--bounding-set", "-dac_override,-dac_read_search") if os.geteuid() == 0 else ()
-"""How a command is started that modes of files bind, also where root runs it."""
+WITHOUT_ROOT_FILE_ACCESS = ("setpriv", "--bounding-set", "-dac_override,-dac_read_search") if os.geteuid() == 0 else ()
+"""A command prefix that makes file permissions apply even to root."""
 
-OF_PYTHON = ("PYTHON", "LANG", "LC_")
-"""Variables that Python reads only when it starts begin so."""
+STARTUP_VARIABLES = ("PYTHON", "LANG", "LC_")
+"""Prefixes of the variables that Python reads only at startup."""
 
 _forks = get_context("forkserver")
 _modules = [verb.place.partition(":")[0] for verb in VERBS.values() if ".lab." not in verb.place]
-_of_room = (
+_room_modules = (
     "ops.rooms.corrections",
     "ops.rooms.room_file_check",
     "ops.rooms.room_list",
     "ops.rooms.room_use",
     "ops.rooms.room_week",
 )
-_forks.set_forkserver_preload(["rich.cells", *_modules, *_of_room])
-"""Most of what a short command takes is Python's start and imports: here one process has done that for all."""
+_forks.set_forkserver_preload(["rich.cells", *_modules, *_room_modules])
+"""Startup and imports dominate a short command's run time, so the fork server does them once."""
 
 
 def aulario(
@@ -43,11 +43,11 @@ def aulario(
     started_with: Sequence[str] = (),
     within_s: float = WITHIN_S,
 ) -> subprocess.CompletedProcess[str]:
-    """The finished command: returncode, stdout, stderr. It knows this checkout and no other configuration."""
+    """Run a command from this checkout, without inherited `AULARIO_*` variables."""
     words = [*map(str, arguments)]
     clean = {name: value for name, value in os.environ.items() if not name.startswith("AULARIO_")}
     variables = {**clean, "NO_COLOR": "1", "PYTHONPATH": str(REPOSITORY), **(environ or {})}
-    if not started_with and not any(name.startswith(OF_PYTHON) for name in environ or {}):
+    if not started_with and not any(name.startswith(STARTUP_VARIABLES) for name in environ or {}):
         return _forked(words, variables, cwd, within_s)
     return subprocess.run(
         [*started_with, sys.executable, "-m", "ops.cli", *words],
@@ -76,19 +76,19 @@ def aulario_in_terminal(*arguments: object, cwd: Path = REPOSITORY, exit_status:
 
 def _forked(words: list[str], environ: dict[str, str], cwd: Path, within_s: float) -> subprocess.CompletedProcess[str]:
     with TemporaryDirectory() as directory:
-        said = [Path(directory) / name for name in ("stdout", "stderr")]
-        process = _forks.Process(target=_run, args=(words, environ, cwd, said))
+        output_files = [Path(directory) / name for name in ("stdout", "stderr")]
+        process = _forks.Process(target=_run, args=(words, environ, cwd, output_files))
         process.start()
         process.join(within_s)
         if process.exitcode is None:
             process.kill()
             process.join()
             raise subprocess.TimeoutExpired(words, within_s)
-        return subprocess.CompletedProcess(words, process.exitcode, *(path.read_text() for path in said))
+        return subprocess.CompletedProcess(words, process.exitcode, *(path.read_text() for path in output_files))
 
 
-def _run(words: list[str], environ: dict[str, str], cwd: Path, said: list[Path]) -> None:
-    for number, path in enumerate(said, 1):
+def _run(words: list[str], environ: dict[str, str], cwd: Path, output_files: list[Path]) -> None:
+    for number, path in enumerate(output_files, 1):
         file = os.open(path, os.O_WRONLY | os.O_CREAT)
         os.dup2(file, number)
         os.close(file)
@@ -99,5 +99,5 @@ def _run(words: list[str], environ: dict[str, str], cwd: Path, said: list[Path])
 
 
 def json_lines(text: str) -> list[Any]:
-    """One value a line."""
+    """Parse one JSON value per line."""
     return [json.loads(line) for line in text.splitlines()]

@@ -1,4 +1,4 @@
-"""Directories of clusters that do not run: a new one, and one whose servers have the same short history."""
+"""Directories of stopped clusters: an empty one, and one whose servers have the same short log."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.unit.rooms.driver import Driver
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A directory of a cluster that does not run."""
+    """Create an empty, stopped cluster."""
     directory = tmp_path_factory.mktemp("cluster")
     port = free_base_port()
     assert aulario("init", "--dir", directory, "--base-port", port, "--faculties", 1).returncode == 0
@@ -27,7 +27,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="session")
 def first_history(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """What every `history` is a copy of: to make one takes longer than most of the commands that read it."""
+    """Create the template for `history`, because copying is much faster than creating."""
     directory = tmp_path_factory.mktemp("history")
     assert aulario("init", "--dir", directory).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))

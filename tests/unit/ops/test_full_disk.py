@@ -1,5 +1,4 @@
-"""Commands that write, on a disk that is full or read-only: one sentence names the file and the cause, and the status
-is the one of a disk."""
+"""On a full or read-only disk, a command names the file and the cause in one line and exits with status 3."""
 
 from __future__ import annotations
 
@@ -27,12 +26,12 @@ def mount(*arguments: str | Path) -> None:
 
 @pytest.fixture
 def disk(tmp_path: Path) -> Iterator[Path]:
-    """A disk of one page for its content."""
-    place = tmp_path / "disk"
-    place.mkdir()
-    mount("-t", "tmpfs", "-o", "size=4k", "tmpfs", place)
-    yield place
-    subprocess.run(["umount", str(place)], check=True)
+    """Mount a tmpfs of one page."""
+    mount_point = tmp_path / "disk"
+    mount_point.mkdir()
+    mount("-t", "tmpfs", "-o", "size=4k", "tmpfs", mount_point)
+    yield mount_point
+    subprocess.run(["umount", str(mount_point)], check=True)
 
 
 def fill(disk: Path) -> None:
@@ -43,20 +42,20 @@ def fill(disk: Path) -> None:
 
 
 def refused(cause: str, disk: Path, *command: str | Path) -> None:
-    done = aulario(*command)
-    assert (done.returncode, done.stdout, done.stderr.count("\n")) == (3, "", 1), done.stderr
-    assert done.stderr.startswith("Error: ")
-    assert f"{disk}/" in done.stderr
-    assert cause in done.stderr
+    process = aulario(*command)
+    assert (process.returncode, process.stdout, process.stderr.count("\n")) == (3, "", 1), process.stderr
+    assert process.stderr.startswith("Error: ")
+    assert f"{disk}/" in process.stderr
+    assert cause in process.stderr
 
 
-def test_a_cluster_that_has_no_room_is_not_made(disk: Path) -> None:
+def test_init_and_up_fail_cleanly_on_a_full_disk(disk: Path) -> None:
     refused(FULL, disk, "init", "--dir", disk / "c", "--faculties", "1")
     refused(FULL, disk, "up", "--dir", disk / "c")
 
 
 @pytest.mark.parametrize("cause", [FULL, READ_ONLY])
-def test_what_cannot_be_written_is_named(history: Path, disk: Path, cause: str) -> None:
+def test_write_failure_names_the_file_and_the_cause(history: Path, disk: Path, cause: str) -> None:
     mount("-o", "remount,size=2m", disk)
     cluster = disk / "c"
     shutil.copytree(history, cluster, ignore=shutil.ignore_patterns("disk"))

@@ -18,8 +18,8 @@ NOT_NEEDED = {
 
 
 @pytest.mark.parametrize("command", NOT_NEEDED)
-def test_a_command_that_asks_one_question_imports_little(command: str) -> None:
+def test_short_command_does_not_import_heavy_modules(command: str) -> None:
     code = f"import sys, {command}; print(*sys.modules, sep='\\n')"
     arguments = [sys.executable, "-c", code]
-    told = subprocess.run(arguments, cwd=REPOSITORY, capture_output=True, text=True, timeout=WITHIN_S, check=True)
-    assert not NOT_NEEDED[command] & {*told.stdout.split()}
+    process = subprocess.run(arguments, cwd=REPOSITORY, capture_output=True, text=True, timeout=WITHIN_S, check=True)
+    assert not NOT_NEEDED[command] & {*process.stdout.split()}

@@ -1,4 +1,4 @@
-"""What the comparison leaves out to tell what metrics and timings cost, and how it compares."""
+"""The benchmark of the cost of metrics: which methods it disables, and how it compares time slices."""
 
 from __future__ import annotations
 
@@ -12,19 +12,17 @@ from tests.bench.metrics_cost import compared, pairs
 from tests.bench.metrics_switch import WHAT_IS_MEASURED, Slice, Switch
 
 
-def test_every_measurement_that_is_left_out_exists_and_none_that_a_server_takes_is_forgotten() -> None:
-    for part, methods in WHAT_IS_MEASURED.items():
-        taken = {name for name in vars(part) if name.startswith(("on_", "observe_", "add"))}
-        assert set(methods) == taken, part
+def test_disabled_methods_are_exactly_the_measuring_methods() -> None:
+    for measured_class, methods in WHAT_IS_MEASURED.items():
+        measuring_methods = {name for name in vars(measured_class) if name.startswith(("on_", "observe_", "add"))}
+        assert set(methods) == measuring_methods, measured_class
 
 
-def test_what_holds_on_to_a_method_does_not_measure_either_while_it_is_off(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_switch_also_disables_methods_that_were_bound_earlier(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(FrontendCore, "on_answers", FrontendCore.on_answers)  # restored afterwards, like the others
-    for part, names in WHAT_IS_MEASURED.items():
+    for measured_class, names in WHAT_IS_MEASURED.items():
         for name in names:
-            monkeypatch.setattr(part, name, vars(part)[name])
+            monkeypatch.setattr(measured_class, name, vars(measured_class)[name])
     switch = Switch()
     switch.install()
     writer = LatencyFileWriter(tmp_path)
@@ -33,14 +31,14 @@ def test_what_holds_on_to_a_method_does_not_measure_either_while_it_is_off(
         switch.is_on = is_on
         add([("ack_res", "lbb", "ACCEPTED", 3, 17, "t1", 1_000, us)])
     writer.close()
-    kept = read_timings(tmp_path)
-    assert kept is not None and [one.us for one in kept.timings] == [1, 3]
+    recorded = read_timings(tmp_path)
+    assert recorded is not None and [timing.us for timing in recorded.timings] == [1, 3]
 
 
-def test_neighbours_under_load_are_compared() -> None:
+def test_adjacent_slices_under_load_are_compared() -> None:
     idle, busy, free = Slice(False, 10, 0, 1), Slice(True, 2_200_000, 2_000, 250), Slice(False, 2_000_000, 2_000, 245)
-    found = list(pairs([idle, busy, free, busy, idle]))
-    assert found == [(busy, free), (busy, free)]
-    row = compared(found)
+    slice_pairs = list(pairs([idle, busy, free, busy, idle]))
+    assert slice_pairs == [(busy, free), (busy, free)]
+    row = compared(slice_pairs)
     assert (row["pairs"], row["cpu_us"], row["unmeasured_us"]) == (2, 2.2, 2.0)
     assert (row["cpu_cost"], row["rate_cost"]) == ("10.0%", "2.0%")

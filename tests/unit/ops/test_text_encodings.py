@@ -1,4 +1,4 @@
-"""Files that people hand to commands, as editors, spreadsheets and Windows shells save them."""
+"""Input files in the encodings that editors, spreadsheets and Windows shells use."""
 
 from __future__ import annotations
 
@@ -46,23 +46,23 @@ FILES: dict[str, tuple[str, Callable[[Path], Any]]] = {
 
 @pytest.mark.parametrize("encoding", ENCODINGS)
 @pytest.mark.parametrize("name", FILES)
-def test_a_byte_order_mark_says_how_a_file_is_read(tmp_path: Path, name: str, encoding: str) -> None:
+def test_byte_order_mark_selects_the_encoding(tmp_path: Path, name: str, encoding: str) -> None:
     path, (text, read) = tmp_path / name, FILES[name]
     path.write_bytes(text.encode())
-    plain = read(path)
-    mark, codec = ENCODINGS[encoding]
-    path.write_bytes(mark + text.encode(codec))
-    assert read(path) == plain
+    expected = read(path)
+    bom, codec = ENCODINGS[encoding]
+    path.write_bytes(bom + text.encode(codec))
+    assert read(path) == expected
 
 
-def test_results_of_several_files_put_together_are_read(tmp_path: Path) -> None:
+def test_concatenated_result_files_with_byte_order_marks_are_read(tmp_path: Path) -> None:
     path = tmp_path / "results.jsonl"
     path.write_bytes((BOM_UTF8 + RESULT.encode()) * 3)
     assert read_results(path).passed_over == 3
 
 
 @pytest.mark.parametrize(
-    ("name", "said"),
+    ("name", "message"),
     [
         ("results.jsonl", "results.jsonl, line 2: not UTF-8"),
         ("saved.json", "saved.json: line 2: not UTF-8"),
@@ -70,9 +70,9 @@ def test_results_of_several_files_put_together_are_read(tmp_path: Path) -> None:
         ("rooms.csv", "rooms.csv:2: not UTF-8"),
     ],
 )
-def test_a_file_in_a_code_page_is_named(tmp_path: Path, name: str, said: str) -> None:
+def test_error_names_a_file_in_a_legacy_code_page(tmp_path: Path, name: str, message: str) -> None:
     text, read = FILES[name]
     (tmp_path / name).write_bytes(b"\r\n" + text.replace("\r\n", " ").encode("windows-1252"))
     with pytest.raises((click.UsageError, CommandExit, ConfigError)) as refused:
         read(tmp_path / name)
-    assert str(refused.value).endswith(said)
+    assert str(refused.value).endswith(message)

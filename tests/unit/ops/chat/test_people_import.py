@@ -38,7 +38,7 @@ def test_an_empty_file_is_refused() -> None:
         "Students 2026\nFirst name,Last name",
     ],
 )  # fmt: skip
-def test_people_with_one_surname_stay_apart(header: str) -> None:
+def test_people_with_the_same_surname_stay_separate(header: str) -> None:
     text = f"{header},Group\nAnna,Smith,Physics\nPeter,Smith,Law\n"
     assert read_people(text.encode()) == {"Anna Smith": ["Physics"], "Peter Smith": ["Law"]}
 
@@ -62,19 +62,30 @@ def test_an_unknown_column_beside_half_a_name_is_refused(header: str) -> None:
         read_people(f"{header},Group\nAnna,Smith,Law\n".encode())
 
 
-@pytest.mark.parametrize(("title", "one", "other"), [("E-mail", "a@x.org", "b@x.org"), ("ID number", "17", "18")])
-def test_an_identifier_separates_namesakes_and_joins_the_rows_of_one_person(title: str, one: str, other: str) -> None:
-    rows = [f"Name,{title},Group", f"Li Wei,{one},Law", f"Li Wei,{other},Art", f"Li Wei,{one.upper()},Music"]
+@pytest.mark.parametrize(
+    ("title", "first_id", "second_id"), [("E-mail", "a@x.org", "b@x.org"), ("ID number", "17", "18")]
+)
+def test_an_identifier_separates_namesakes_and_joins_the_rows_of_one_person(
+    title: str, first_id: str, second_id: str
+) -> None:
+    rows = [
+        f"Name,{title},Group",
+        f"Li Wei,{first_id},Law",
+        f"Li Wei,{second_id},Art",
+        f"Li Wei,{first_id.upper()},Music",
+    ]
     people = read_people("\n".join(rows).encode(), lambda *_: pytest.fail("there is nothing to ask"))
-    assert people == {f"Li Wei ({one})": ["Law", "Music"], f"Li Wei ({other})": ["Art"]}
-    assert read_people("\n".join(rows[:2]).encode(), existing_names=people) == {f"Li Wei ({one})": ["Law"]}
+    assert people == {f"Li Wei ({first_id})": ["Law", "Music"], f"Li Wei ({second_id})": ["Art"]}
+    assert read_people("\n".join(rows[:2]).encode(), existing_names=people) == {f"Li Wei ({first_id})": ["Law"]}
 
 
 @pytest.mark.parametrize("third", ["Email\nLi,Law,\nAna,Law,a@x.org", "Código\nLi,Law,L1\nAna,Law,L1"])
-def test_namesakes_without_a_personal_identifier_are_asked_about(third: str) -> None:
-    asked = []
-    people = read_people(f"Name,Group,{third}\nLi,Art,A1\n".encode(), lambda *question: bool(asked.append(question)))
-    assert (asked, people) == ([("Li", [2, 4])], {"Li": ["Law"], "Li (2)": ["Art"], "Ana": ["Law"]})
+def test_namesakes_without_a_personal_identifier_cause_a_prompt(third: str) -> None:
+    questions = []
+    people = read_people(
+        f"Name,Group,{third}\nLi,Art,A1\n".encode(), lambda *question: bool(questions.append(question))
+    )
+    assert (questions, people) == ([("Li", [2, 4])], {"Li": ["Law"], "Li (2)": ["Art"], "Ana": ["Law"]})
 
 
 def test_different_identifiers_are_never_merged_because_another_row_has_none() -> None:

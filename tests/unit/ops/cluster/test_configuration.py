@@ -1,4 +1,4 @@
-"""`aulario init` and `aulario config`, as a shell sees them."""
+"""The `aulario init` and `aulario config` commands."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def log_identity(data: Path) -> Member:
     return Member(log.identity.node, log.identity.incarnation)
 
 
-def test_init_makes_logs_and_the_first_register_and_a_second_time_changes_nothing(tmp_path: Path) -> None:
+def test_init_creates_logs_and_register_and_is_idempotent(tmp_path: Path) -> None:
     assert aulario("init", "--dir", tmp_path).returncode == 0
     members = identities(tmp_path)
     stored = witness_state_file.load(register_path(tmp_path / "witness"))
@@ -51,7 +51,7 @@ def test_init_makes_logs_and_the_first_register_and_a_second_time_changes_nothin
     before = (tmp_path / "aulario.toml").read_text()
 
     assert aulario("init", "--dir", tmp_path).returncode == 0
-    assert aulario("init", "--dir", tmp_path, "--faculties", 10).returncode == 0, "that is what it says"
+    assert aulario("init", "--dir", tmp_path, "--faculties", 10).returncode == 0, "the option matches the configuration"
     for option in (("--faculties", 3), ("--base-port", 20_000), ("--pattern", "lbb")):
         refused = aulario("init", "--dir", tmp_path, *option)
         assert (refused.returncode, refused.stdout) == (2, "")
@@ -71,21 +71,21 @@ def test_a_directory_of_another_cluster_is_refused(tmp_path: Path) -> None:
     assert refused.stderr.count("\n") == 1
 
 
-def test_the_register_is_not_made_anew_over_a_history(tmp_path: Path, history: Path) -> None:
+def test_init_refuses_to_recreate_the_register_if_logs_have_events(tmp_path: Path, history: Path) -> None:
     (register_path(history / "witness")).unlink()
     refused = aulario("init", "--dir", history)
     assert refused.returncode == 4
     assert "witness/register is missing, but the servers have a history" in refused.stderr
 
 
-def test_show_prints_what_is_in_force_and_can_be_read_back(tmp_path: Path) -> None:
+def test_config_show_prints_the_effective_configuration_and_round_trips(tmp_path: Path) -> None:
     aulario("init", "--dir", tmp_path, "--faculties", 2)
-    shown = aulario("config", "show", "--dir", tmp_path, environ={"AULARIO_TIMING_PROFILE": "slow"})
-    assert "grace_ms = 1500" in shown.stdout
-    (tmp_path / "copy.toml").write_text(shown.stdout)
-    again = aulario("config", "show", "--config", tmp_path / "copy.toml", "-o", "json")
-    assert json.loads(again.stdout)["timing"]["grace_ms"] == 1500
-    assert len(json.loads(again.stdout)["faculties"]) == 2
+    process = aulario("config", "show", "--dir", tmp_path, environ={"AULARIO_TIMING_PROFILE": "slow"})
+    assert "grace_ms = 1500" in process.stdout
+    (tmp_path / "copy.toml").write_text(process.stdout)
+    reread = aulario("config", "show", "--config", tmp_path / "copy.toml", "-o", "json")
+    assert json.loads(reread.stdout)["timing"]["grace_ms"] == 1500
+    assert len(json.loads(reread.stdout)["faculties"]) == 2
 
 
 def test_the_reference_faculties_have_their_names_and_programs(tmp_path: Path) -> None:
@@ -96,22 +96,22 @@ def test_the_reference_faculties_have_their_names_and_programs(tmp_path: Path) -
 
 
 @pytest.mark.parametrize(
-    ("text", "sentence"),
+    ("text", "message"),
     [
         ("\n\n[timing]\ngrace = 3\n", "aulario.toml:4: timing.grace: unknown key; did you mean grace_ms?"),
         ("[timing]\ngrace_ms = 100\n", "aulario.toml:2: timing.lease_ms: must be < grace_ms, but 300 is not < 100"),
     ],
 )
-def test_a_bad_file_is_named_with_line_and_key_and_exit_code_2(tmp_path: Path, text: str, sentence: str) -> None:
+def test_invalid_file_is_reported_with_line_and_key_and_exit_code_2(tmp_path: Path, text: str, message: str) -> None:
     (tmp_path / "aulario.toml").write_text(text)
     for verb in (("config", "validate"), ("server", "a"), ("up",), ("init",)):
         refused = aulario(*verb, "--dir", tmp_path)
         assert (refused.returncode, refused.stdout) == (2, "")
-        assert refused.stderr == f"Error: {tmp_path}/{sentence}\n"
+        assert refused.stderr == f"Error: {tmp_path}/{message}\n"
 
 
 @pytest.mark.parametrize(
-    ("text", "sentence"),
+    ("text", "message"),
     [
         ('workers = "three"', "aulario.toml:1: workers: must be a whole number, not 'three'"),
         ('term = "x', "aulario.toml:1: Illegal character '\\n'"),
@@ -122,31 +122,31 @@ def test_a_bad_file_is_named_with_line_and_key_and_exit_code_2(tmp_path: Path, t
     ],
     ids=lambda value: value[:20],
 )
-def test_validate_says_in_one_sentence_why_a_file_cannot_be_used(tmp_path: Path, text: str, sentence: str) -> None:
+def test_validate_reports_an_unusable_file_in_one_line(tmp_path: Path, text: str, message: str) -> None:
     (tmp_path / "aulario.toml").write_text(text + "\n")
     refused = aulario("config", "validate", "--dir", tmp_path)
     assert (refused.returncode, refused.stdout) == (2, "")
     assert refused.stderr.startswith("Error: ")
-    assert sentence in refused.stderr
+    assert message in refused.stderr
     assert refused.stderr.count("\n") == 1
 
 
-def test_what_is_no_file_is_refused_and_an_empty_file_is_a_cluster(tmp_path: Path) -> None:
+def test_validate_refuses_non_regular_files_and_accepts_an_empty_file(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "pipe.toml")
     (tmp_path / "folder.toml").mkdir()
     (tmp_path / "loop.toml").symlink_to("loop.toml")
     (tmp_path / "empty.toml").touch()
-    sentences = {
+    messages = {
         "pipe.toml": "pipe.toml: not a regular file",
         "folder.toml": "folder.toml' is a directory.",
         "loop.toml": "loop.toml: Too many levels of symbolic links",
         "missing.toml": "missing.toml: No such file or directory",
         "/dev/zero": "/dev/zero: not a regular file",
     }
-    for name, sentence in sentences.items():
+    for name, message in messages.items():
         refused = aulario("config", "validate", "--config", tmp_path / name)
         assert (refused.returncode, refused.stdout) == (2, "")
-        assert refused.stderr.splitlines()[-1].endswith(sentence)
+        assert refused.stderr.splitlines()[-1].endswith(message)
     refused = aulario("config", "validate", "--dir", tmp_path / ("x" * 300))
     assert (refused.returncode, refused.stderr.count("\n")) == (2, 1)
     assert refused.stderr.endswith("File name too long\n")
@@ -154,13 +154,13 @@ def test_what_is_no_file_is_refused_and_an_empty_file_is_a_cluster(tmp_path: Pat
 
 
 @pytest.mark.parametrize("text", ["", " \n\t\n", "# servers: see the wiki\n", "\ufeff"], ids=repr)
-def test_validate_says_of_an_empty_file_that_it_is_empty(tmp_path: Path, text: str) -> None:
+def test_validate_warns_about_an_empty_file(tmp_path: Path, text: str) -> None:
     path = tmp_path / "aulario.toml"
     path.write_text(text, encoding="utf-8")
-    for where in (("--dir", tmp_path), ("--config", path)):
-        judged = aulario("config", "validate", *where)
-        assert (judged.returncode, judged.stdout) == (0, "ok: cluster aulario, 2 servers, 10 faculties\n")
-        assert judged.stderr == f"{path} is empty: using the defaults\n"
+    for option in (("--dir", tmp_path), ("--config", path)):
+        process = aulario("config", "validate", *option)
+        assert (process.returncode, process.stdout) == (0, "ok: cluster aulario, 2 servers, 10 faculties\n")
+        assert process.stderr == f"{path} is empty: using the defaults\n"
     path.write_text("workers = 2\n")
     assert aulario("config", "validate", "--dir", tmp_path).stderr == ""
 
@@ -172,7 +172,7 @@ def test_validate_says_of_an_empty_file_that_it_is_empty(tmp_path: Path, text: s
         (date(2026, 7, 1), "2026-2"), (date(2026, 12, 31), "2026-2"),
     ],
 )  # fmt: skip
-def test_a_term_is_called_after_its_half_of_the_year(day: date, term: str) -> None:
+def test_term_is_named_after_its_half_of_the_year(day: date, term: str) -> None:
     assert term_on(day) == term
 
 
@@ -189,12 +189,12 @@ def test_a_new_cluster_has_the_term_of_the_date_and_keeps_it(tmp_path: Path, mon
     assert term_of("old") == "2025-2"
 
 
-def test_faculties_of_a_new_cluster_speak_async_and_those_of_others_as_before(tmp_path: Path) -> None:
+def test_new_clusters_default_to_async_and_older_clusters_alternate_patterns(tmp_path: Path) -> None:
     def patterns(name: str, **options: Any) -> list[str]:
         return [faculty.pattern for faculty in prepare(tmp_path / name, overrides={}, **options).faculties]
 
     assert patterns("new", faculties=3) == ["async"] * 3
-    assert patterns("new", faculties=4) == ["async"] * 4, "one that is added speaks like the others"
+    assert patterns("new", faculties=4) == ["async"] * 4, "an added faculty uses the same pattern"
     assert patterns("new", pattern="both") == ["async", "lbb", "async"]
     assert patterns("new") == ["async"] * 3
 
@@ -230,13 +230,13 @@ def test_full_exchange_is_stored_in_a_new_cluster_and_lasts_one_run_in_an_existi
     assert prepare(tmp_path / "new", overrides={}).uses_one_round_trip
 
 
-def test_a_faculty_added_later_listens_below_the_same_base(tmp_path: Path) -> None:
+def test_faculty_added_later_gets_ports_from_the_base_port(tmp_path: Path) -> None:
     aulario("init", "--dir", tmp_path, "--base-port", 20_000, "--faculties", 1)
     with (tmp_path / "aulario.toml").open("a") as file:
         file.write("[[faculties]]\nid = 2\n")
-    shown = json.loads(aulario("config", "show", "--dir", tmp_path, "-o", "json").stdout)
-    assert shown["faculties"][1]["endpoint"] == "tcp://127.0.0.1:20102"
-    assert shown["faculties"][1]["http"] == "http://127.0.0.1:20031"
+    settings = json.loads(aulario("config", "show", "--dir", tmp_path, "-o", "json").stdout)
+    assert settings["faculties"][1]["endpoint"] == "tcp://127.0.0.1:20102"
+    assert settings["faculties"][1]["http"] == "http://127.0.0.1:20031"
 
     config = prepare(tmp_path, faculties=3, overrides={})
     assert [faculty.endpoint for faculty in config.faculties] == [f"tcp://127.0.0.1:2010{i}" for i in (1, 2, 3)]
@@ -247,27 +247,27 @@ def test_a_faculty_added_later_listens_below_the_same_base(tmp_path: Path) -> No
 
 
 @pytest.mark.parametrize("base_port", [None, 20_000])
-def test_as_many_servers_as_a_cluster_can_have_find_ports(tmp_path: Path, base_port: int | None) -> None:
+def test_maximum_number_of_servers_gets_distinct_ports(tmp_path: Path, base_port: int | None) -> None:
     config = prepare(tmp_path, servers=MEMBERS_MAX, base_port=base_port, overrides={})  # no two endpoints are equal
     assert [server.name for server in config.servers] == [*"abcdefg"]
-    ports = {int(place.rpartition(":")[2]) for _, place in config.endpoints()}
+    ports = {int(endpoint.rpartition(":")[2]) for _, endpoint in config.endpoints()}
     assert not ports & {page_port(config), prometheus_port(config)}
     if base_port is not None:
         assert ports <= {*range(base_port, base_port + BASE_PORTS)}
 
 
-def test_another_number_of_servers_than_a_cluster_has_is_refused(tmp_path: Path) -> None:
-    made = aulario("init", "--dir", tmp_path, "--servers", 3)
-    assert (made.returncode, ", 3 servers, " in made.stdout) == (0, True)
+def test_servers_option_that_contradicts_the_cluster_is_refused(tmp_path: Path) -> None:
+    process = aulario("init", "--dir", tmp_path, "--servers", 3)
+    assert (process.returncode, ", 3 servers, " in process.stdout) == (0, True)
     for verb in ("init", "up"):
         refused = aulario(verb, "--dir", tmp_path, "--servers", 4)
-        why = "the cluster has 3 servers, not 4: see its [[servers]] tables"
-        assert (refused.returncode, refused.stderr) == (2, f"Error: {tmp_path}/aulario.toml: {why}\n")
+        message = "the cluster has 3 servers, not 4: see its [[servers]] tables"
+        assert (refused.returncode, refused.stderr) == (2, f"Error: {tmp_path}/aulario.toml: {message}\n")
 
 
-def test_a_nats_server_to_try_belongs_to_the_cluster_from_its_start_on(tmp_path: Path) -> None:
-    made = prepare(tmp_path / "nats", engine=True, base_port=20_000, overrides={})
-    assert is_on_trial(made)
+def test_engine_option_applies_only_to_a_new_cluster_and_follows_the_base_port(tmp_path: Path) -> None:
+    config = prepare(tmp_path / "nats", engine=True, base_port=20_000, overrides={})
+    assert is_on_trial(config)
     moved = prepare(tmp_path / "nats", base_port=30_000, overrides={})
     assert moved.engine is not None and moved.engine.urls == ("nats://127.0.0.1:30026",)
     prepare(tmp_path / "pair", overrides={})
@@ -282,43 +282,43 @@ def test_a_directory_without_a_cluster_is_a_usage_error(tmp_path: Path) -> None:
         assert refused.stderr == f"Error: there is no cluster in {tmp_path}: aulario.toml is missing\n"
 
 
-def test_on_one_of_several_machines_nothing_is_made_that_belongs_on_another(tmp_path: Path) -> None:
+def test_init_only_creates_just_the_named_servers_data(tmp_path: Path) -> None:
     cluster = ("--dir", tmp_path)
     aulario("init", *cluster, "--faculties", 1)
-    gone = [tmp_path / name for name in ("server-a", "server-b", "witness", "keys/secret")]
-    for directory in gone:
+    removed = [tmp_path / name for name in ("server-a", "server-b", "witness", "keys/secret")]
+    for directory in removed:
         shutil.rmtree(directory)
-    made = aulario("init", *cluster, "--only", "b")
-    assert (made.returncode, made.stderr) == (0, "")
-    assert [one for one in gone if one.exists()] == [tmp_path / "server-b"]
+    process = aulario("init", *cluster, "--only", "b")
+    assert (process.returncode, process.stderr) == (0, "")
+    assert [directory for directory in removed if directory.exists()] == [tmp_path / "server-b"]
     member = log_identity(tmp_path / "server-b")
     assert aulario("init", *cluster, "--only", "b").returncode == 0
-    assert log_identity(tmp_path / "server-b") == member, "what is there stays"
+    assert log_identity(tmp_path / "server-b") == member, "the existing log is kept"
     refused = aulario("init", *cluster, "--only", "c")
     assert (refused.returncode, "no server 'c'" in refused.stderr) == (2, True)
-    nowhere = aulario("init", "--dir", tmp_path / "none", "--only", "a")
-    assert (nowhere.returncode, (tmp_path / "none").exists()) == (2, False)
+    missing_directory = aulario("init", "--dir", tmp_path / "none", "--only", "a")
+    assert (missing_directory.returncode, (tmp_path / "none").exists()) == (2, False)
 
 
-def test_what_is_judged_and_shown_is_what_the_next_start_reads(tmp_path: Path) -> None:
+def test_validate_and_show_use_the_next_configuration_unless_running_is_given(tmp_path: Path) -> None:
     cluster = ("--dir", tmp_path)
     aulario("init", *cluster, "--faculties", 1)
-    nothing = aulario("config", "show", *cluster, "--running")
-    assert (nothing.returncode, nothing.stdout) == (1, "")
+    not_running = aulario("config", "show", *cluster, "--running")
+    assert (not_running.returncode, not_running.stdout) == (1, "")
     run_directory(tmp_path).mkdir()
     before = prepare(tmp_path, overrides={})
     write_whole(run_directory(tmp_path) / "cluster.toml", render(before, tmp_path))
-    left_behind = aulario("config", "show", *cluster, "--running")
-    assert (left_behind.returncode, left_behind.stdout) == (1, ""), "by an `up` that was killed"
+    stale = aulario("config", "show", *cluster, "--running")
+    assert (stale.returncode, stale.stdout) == (1, ""), "a killed `up` left this file behind"
     up = DirectoryLock(run_directory(tmp_path))
     assert aulario("config", "validate", *cluster).stderr == ""
 
-    other = {"AULARIO_TERM": "2031-1"}
-    said = aulario("config", "validate", *cluster, environ=other)
-    assert (said.returncode, said.stdout.endswith("2 servers, 1 faculty\n")) == (0, True)
-    assert "uses a different configuration" in said.stderr
-    assert 'term = "2031-1"' in aulario("config", "show", *cluster, environ=other).stdout
-    assert f'term = "{before.term}"' in aulario("config", "show", *cluster, "--running", environ=other).stdout
+    environ = {"AULARIO_TERM": "2031-1"}
+    validation = aulario("config", "validate", *cluster, environ=environ)
+    assert (validation.returncode, validation.stdout.endswith("2 servers, 1 faculty\n")) == (0, True)
+    assert "uses a different configuration" in validation.stderr
+    assert 'term = "2031-1"' in aulario("config", "show", *cluster, environ=environ).stdout
+    assert f'term = "{before.term}"' in aulario("config", "show", *cluster, "--running", environ=environ).stdout
 
     for verb in ("validate", "show"):
         refused = aulario("config", verb, *cluster, environ={"AULARIO_TIMING_PROFILE": "bogus"})
@@ -331,9 +331,9 @@ def test_what_is_judged_and_shown_is_what_the_next_start_reads(tmp_path: Path) -
     up.release()
 
 
-def test_data_without_their_configuration_become_no_other_cluster(tmp_path: Path) -> None:
+def test_data_without_configuration_file_is_not_reinitialized(tmp_path: Path) -> None:
     aulario("init", "--dir", tmp_path)
-    kept = (tmp_path / "aulario.toml").rename(tmp_path / "aside.toml")
+    moved_file = (tmp_path / "aulario.toml").rename(tmp_path / "aside.toml")
     for verb in ("init", "up"):
         refused = aulario(verb, "--dir", tmp_path)
         assert (refused.returncode, refused.stdout) == (2, "")
@@ -341,48 +341,48 @@ def test_data_without_their_configuration_become_no_other_cluster(tmp_path: Path
             f"Error: {tmp_path} has data of a cluster (server-a), and its aulario.toml is missing: restore that file\n"
         )
         assert not (tmp_path / "aulario.toml").exists()
-    kept.rename(tmp_path / "aulario.toml")
+    moved_file.rename(tmp_path / "aulario.toml")
     assert aulario("init", "--dir", tmp_path).returncode == 0
 
 
-def test_one_cluster_is_named_and_the_command_line_goes_before_the_environment(tmp_path: Path) -> None:
+def test_dir_and_config_are_exclusive_and_override_the_environment(tmp_path: Path) -> None:
     aulario("init", "--dir", tmp_path, "--faculties", 1)
     (tmp_path / "other.toml").write_text("")
-    one, other = ("--dir", tmp_path), ("--config", tmp_path / "other.toml")
+    dir_option, config_option = ("--dir", tmp_path), ("--config", tmp_path / "other.toml")
     for command in (("config", "show"), ("keys", "list"), ("request", "--faculty", 1, "P", 1, 1)):
-        both = aulario(*command, *one, *other)
+        both = aulario(*command, *dir_option, *config_option)
         assert (both.returncode, both.stdout, "either --config or --dir" in both.stderr) == (2, "", True)
-    for named, of_environment, faculties in (
-        (one, {"AULARIO_CONFIG": str(other[1])}, 1),
-        (other, {"AULARIO_DIR": str(tmp_path)}, 10),
+    for option, environ, faculties in (
+        (dir_option, {"AULARIO_CONFIG": str(config_option[1])}, 1),
+        (config_option, {"AULARIO_DIR": str(tmp_path)}, 10),
     ):
-        shown = aulario("config", "show", *named, "-o", "json", environ=of_environment)
-        assert len(json.loads(shown.stdout)["faculties"]) == faculties
+        process = aulario("config", "show", *option, "-o", "json", environ=environ)
+        assert len(json.loads(process.stdout)["faculties"]) == faculties
     for verb in (("up",), ("init",), ("status",), ("config", "validate")):
-        nowhere = aulario(*verb, "--dir", "", cwd=tmp_path)
-    assert (nowhere.returncode, nowhere.stdout) == (2, "")
-    assert "'--dir': the path must not be empty" in nowhere.stderr
+        missing_directory = aulario(*verb, "--dir", "", cwd=tmp_path)
+    assert (missing_directory.returncode, missing_directory.stdout) == (2, "")
+    assert "'--dir': the path must not be empty" in missing_directory.stderr
 
 
-def test_the_environment_names_the_cluster_for_every_command(tmp_path: Path, history: Path) -> None:
-    nowhere = {"AULARIO_CONFIG": str(history / "aulario.toml")}
-    for command, says in (
+def test_config_variable_selects_the_cluster_for_every_command(tmp_path: Path, history: Path) -> None:
+    environ = {"AULARIO_CONFIG": str(history / "aulario.toml")}
+    for command, expected in (
         (("status",), f"no process of the cluster of {history}/aulario.toml answers"),
         (("audit", "check"), "logs equal"),
         (("term", "list"), f"from the log in {history}"),
     ):
-        shown = aulario(*command, environ=nowhere, cwd=tmp_path)
-        assert says in shown.stdout + shown.stderr, command
+        process = aulario(*command, environ=environ, cwd=tmp_path)
+        assert expected in process.stdout + process.stderr, command
 
 
-def test_who_comes_at_the_same_time_finds_the_cluster_made(tmp_path: Path) -> None:
+def test_concurrent_init_commands_create_one_cluster(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "ops.cli", "init", "--dir", str(tmp_path / "c")]
-    made = [subprocess.Popen(command, cwd=REPOSITORY, stdout=subprocess.PIPE, text=True) for _ in range(4)]
-    said = [(one.communicate()[0], one.returncode) for one in made]
-    assert len(set(said)) == 1 and said[0][1] == 0, said
+    processes = [subprocess.Popen(command, cwd=REPOSITORY, stdout=subprocess.PIPE, text=True) for _ in range(4)]
+    results = [(process.communicate()[0], process.returncode) for process in processes]
+    assert len(set(results)) == 1 and results[0][1] == 0, results
 
 
-def test_who_is_not_alone_is_told_so(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_init_is_refused_while_another_command_holds_the_lock(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(cluster_dir, "ALONE_WITHIN_S", 0.0)
     with cluster_dir.alone_in(tmp_path), pytest.raises(ConfigError, match="another command is creating a cluster in"):
         cluster_dir.prepare(tmp_path, overrides={})
@@ -390,6 +390,6 @@ def test_who_is_not_alone_is_told_so(tmp_path: Path, monkeypatch: pytest.MonkeyP
 
 
 @pytest.mark.parametrize("command", ["up", "init"])
-def test_what_is_refused_makes_no_directory(tmp_path: Path, command: str) -> None:
+def test_invalid_options_create_no_directory(tmp_path: Path, command: str) -> None:
     refused = aulario(command, "--dir", tmp_path / "c", "--base-port", 70_000)
     assert (refused.returncode, (tmp_path / "c").exists()) == (2, False)

@@ -15,15 +15,15 @@ EXAMPLES = re.findall(r"aulario init --dir \w+(.*)", init.help)
 
 @pytest.mark.parametrize("options", [options for options in EXAMPLES if "--only" not in options])
 def test_an_example_creates_a_cluster(tmp_path, options):
-    done = aulario("init", "--dir", tmp_path / "new", *options.split())
-    assert done.returncode == 0, done.stderr
+    process = aulario("init", "--dir", tmp_path / "new", *options.split())
+    assert process.returncode == 0, process.stderr
     assert (tmp_path / "new/server-a/data.mdb").exists()
     assert (tmp_path / "new/systemd/aulario-server-a.service").exists() == ("--systemd" in options)
 
 
-def test_only_names_the_remedy_on_a_new_directory(tmp_path):
-    done = aulario("init", "--dir", tmp_path / "new", "--only", "b")
-    assert (done.returncode, "omit --only" in done.stderr, (tmp_path / "new").exists()) == (2, True, False)
+def test_only_option_on_a_new_directory_suggests_omitting_it(tmp_path):
+    process = aulario("init", "--dir", tmp_path / "new", "--only", "b")
+    assert (process.returncode, "omit --only" in process.stderr, (tmp_path / "new").exists()) == (2, True, False)
 
 
 def test_systemd_creates_no_data_of_another_machine(tmp_path):

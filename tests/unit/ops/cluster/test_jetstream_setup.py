@@ -1,4 +1,4 @@
-"""Which `nats-server` a trial cluster takes."""
+"""The version check of the `nats-server` for a trial cluster."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ops.terminal.exit_codes import CommandExit
     ("version", "refusal"),
     [("2.9.10", "is version 2.9.10: install `nats-server` 2.12.3 or newer"), ("2.12.3", None), ("2.14.0-RC.1", None)],
 )
-def test_an_old_nats_server_is_refused_by_name(
+def test_old_nats_server_is_refused_with_its_version(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, version: str, refusal: str | None
 ) -> None:
     program = tmp_path / "nats-server"

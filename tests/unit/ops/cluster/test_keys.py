@@ -1,4 +1,4 @@
-"""`aulario keys`, as a shell sees it."""
+"""The `aulario keys` commands."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ from tests.waiting import WITHIN_S
 
 
 def aulario(*arguments: str | Path) -> Result:
-    """The finished command, run in this process."""
+    """Run a command in this process."""
 
     @click.command(context_settings={"ignore_unknown_options": True})
     @click.argument("words", nargs=-1, type=click.UNPROCESSED)
-    def whole(words: tuple[str, ...]) -> None:
+    def main(words: tuple[str, ...]) -> None:
         leave_with(lambda: cli.main(words, prog_name="aulario", standalone_mode=False))
 
-    return CliRunner().invoke(whole, [*map(str, arguments)])
+    return CliRunner().invoke(main, [*map(str, arguments)])
 
 
 @pytest.fixture
@@ -43,23 +43,23 @@ def cluster(tmp_path: Path) -> Path:
 
 
 def keys(directory: Path, *arguments: str | Path) -> str:
-    done = aulario("keys", *arguments, "--dir", directory)
-    assert (done.exit_code, done.stderr) == (0, "")
-    return done.stdout
+    result = aulario("keys", *arguments, "--dir", directory)
+    assert (result.exit_code, result.stderr) == (0, "")
+    return result.stdout
 
 
 def refused(directory: Path, exit_code: int, *arguments: str | Path) -> str:
-    done = aulario("keys", *arguments, "--dir", directory)
-    assert (done.exit_code, done.stdout) == (exit_code, "")
-    return done.stderr
+    result = aulario("keys", *arguments, "--dir", directory)
+    assert (result.exit_code, result.stdout) == (exit_code, "")
+    return result.stderr
 
 
-def listed(directory: Path) -> dict[str, dict[str, object]]:
+def rows_by_principal(directory: Path) -> dict[str, dict[str, object]]:
     return {row["principal"]: row for row in json_lines(keys(directory, "list", "-o", "json"))}
 
 
-def test_init_makes_everybodys_keys_and_list_shows_them(cluster: Path) -> None:
-    rows = listed(cluster)
+def test_init_creates_keys_for_every_principal_and_list_shows_them(cluster: Path) -> None:
+    rows = rows_by_principal(cluster)
     assert list(rows) == [
         "auditor:local", "faculty:1", "operator:local", "program:1/*", "server:a", "server:b", "witness",
     ]  # fmt: skip
@@ -72,66 +72,76 @@ def test_init_makes_everybodys_keys_and_list_shows_them(cluster: Path) -> None:
     assert len(csv) == 8
 
 
-def test_nothing_that_is_printed_holds_a_secret(cluster: Path) -> None:
+def test_output_never_contains_a_secret_key(cluster: Path) -> None:
     secrets = [load_secret(cluster / "keys", owner).curve_secret.decode() for owner in (server("a"), faculty(1))]
-    printed = "".join(
+    output = "".join(
         [
             keys(cluster, "list", "-o", "json"), aulario("config", "show", "--dir", cluster).stdout,
             aulario("config", "show", "--dir", cluster, "-o", "json").stdout, keys(cluster, "rotate", "server:a"),
             refused(cluster, 1, "allow", cluster / "keys/secret/faculty-1.toml"),
         ]
     )  # fmt: skip
-    assert 'keys = "keys"' in printed
-    assert not any(secret in printed for secret in secrets)
+    assert 'keys = "keys"' in output
+    assert not any(secret in output for secret in secrets)
 
 
-def test_a_key_made_on_one_host_is_let_in_on_another_and_revoked_there(cluster: Path, tmp_path: Path) -> None:
-    there = tmp_path / "there"
-    aulario("init", "--dir", there, "--faculties", "0")
-    made, file = keys(there, "new", "operator:ana", "--no-allow").splitlines()
-    fingerprint = made.split()[2].rstrip(",")
-    assert made == f"created: operator:ana {fingerprint}, which is not allowed here"
+def test_key_created_on_one_host_is_allowed_and_revoked_on_another(cluster: Path, tmp_path: Path) -> None:
+    other_host = tmp_path / "there"
+    aulario("init", "--dir", other_host, "--faculties", "0")
+    created_line, file = keys(other_host, "new", "operator:ana", "--no-allow").splitlines()
+    fingerprint = created_line.split()[2].rstrip(",")
+    assert created_line == f"created: operator:ana {fingerprint}, which is not allowed here"
     path = Path(file.removeprefix("public file to copy to other hosts: "))
-    assert path == there / f"keys/public/operator-ana.{fingerprint}.toml"
-    assert (listed(there)["operator:ana"]["allowed"], listed(there)["operator:ana"]["file"]) == (False, str(path))
+    assert path == other_host / f"keys/public/operator-ana.{fingerprint}.toml"
+    assert (
+        rows_by_principal(other_host)["operator:ana"]["allowed"],
+        rows_by_principal(other_host)["operator:ana"]["file"],
+    ) == (False, str(path))
 
     assert keys(cluster, "allow", path) == f"allowed: operator:ana {fingerprint}\n"
-    assert (listed(cluster)["operator:ana"]["allowed"], listed(cluster)["operator:ana"]["secret"]) == (True, False)
+    assert (
+        rows_by_principal(cluster)["operator:ana"]["allowed"],
+        rows_by_principal(cluster)["operator:ana"]["secret"],
+    ) == (True, False)
     assert keys(cluster, "revoke", "operator:ana").splitlines() == [
         f"revoked: operator:ana {fingerprint}", "next, on every other host of this cluster:",
         f"  aulario keys revoke operator:ana --key {fingerprint} --dir {cluster}",
     ]  # fmt: skip
-    assert "operator:ana" not in listed(cluster)
+    assert "operator:ana" not in rows_by_principal(cluster)
     assert refused(cluster, 1, "revoke", "operator:ana") == (
         f"Error: no key of operator:ana is allowed in {cluster}/keys/allowed\n"
     )
 
 
-def test_rotating_says_what_is_new_and_what_to_do_elsewhere(cluster: Path, tmp_path: Path) -> None:
-    """The commands that are printed work on another host as they stand there."""
-    there = tmp_path / "there"
-    shutil.copytree(cluster / "keys", there / "keys")
-    shutil.copy(cluster / "aulario.toml", there)
+def test_rotate_prints_the_new_key_and_the_commands_for_other_hosts(cluster: Path, tmp_path: Path) -> None:
+    """The printed commands must work on another host."""
+    other_host = tmp_path / "there"
+    shutil.copytree(cluster / "keys", other_host / "keys")
+    shutil.copy(cluster / "aulario.toml", other_host)
     old = fingerprint_of(cluster)
-    made, file, ended, following, allow, revoke = keys(cluster, "rotate", "program:1/*").splitlines()
+    created_line, file, revoked_line, next_steps_line, allow, revoke = keys(
+        cluster, "rotate", "program:1/*"
+    ).splitlines()
     new = fingerprint_of(cluster)
-    assert (made, ended) == (f"created: program:1/* {new}", f"revoked: program:1/* {old}")
-    assert following == "next, on every other host of this cluster, once the public file is there:"
-    carried = Path(file.rpartition(" ")[2])
+    assert (created_line, revoked_line) == (f"created: program:1/* {new}", f"revoked: program:1/* {old}")
+    assert next_steps_line == "next, on every other host of this cluster, once the public file is there:"
+    public_file = Path(file.rpartition(" ")[2])
     for line in (allow, revoke):
         program, *words = shlex.split(line)
         assert (program, words[-2:]) == ("aulario", ["--dir", str(cluster)])
-        words = [str(carried) if word == carried.name else word for word in words[1:-2]]
-        keys(there, *words)
-    assert [row["fingerprint"] for row in rows(there) if row["principal"] == "program:1/*" and row["allowed"]] == [new]
+        words = [str(public_file) if word == public_file.name else word for word in words[1:-2]]
+        keys(other_host, *words)
+    assert [row["fingerprint"] for row in rows(other_host) if row["principal"] == "program:1/*" and row["allowed"]] == [
+        new
+    ]
 
 
-def test_a_key_that_outlives_a_rotation_is_named_until_it_is_revoked(cluster: Path) -> None:
+def test_old_key_kept_by_rotation_is_flagged_until_revoked(cluster: Path) -> None:
     old = fingerprint_of(cluster)
-    said = keys(cluster, "rotate", "program:1/*", "--keep-old").splitlines()
+    lines = keys(cluster, "rotate", "program:1/*", "--keep-old").splitlines()
     new = fingerprint_of(cluster)
     command = f"aulario keys revoke 'program:1/*' --key {old}"
-    assert said[-2:] == [
+    assert lines[-2:] == [
         f"still allowed: program:1/* {old}; once it is no longer in use, run on every host:",
         f"  {command} --dir {cluster}",
     ]
@@ -142,8 +152,8 @@ def test_a_key_that_outlives_a_rotation_is_named_until_it_is_revoked(cluster: Pa
     keys(cluster, *shlex.split(command)[2:])
     assert all(row["problem"] is None for row in rows(cluster))
 
-    elsewhere = new_keys(principal("program:1/*"), "2001-01-31T12:00:00Z").public
-    save_allowed(cluster / "elsewhere", elsewhere)
+    foreign_key = new_keys(principal("program:1/*"), "2001-01-31T12:00:00Z").public
+    save_allowed(cluster / "elsewhere", foreign_key)
     (path,) = (cluster / "elsewhere/allowed").iterdir()
     assert f"still allowed: program:1/* {new}" in keys(cluster, "allow", path)
 
@@ -156,7 +166,7 @@ def rows(directory: Path) -> list[dict[str, object]]:
     return list(json_lines(keys(directory, "list", "-o", "json")))
 
 
-def test_a_damaged_secret_is_mended_by_the_command_that_is_named(cluster: Path) -> None:
+def test_suggested_command_repairs_a_damaged_secret_key(cluster: Path) -> None:
     old = fingerprint_of(cluster)
     (cluster / "keys/secret/program-1-all.toml").write_text("")
     (problem,) = [str(row["problem"]) for row in rows(cluster) if row["problem"]]
@@ -167,22 +177,22 @@ def test_a_damaged_secret_is_mended_by_the_command_that_is_named(cluster: Path) 
     assert all(row["problem"] is None for row in rows(cluster))
 
 
-def test_where_others_could_change_keys_nothing_is_done_and_list_says_so(cluster: Path) -> None:
+def test_group_writable_keys_directory_blocks_changes_and_is_reported(cluster: Path) -> None:
     directory = cluster / "keys"
     directory.chmod(0o770)
-    sentence = f"{directory} is writable by other users; check the allow-list for unknown keys, then run chmod go-w"
+    message = f"{directory} is writable by other users; check the allow-list for unknown keys, then run chmod go-w"
     commands: tuple[tuple[str | Path, ...], ...] = (
         ("new", "operator:ana"), ("rotate", "server:a"), ("revoke", "server:a"),
         ("allow", next((directory / "allowed").glob("server-a.*"))),
     )  # fmt: skip
     for command in commands:
-        assert refused(cluster, 1, *command).startswith(f"Error: {sentence}")
-    assert [row["problem"] for row in rows(cluster) if str(row["problem"]).startswith(sentence)]
+        assert refused(cluster, 1, *command).startswith(f"Error: {message}")
+    assert [row["problem"] for row in rows(cluster) if str(row["problem"]).startswith(message)]
     directory.chmod(0o755)
     assert all(row["problem"] is None for row in rows(cluster))
 
 
-def test_a_disk_that_takes_nothing_is_told_with_the_file_and_nothing_is_lost(
+def test_full_disk_is_reported_with_the_path_and_leaves_keys_unchanged(
     cluster: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     before = {path: path.read_bytes() for path in (cluster / "keys").rglob("*.toml")}
@@ -193,8 +203,10 @@ def test_a_disk_that_takes_nothing_is_told_with_the_file_and_nothing_is_lost(
     with monkeypatch.context() as patched:
         patched.setattr(os, "fsync", full)
         for command in (("rotate", "server:a"), ("new", "operator:ana")):
-            said = refused(cluster, 3, *command)
-            assert said.startswith(f"Error: {cluster}/keys/secret/") and said.endswith(": No space left on device\n")
+            stderr = refused(cluster, 3, *command)
+            assert stderr.startswith(f"Error: {cluster}/keys/secret/") and stderr.endswith(
+                ": No space left on device\n"
+            )
     assert {path: path.read_bytes() for path in (cluster / "keys").rglob("*.toml")} == before
     assert [path.name for path in (cluster / "keys").rglob(".*")] == [".lock"]
     assert all(row["problem"] is None for row in rows(cluster))
@@ -203,19 +215,19 @@ def test_a_disk_that_takes_nothing_is_told_with_the_file_and_nothing_is_lost(
 @pytest.mark.parametrize(
     "name", ["server:../x", "server:a b", "operator:ñ", "faculty:01", "program:1", "witness:", "", "server:a\n", "*"]
 )
-def test_a_name_that_is_none_is_wrong_usage(cluster: Path, name: str) -> None:
+def test_invalid_principal_is_a_usage_error(cluster: Path, name: str) -> None:
     for command in ("new", "rotate", "revoke"):
-        said = refused(cluster, 2, command, name)
-        assert said.splitlines()[-1].startswith("Error: Invalid value for 'PRINCIPAL': ")
+        stderr = refused(cluster, 2, command, name)
+        assert stderr.splitlines()[-1].startswith("Error: Invalid value for 'PRINCIPAL': ")
 
 
 @pytest.mark.parametrize("text", ["", "x", "0123456789ABCDEF", "0123456789abcdef0", "*"])
-def test_what_is_no_fingerprint_is_wrong_usage(cluster: Path, text: str) -> None:
-    said = refused(cluster, 2, "revoke", "server:a", "--key", text)
-    assert said.endswith(f"{text!r} is not a fingerprint: expected 16 hexadecimal digits\n")
+def test_invalid_fingerprint_is_a_usage_error(cluster: Path, text: str) -> None:
+    stderr = refused(cluster, 2, "revoke", "server:a", "--key", text)
+    assert stderr.endswith(f"{text!r} is not a fingerprint: expected 16 hexadecimal digits\n")
 
 
-def test_nobody_is_revoked_where_nothing_is_and_nothing_is_made(cluster: Path) -> None:
+def test_revoke_without_keys_directory_fails_and_creates_nothing(cluster: Path) -> None:
     shutil.rmtree(cluster / "keys")
     assert refused(cluster, 1, "revoke", "server:a") == (
         f"Error: no key of server:a is allowed in {cluster}/keys/allowed\n"
@@ -227,31 +239,31 @@ def test_nobody_is_revoked_where_nothing_is_and_nothing_is_made(cluster: Path) -
     ]  # fmt: skip
 
 
-def test_what_is_wrong_is_listed(cluster: Path) -> None:
+def test_list_reports_each_problem_with_key_files(cluster: Path) -> None:
     secret, allowed = cluster / "keys/secret", cluster / "keys/allowed"
     old = load_secret(cluster / "keys", server("a"))
     (secret / "server-b.toml").chmod(0o644)
     (secret / "witness.toml").write_text("x")
     (allowed / "pipe").symlink_to("nowhere")
-    kept = (secret / "server-a.toml").read_bytes()
+    old_secret = (secret / "server-a.toml").read_bytes()
     keys(cluster, "rotate", "server:a", "--keep-old")
-    (secret / "server-a.toml").write_bytes(kept)  # as after a crash in between
+    (secret / "server-a.toml").write_bytes(old_secret)  # as after a crash in between
 
     rows = [json.loads(line) for line in keys(cluster, "list", "-o", "json").splitlines()]
-    told = {(row.get("fingerprint"), row["problem"]) for row in rows if row["problem"]}
-    assert len(told) == 4
-    (superseded,) = [problem for fingerprint, problem in told if fingerprint == old.public.fingerprint]
+    problems = {(row.get("fingerprint"), row["problem"]) for row in rows if row["problem"]}
+    assert len(problems) == 4
+    (superseded,) = [problem for fingerprint, problem in problems if fingerprint == old.public.fingerprint]
     assert superseded.startswith("peers expect the newer key ")
-    sentences = " ".join(problem for _, problem in told)
+    messages = " ".join(problem for _, problem in problems)
     for part in (
         "server-b.toml is accessible to other users",
         "witness.toml is not a valid key file",
         "pipe: no such file",
     ):
-        assert part in sentences
+        assert part in messages
 
 
-def test_what_cannot_be_done_is_refused_in_one_sentence(cluster: Path) -> None:
+def test_impossible_key_operations_fail_with_one_line_errors(cluster: Path) -> None:
     path = cluster / "keys/secret/server-a.toml"
     assert refused(cluster, 1, "new", "server:a") == (
         f"Error: server:a already has keys in {path}; use `aulario keys rotate` to replace them\n"
@@ -272,61 +284,59 @@ def test_what_cannot_be_done_is_refused_in_one_sentence(cluster: Path) -> None:
     (public,) = (cluster / "keys/allowed").glob("server-a.*")
     other = cluster / "other.toml"
     other.write_text(public.read_text().replace("server:a", "server:b"))
-    said = refused(cluster, 1, "allow", other)
-    assert said.endswith("for server:b: it already belongs to server:a\n")
-    assert listed(cluster)["server:a"]["allowed"] is True
+    stderr = refused(cluster, 1, "allow", other)
+    assert stderr.endswith("for server:b: it already belongs to server:a\n")
+    assert rows_by_principal(cluster)["server:a"]["allowed"] is True
 
 
-def test_keys_are_listed_by_principal_and_numbers_as_numbers(tmp_path: Path) -> None:
+def test_list_sorts_faculty_ids_numerically(tmp_path: Path) -> None:
     assert aulario("init", "--dir", tmp_path, "--faculties", "10").exit_code == 0
     assert aulario("keys", "new", "faculty:9000", "--no-allow", "--dir", tmp_path).exit_code == 0
-    faculties = [one for one in listed(tmp_path) if one.startswith("faculty:")]
+    faculties = [name for name in rows_by_principal(tmp_path) if name.startswith("faculty:")]
     assert faculties == [f"faculty:{number}" for number in (*range(1, 11), 9000)]
 
 
 @pytest.mark.parametrize(
-    ("principal", "is_nobody"),
+    ("principal", "is_unconfigured"),
     [("faculty:2", True), ("program:2/*", True), ("server:c", True), ("program:1/7", False), ("operator:ana", False)],
 )
-def test_a_key_of_nobody_in_the_configuration_is_made_and_that_is_said(
-    cluster: Path, principal: str, is_nobody: bool
-) -> None:
-    made = aulario("keys", "new", principal, "--dir", cluster)
-    assert made.exit_code == 0
-    assert made.stderr == (f"note: {principal} does not appear in this configuration\n" if is_nobody else "")
+def test_new_key_for_unconfigured_principal_prints_a_note(cluster: Path, principal: str, is_unconfigured: bool) -> None:
+    result = aulario("keys", "new", principal, "--dir", cluster)
+    assert result.exit_code == 0
+    assert result.stderr == (f"note: {principal} does not appear in this configuration\n" if is_unconfigured else "")
 
 
-def test_no_cluster_comes_up_without_a_component_that_was_revoked(cluster: Path) -> None:
-    """It would never be ready. What mends that is said at once."""
+def test_up_refuses_to_start_with_a_revoked_faculty_key(cluster: Path) -> None:
+    """The cluster could never become ready, so `up` prints the remedy at once."""
     keys(cluster, "revoke", "faculty:1")
-    said = aulario("up", "--dir", cluster)
-    assert (said.exit_code, said.stdout) == (1, "")
-    assert "no allowed key for faculty:1" in said.stderr
-    command = said.stderr.partition("`aulario ")[2].partition("`")[0]
+    result = aulario("up", "--dir", cluster)
+    assert (result.exit_code, result.stdout) == (1, "")
+    assert "no allowed key for faculty:1" in result.stderr
+    command = result.stderr.partition("`aulario ")[2].partition("`")[0]
     assert aulario(*shlex.split(command)).exit_code == 0
     assert aulario("keys", "list", "--dir", cluster).stdout.count("faculty:1 ") == 1
 
 
-def test_who_cannot_be_reached_is_not_asked(cluster: Path) -> None:
+def test_request_to_a_faculty_with_a_revoked_key_is_not_sent(cluster: Path) -> None:
     keys(cluster, "revoke", "faculty:1")
-    said = aulario("request", "--dir", cluster, "--faculty", "1", "Sistemas", "1", "0")
-    assert (said.exit_code, said.stdout) == (3, "")
-    assert "the request was not sent" in said.stderr
+    result = aulario("request", "--dir", cluster, "--faculty", "1", "Sistemas", "1", "0")
+    assert (result.exit_code, result.stdout) == (3, "")
+    assert "the request was not sent" in result.stderr
 
 
 @pytest.mark.parametrize("verb", ["new", "allow", "revoke", "rotate"])
-def test_what_was_done_to_keys_is_said_where_stdout_takes_nothing(cluster: Path, tmp_path: Path, verb: str) -> None:
+def test_key_change_is_reported_on_stderr_if_stdout_is_full(cluster: Path, tmp_path: Path, verb: str) -> None:
     public = new_keys(faculty(2), "2001-01-01T00:00:00Z").public
     save_public(tmp_path, public)
-    what = {
+    argument = {
         "new": "operator:ana", "allow": str(public_directory(tmp_path) / public_name(public)),
         "revoke": "faculty:1", "rotate": "server:a",
     }[verb]  # fmt: skip
     with open("/dev/full", "wb") as full:
-        done = subprocess.run(
-            [sys.executable, "-m", "ops.cli", "keys", verb, what, "--dir", str(cluster)],
+        result = subprocess.run(
+            [sys.executable, "-m", "ops.cli", "keys", verb, argument, "--dir", str(cluster)],
             cwd=REPOSITORY, stdout=full, stderr=subprocess.PIPE, text=True, check=False, timeout=WITHIN_S,
         )  # fmt: skip
-    assert done.returncode == 3
-    whose = "faculty:2" if verb == "allow" else what
-    assert re.search(rf"lost: .*{whose}.* [0-9a-f]{{16}}", done.stderr), done.stderr
+    assert result.returncode == 3
+    owner = "faculty:2" if verb == "allow" else argument
+    assert re.search(rf"lost: .*{owner}.* [0-9a-f]{{16}}", result.stderr), result.stderr

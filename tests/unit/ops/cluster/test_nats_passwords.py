@@ -20,7 +20,7 @@ SECRET = "s3cret"
 
 
 @pytest.mark.parametrize(
-    ("url", "shown"),
+    ("url", "masked"),
     [
         ("nats://ana:s3cret@n:1", "nats://ana:***@n:1"),
         ("tls://ana:s3cret:a@b@[::1]:1", "tls://ana:***@[::1]:1"),
@@ -28,9 +28,9 @@ SECRET = "s3cret"
         ("nats://n:1", "nats://n:1"),
     ],
 )
-def test_status_masks_passwords_and_tokens(tmp_path: Path, url: str, shown: str) -> None:
+def test_status_masks_passwords_and_tokens(tmp_path: Path, url: str, masked: str) -> None:
     config = replace(one_host(tmp_path, cluster_id="c"), engine=JetStreamConfig((url,), "s"))
-    assert assemble(config, dict.fromkeys(process_names(config)))["engine"]["urls"] == (shown,)
+    assert assemble(config, dict.fromkeys(process_names(config)))["engine"]["urls"] == (masked,)
     assert SECRET not in repr(config)
 
 

@@ -83,10 +83,10 @@ def test_ids_of_removed_and_stopped_faculties_are_not_reused(tmp_path):
     assert plan.stored.faculty(6).endpoint.endswith(":20106")
 
 
-@pytest.mark.parametrize(("existing", "new", "why"), [(2, 61, "the limit is 60"), (86, 2, "ids go up to 87")])
-def test_limits_refuse_the_whole_plan(tmp_path, existing, new, why):
+@pytest.mark.parametrize(("existing", "new", "message"), [(2, 61, "the limit is 60"), (86, 2, "ids go up to 87")])
+def test_limits_refuse_the_whole_plan(tmp_path, existing, new, message):
     config = new_cluster(tmp_path, faculties=existing)
-    with pytest.raises(FacultiesNotAdded, match=why):
+    with pytest.raises(FacultiesNotAdded, match=message):
         plan_faculties([f"College {number}" for number in range(new)], config, config, tmp_path)
 
 
@@ -129,7 +129,7 @@ def test_the_manual_steps_give_a_valid_configuration_with_keys(tmp_path):
         file.write(offer.steps.tables)
     assert next_config(tmp_path).faculty(3).name == "Law"
     for command in offer.steps.key_commands:
-        done = aulario(*command.replace("'", "").split()[1:])
-        assert (done.returncode, done.stderr) == (0, "")
+        process = aulario(*command.replace("'", "").split()[1:])
+        assert (process.returncode, process.stderr) == (0, "")
     assert {path.stem for path in (config.keys / "secret").glob("*.toml")} == {"faculty-3", "program-3-all"}
     assert offer.steps.start_command == f"aulario faculty 3 --dir {tmp_path}"

@@ -1,4 +1,4 @@
-"""Processes that cannot start: one sentence, and the status that says who must mend it."""
+"""A process that cannot start prints one line and exits with the matching status."""
 
 from __future__ import annotations
 
@@ -9,25 +9,25 @@ from tests.unit.ops.command import aulario
 
 
 def refused(exit_code: int, *arguments: object) -> str:
-    done = aulario(*map(str, arguments))
-    assert (done.returncode, done.stderr.count("\n")) == (exit_code, 1), done.stderr
-    return done.stderr
+    process = aulario(*map(str, arguments))
+    assert (process.returncode, process.stderr.count("\n")) == (exit_code, 1), process.stderr
+    return process.stderr
 
 
-def test_a_log_file_that_cannot_be_is_wrong_usage(cluster: Path) -> None:
-    said = refused(USAGE, "faculty", 1, "--dir", cluster, "--log-file", cluster / "none" / "x.log")
-    assert said == f"Error: {cluster}/none/x.log: No such file or directory\n"
+def test_log_file_in_a_missing_directory_is_a_usage_error(cluster: Path) -> None:
+    stderr = refused(USAGE, "faculty", 1, "--dir", cluster, "--log-file", cluster / "none" / "x.log")
+    assert stderr == f"Error: {cluster}/none/x.log: No such file or directory\n"
 
 
-def test_a_directory_that_cannot_be_is_wrong_usage(cluster: Path) -> None:
+def test_uncreatable_cluster_directory_is_a_usage_error(cluster: Path) -> None:
     assert refused(USAGE, "up", "--dir", "/proc/x") == "Error: /proc/x: No such file or directory\n"
 
 
-def test_a_damaged_file_of_programs_is_left_to_a_person(cluster: Path) -> None:
-    """A faculty that began a new one would give numbers twice."""
+def test_damaged_program_registry_is_an_integrity_error_and_is_left_unchanged(cluster: Path) -> None:
+    """Starting a new registry would assign program ids twice."""
     programs = cluster / "faculty-1" / "programs.json"
     programs.parent.mkdir(exist_ok=True)
     programs.write_text("x")
-    said = refused(INTEGRITY, "faculty", 1, "--dir", cluster)
-    assert said.startswith(f"Error: {programs} is not a valid program registry (")
+    stderr = refused(INTEGRITY, "faculty", 1, "--dir", cluster)
+    assert stderr.startswith(f"Error: {programs} is not a valid program registry (")
     assert programs.read_text() == "x"

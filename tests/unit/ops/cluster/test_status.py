@@ -1,4 +1,4 @@
-"""`aulario status`: what its table says of each kind of process."""
+"""The rows of `aulario status` for each kind of process."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.unit.ops.command import aulario
 
 
 @pytest.mark.parametrize(
-    ("told", "shown"),
+    ("status", "expected"),
     [
         ({"role": "backup"}, "backup"),
         ({"primary": "a", "in_sync": ["a", "b"]}, "names a"),
@@ -22,8 +22,8 @@ from tests.unit.ops.command import aulario
         ({"role": None, "active": None}, None),
     ],
 )
-def test_csv_role_names_the_primary_of_a_witness_or_faculty(told: dict[str, object], shown: str | None) -> None:
-    assert _role(told) == shown
+def test_csv_role_names_the_primary_of_a_witness_or_faculty(status: dict[str, object], expected: str | None) -> None:
+    assert _role(status) == expected
 
 
 @pytest.mark.parametrize("field", ["primary", "follows"])
@@ -32,13 +32,13 @@ def test_table_has_the_primary_in_its_own_column(field: str) -> None:
     assert (row["role"], row["primary"]) == (None, "a")
 
 
-def test_who_holds_its_data_and_does_not_answer_is_silent_whoever_started_it(history: Path) -> None:
+def test_unresponsive_process_that_holds_its_data_lock_is_shown_as_silent(history: Path) -> None:
     (history / "faculty-1").mkdir(exist_ok=True)
     names = "server-a", "witness", "faculty-1"
     with ExitStack() as holders:
         pids = [str(holders.enter_context(held(history / name, *name.split("-")))) for name in names]
         holders.enter_context(held(history / "server-b", "log", "verify"))
-        shown = aulario("status", "--dir", history, "-o", "csv")
-    states = {line.split(",")[0]: line.split(",")[1:3] for line in shown.stdout.splitlines()}
+        process = aulario("status", "--dir", history, "-o", "csv")
+    states = {line.split(",")[0]: line.split(",")[1:3] for line in process.stdout.splitlines()}
     assert [states[name] for name in names] == [["silent", pid] for pid in pids]
     assert states["server-b"] == states["faculty-2"] == ["dead", ""]

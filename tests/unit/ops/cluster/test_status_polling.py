@@ -1,4 +1,4 @@
-"""When a cluster is ready, and what a process that is silent or a stranger looks like."""
+"""Cluster readiness, and the status of unresponsive and foreign processes."""
 
 from __future__ import annotations
 
@@ -36,11 +36,13 @@ def answers() -> Answers:
     }
 
 
-def test_the_object_is_the_contract_of_the_ready_line(config: ClusterConfig, answers: Answers, tmp_path: Path) -> None:
+def test_cluster_status_has_the_fields_of_the_ready_line(
+    config: ClusterConfig, answers: Answers, tmp_path: Path
+) -> None:
     ready = assemble(config, answers)
     assert [server["name"] for server in ready["servers"]] == ["a", "b"]
-    promised = {"name", "pid", "requests", "heartbeats", "data", "http", "role", "epoch", "seq", "in_sync"}
-    assert promised <= ready["servers"][0].keys()
+    required_fields = {"name", "pid", "requests", "heartbeats", "data", "http", "role", "epoch", "seq", "in_sync"}
+    assert required_fields <= ready["servers"][0].keys()
     assert ready["servers"][0]["data"] == str(tmp_path / "server-a")
     assert {"pid", "data", "endpoint", "http"} <= ready["witness"].keys()
     assert [faculty["pattern"] for faculty in ready["faculties"]] == ["async", "lbb"]
@@ -50,21 +52,23 @@ def test_the_object_is_the_contract_of_the_ready_line(config: ClusterConfig, ans
     ]
 
 
-def test_an_older_process_says_no_version(config: ClusterConfig, answers: Answers) -> None:
+def test_process_of_an_older_release_has_no_version(config: ClusterConfig, answers: Answers) -> None:
     answers["server-a"] = {**(answers["server-a"] or {}), "version": "0.2.1"}
     assert [server["version"] for server in assemble(config, answers)["servers"]] == ["0.2.1", None]
 
 
-def test_ready_means_one_active_all_in_sync_and_followed(config: ClusterConfig, answers: Answers) -> None:
+def test_cluster_is_ready_with_one_primary_in_sync_backups_and_following_faculties(
+    config: ClusterConfig, answers: Answers
+) -> None:
     assert unreadiness(assemble(config, answers)) is None
 
 
-def test_where_an_engine_holds_the_log_there_is_no_witness_and_each_server_says_whether_it_is_in_sync(
+def test_engine_cluster_has_no_witness_and_uses_each_servers_ready_flag(
     config: ClusterConfig, answers: Answers
 ) -> None:
     config = replace(config, engine=JetStreamConfig(("nats://n:1",), "s"))
-    led = {"in_sync": ["a", "engine"], "ready": True}
-    answers = {name: {**(answers[name] or {}), **led} for name in process_names(config)}
+    engine_fields = {"in_sync": ["a", "engine"], "ready": True}
+    answers = {name: {**(answers[name] or {}), **engine_fields} for name in process_names(config)}
     observed = assemble(config, answers)
     assert "witness" not in observed
     assert observed["engine"] == {"urls": ("nats://n:1",), "stream": "s"}
@@ -74,7 +78,7 @@ def test_where_an_engine_holds_the_log_there_is_no_witness_and_each_server_says_
 
 
 @pytest.mark.parametrize(
-    ("process", "changed", "why"),
+    ("process", "changed_fields", "reason"),
     [
         ("server-a", {"active": False}, "0 active servers"),
         ("server-b", {"active": True}, "2 active servers"),
@@ -91,48 +95,51 @@ def test_where_an_engine_holds_the_log_there_is_no_witness_and_each_server_says_
         ("witness", {"kind": None, "cluster_id": ["c"]}, "witness's port is in use by no process of Aulario"),
     ],
 )
-def test_what_is_missing_is_named(
-    config: ClusterConfig, answers: Answers, process: str, changed: dict[str, Any], why: str
+def test_unreadiness_names_the_reason(
+    config: ClusterConfig, answers: Answers, process: str, changed_fields: dict[str, Any], reason: str
 ) -> None:
-    answers[process] = {**(answers[process] or {}), **changed}
-    assert unreadiness(assemble(config, answers)) == why
+    answers[process] = {**(answers[process] or {}), **changed_fields}
+    assert unreadiness(assemble(config, answers)) == reason
 
 
-def test_an_answer_of_another_process_than_the_one_that_was_started_is_told(
-    config: ClusterConfig, answers: Answers
-) -> None:
+def test_status_from_a_process_with_another_pid_is_reported(config: ClusterConfig, answers: Answers) -> None:
     observed = assemble(config, answers)
     pids = {name: answer["pid"] for name, answer in answers.items() if answer is not None}
     assert not_ours(observed, pids) is None
     http = observed["faculties"][0]["http"]
-    said = not_ours(observed, pids | {"faculty-1": 4_000_000})
-    assert said == f"faculty-1's port is in use by process {pids['faculty-1']} at {http}"
+    message = not_ours(observed, pids | {"faculty-1": 4_000_000})
+    assert message == f"faculty-1's port is in use by process {pids['faculty-1']} at {http}"
 
 
-def test_a_stranger_is_no_process_of_the_cluster(config: ClusterConfig, answers: Answers) -> None:
+def test_process_without_the_cluster_id_is_foreign(config: ClusterConfig, answers: Answers) -> None:
     assert answers["faculty-1"] is not None
     del answers["faculty-1"]["cluster_id"]
     observed = assemble(config, answers)
-    one, two = observed["faculties"]
-    assert (one["alive"], one["pid"], one["follows"], one["foreign"]) == (False, None, None, "faculty 1")
-    assert (two["alive"], two["foreign"]) == (True, None)
+    first, second = observed["faculties"]
+    assert (first["alive"], first["pid"], first["follows"], first["foreign"]) == (False, None, None, "faculty 1")
+    assert (second["alive"], second["foreign"]) == (True, None)
 
 
 def test_status_shows_another_clusters_process_on_the_same_port_as_foreign(tmp_path: Path) -> None:
-    base_port, said = free_base_port(), tmp_path / "said"
+    base_port, stderr_file = free_base_port(), tmp_path / "said"
     for name in ("one", "two"):
         assert aulario("init", "--dir", tmp_path / name, "--base-port", base_port, "--faculties", 1).returncode == 0
-    other = config_in_force(tmp_path / "one")
-    process = spawn("faculty", 1, "--dir", tmp_path / "one", stderr=said)
+    other_config = config_in_force(tmp_path / "one")
+    process = spawn("faculty", 1, "--dir", tmp_path / "one", stderr=stderr_file)
     try:
-        wait_for(lambda: fetch_status(other.faculty(1).http), "the faculty answers")
-        own = aulario("status", "--dir", tmp_path / "one", "-o", "csv")
-        assert (own.returncode, own.stdout.splitlines()[-1].split(",")[:2]) == (0, ["faculty-1", "up"])
-        shown = aulario("status", "--dir", tmp_path / "two", "-o", "csv")
-        assert (shown.returncode, shown.stdout.splitlines()[-1].split(",")[:3]) == (3, ["faculty-1", "foreign", ""])
-        who = f"faculty 1 of cluster '{other.cluster_id}'"
-        message = f"faculty-1's port is used by another process: {who} answers at {other.faculty(1).http}\n"
-        assert message in shown.stderr
+        wait_for(lambda: fetch_status(other_config.faculty(1).http), "the faculty answers")
+        own_status = aulario("status", "--dir", tmp_path / "one", "-o", "csv")
+        assert (own_status.returncode, own_status.stdout.splitlines()[-1].split(",")[:2]) == (0, ["faculty-1", "up"])
+        foreign_status = aulario("status", "--dir", tmp_path / "two", "-o", "csv")
+        assert (foreign_status.returncode, foreign_status.stdout.splitlines()[-1].split(",")[:3]) == (
+            3,
+            ["faculty-1", "foreign", ""],
+        )
+        description = f"faculty 1 of cluster '{other_config.cluster_id}'"
+        message = (
+            f"faculty-1's port is used by another process: {description} answers at {other_config.faculty(1).http}\n"
+        )
+        assert message in foreign_status.stderr
     finally:
         process.terminate()
         process.communicate()

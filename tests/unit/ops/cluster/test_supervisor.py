@@ -1,4 +1,4 @@
-"""Children of a supervisor: real processes, ended and brought back."""
+"""The supervisor starts, stops and restarts real child processes."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def cluster(tmp_path: Path) -> Path:
     return tmp_path
 
 
-class Witnessed:
+class SupervisedWitness:
     """A supervisor whose one child is a cluster's witness."""
 
     def __init__(self, directory: Path) -> None:
@@ -41,17 +41,17 @@ class Witnessed:
         self.log = directory / "logs" / "witness.log"
         self.supervisor = Supervisor(self.log.parent, self.pids.append)
 
-    def answers(self) -> str | None:
+    def unready_reason(self) -> str | None:
         status = fetch_status(self.http)
         return None if status is not None and status["pid"] == self.supervisor.pids()["witness"] else "no answer yet"
 
 
 @pytest.fixture
-def witnessed(cluster: Path) -> Iterator[Witnessed]:
-    made = Witnessed(cluster)
-    made.supervisor.start({"witness": ["witness", "--dir", str(cluster)]})
-    yield made
-    made.supervisor.stop()
+def supervised(cluster: Path) -> Iterator[SupervisedWitness]:
+    supervised_witness = SupervisedWitness(cluster)
+    supervised_witness.supervisor.start({"witness": ["witness", "--dir", str(cluster)]})
+    yield supervised_witness
+    supervised_witness.supervisor.stop()
 
 
 def alive(pid: int) -> bool:
@@ -62,40 +62,41 @@ def alive(pid: int) -> bool:
     return True
 
 
-def test_a_child_is_started_seen_to_die_and_revived(witnessed: Witnessed) -> None:
-    supervisor = witnessed.supervisor
-    supervisor.await_ready(witnessed.answers, WITHIN_S)
+def test_killed_child_can_be_revived(supervised: SupervisedWitness) -> None:
+    supervisor = supervised.supervisor
+    supervisor.await_ready(supervised.unready_reason, WITHIN_S)
     first = supervisor.pids()["witness"]
     os.kill(first, signal.SIGKILL)
     supervisor.revive("witness")
-    supervisor.await_ready(witnessed.answers, WITHIN_S)
-    assert [started["witness"] for started in witnessed.pids] == [first, supervisor.pids()["witness"]]
+    supervisor.await_ready(supervised.unready_reason, WITHIN_S)
+    assert [started["witness"] for started in supervised.pids] == [first, supervisor.pids()["witness"]]
     assert supervisor.pids()["witness"] != first
 
 
-def test_a_dead_child_stays_dead_without_restart_and_ends_the_wait_for_readiness(witnessed: Witnessed) -> None:
-    supervisor = witnessed.supervisor
-    supervisor.await_ready(witnessed.answers, WITHIN_S)
+def test_child_death_ends_the_readiness_wait_without_a_restart(supervised: SupervisedWitness) -> None:
+    supervisor = supervised.supervisor
+    supervisor.await_ready(supervised.unready_reason, WITHIN_S)
     os.kill(supervisor.pids()["witness"], signal.SIGKILL)
-    with pytest.raises(CommandExit, match="witness was killed by SIGKILL") as stopped:
+    with pytest.raises(CommandExit, match="witness was killed by SIGKILL") as raised:
         supervisor.await_ready(lambda: "never", WITHIN_S)
-    assert stopped.value.exit_code == 3
+    assert raised.value.exit_code == 3
     assert supervisor.turn() == []
-    assert len(witnessed.pids) == 1
+    assert len(supervised.pids) == 1
 
 
 LIMIT_S = 0.5
 
 
 @pytest.mark.parametrize(("event", "is_waited_for"), [(READING, True), ("waiting", False)])
-def test_who_says_how_far_it_has_read_is_waited_for(witnessed: Witnessed, event: str, is_waited_for: bool) -> None:
-    """Beyond the time that one has who says nothing of the kind."""
-    supervisor = witnessed.supervisor
-    supervisor.await_ready(witnessed.answers, WITHIN_S)
+def test_child_that_logs_replay_progress_extends_the_readiness_timeout(
+    supervised: SupervisedWitness, event: str, is_waited_for: bool
+) -> None:
+    supervisor = supervised.supervisor
+    supervisor.await_ready(supervised.unready_reason, WITHIN_S)
     ready_s = time.monotonic() + 4 * LIMIT_S
 
     def reads() -> str | None:
-        with witnessed.log.open("a") as log:
+        with supervised.log.open("a") as log:
             log.write(json.dumps({"event": event, "seq": 256}) + "\n")
         return None if time.monotonic() > ready_s else "it reads"
 
@@ -107,27 +108,27 @@ def test_who_says_how_far_it_has_read_is_waited_for(witnessed: Witnessed, event:
             supervisor.await_ready(reads, LIMIT_S)
 
 
-def test_with_restart_it_comes_back(witnessed: Witnessed) -> None:
-    supervisor = witnessed.supervisor
-    supervisor.await_ready(witnessed.answers, WITHIN_S)
+def test_restart_brings_back_a_killed_child(supervised: SupervisedWitness) -> None:
+    supervisor = supervised.supervisor
+    supervisor.await_ready(supervised.unready_reason, WITHIN_S)
     os.kill(supervisor.pids()["witness"], signal.SIGKILL)
-    ended: list[str] = []
-    while len(witnessed.pids) == 1:
-        ended += supervisor.turn()
+    ended_names: list[str] = []
+    while len(supervised.pids) == 1:
+        ended_names += supervisor.turn()
         assert supervisor.restart() == []
-    assert ended == ["witness"]
-    supervisor.await_ready(witnessed.answers, WITHIN_S)
+    assert ended_names == ["witness"]
+    supervisor.await_ready(supervised.unready_reason, WITHIN_S)
 
 
 @pytest.mark.parametrize(
-    ("ended_with", "needs_a_person"),
+    ("exit_status", "needs_operator"),
     [(-signal.SIGKILL, False), (-signal.SIGSEGV, False), (0, False), (1, False), (2, True), (3, False), (4, True)],
 )
-def test_what_a_person_must_mend_is_not_for_restarting(ended_with: int, needs_a_person: bool) -> None:
-    assert (ended_with in NOT_RESTARTED) == needs_a_person
+def test_usage_and_integrity_errors_are_not_restarted(exit_status: int, needs_operator: bool) -> None:
+    assert (exit_status in NOT_RESTARTED) == needs_operator
 
 
-def test_who_dies_again_and_again_waits_longer_and_longer_and_who_lived_well_is_forgiven() -> None:
+def test_restart_backoff_doubles_and_resets_after_a_long_run() -> None:
     pause_s, pauses_s = 0.0, []
     for _ in range(8):
         pause_s = pause_after(pause_s, lived_s=0.4)
@@ -138,7 +139,7 @@ def test_who_dies_again_and_again_waits_longer_and_longer_and_who_lived_well_is_
     assert pause_after(2, lived_s=4) == 4
 
 
-def test_a_damaged_process_is_left_down_and_the_others_are_brought_back(cluster: Path) -> None:
+def test_process_with_damaged_log_stays_down_while_others_restart(cluster: Path) -> None:
     (cluster / "server-a" / "data.mdb").write_bytes(b"no log")
     started: list[Mapping[str, int]] = []
     supervisor = Supervisor(cluster / "logs", started.append)
@@ -158,24 +159,24 @@ def test_a_damaged_process_is_left_down_and_the_others_are_brought_back(cluster:
         assert started[1]["server-a"] == started[0]["server-a"], "it was not started again, though it ended before"
         (cluster / "server-a" / "data.mdb").unlink()
         supervisor.revive("server-a")
-        assert until(supervisor.turn) == ["server-a"], "who is asked for by name is started"
+        assert until(supervisor.turn) == ["server-a"], "an explicit revive starts it"
     finally:
         supervisor.stop()
 
 
-def test_a_restart_that_the_system_refuses_is_said_and_tried_again(cluster: Path) -> None:
-    """A full disk refuses both the child's log and the list of processes."""
-    logs, listed = cluster / "logs", cluster / "processes"
-    supervisor = Supervisor(logs, lambda pids: write_whole(listed, repr(dict(pids))))
+def test_failed_restart_is_reported_and_retried(cluster: Path) -> None:
+    """This imitates a full disk, on which neither the child's log nor the process list can be written."""
+    logs, pid_file = cluster / "logs", cluster / "processes"
+    supervisor = Supervisor(logs, lambda pids: write_whole(pid_file, repr(dict(pids))))
     supervisor.start({"witness": ["witness", "--dir", str(cluster)]})
-    partial = listed.with_suffix(f".{os.getpid()}.part")
+    partial = pid_file.with_suffix(f".{os.getpid()}.part")
     try:
         first = supervisor.pids()["witness"]
         os.kill(first, signal.SIGKILL)
         logs.rename(cluster / "elsewhere")
         partial.mkdir()
-        ended = until(supervisor.turn)
-        assert ended == ["witness"]
+        ended_names = until(supervisor.turn)
+        assert ended_names == ["witness"]
         (refused,) = until(supervisor.restart)
         assert refused.startswith("could not restart witness: ") and "No such file" in refused
         assert str(supervisor.failure("witness")) == "witness was killed by SIGKILL"
@@ -185,46 +186,46 @@ def test_a_restart_that_the_system_refuses_is_said_and_tried_again(cluster: Path
         assert refused.startswith("could not write the process list: ")
         second = supervisor.pids()["witness"]
         assert second != first
-        assert listed.read_text() == repr({"witness": first})
+        assert pid_file.read_text() == repr({"witness": first})
 
         partial.rmdir()
         assert supervisor.restart() == []
-        assert listed.read_text() == repr({"witness": second})
-        assert supervisor.pids()["witness"] == second, "a list that waits starts nothing twice"
+        assert pid_file.read_text() == repr({"witness": second})
+        assert supervisor.pids()["witness"] == second, "retrying the write must not restart the child"
     finally:
         supervisor.stop()
 
 
 def until(attempt: Callable[[], list[str]]) -> list[str]:
-    """The first result that is not empty."""
+    """Call `attempt` until it returns a non-empty result."""
     deadline_s = time.monotonic() + WITHIN_S
-    while not (found := attempt()):
+    while not (result := attempt()):
         assert time.monotonic() < deadline_s
-    return found
+    return result
 
 
-def test_stop_ends_even_a_frozen_child(witnessed: Witnessed) -> None:
-    supervisor = witnessed.supervisor
-    supervisor.await_ready(witnessed.answers, WITHIN_S)
+def test_stop_ends_even_a_frozen_child(supervised: SupervisedWitness) -> None:
+    supervisor = supervised.supervisor
+    supervisor.await_ready(supervised.unready_reason, WITHIN_S)
     pid = supervisor.pids()["witness"]
     os.kill(pid, signal.SIGSTOP)
     supervisor.stop()
     assert not alive(pid)
-    assert "witness stopped" in witnessed.log.read_text(), "it was asked to stop, not only killed"
+    assert "witness stopped" in supervised.log.read_text(), "it was asked to stop, not only killed"
 
 
-def test_a_child_that_cannot_start_says_why_in_its_own_words_and_code(cluster: Path) -> None:
+def test_startup_failure_passes_on_the_childs_message_and_exit_code(cluster: Path) -> None:
     endpoint = config_in_force(cluster).witness.endpoint.removeprefix("tcp://")
     with socket.create_server(http_address(f"http://{endpoint}")):
         supervisor = Supervisor(cluster / "logs", lambda pids: None)
         supervisor.start({"witness": ["witness", "--dir", str(cluster)]})
         try:
-            with pytest.raises(CommandExit, match=rf"^witness: .*{endpoint}") as stopped:
+            with pytest.raises(CommandExit, match=rf"^witness: .*{endpoint}") as raised:
                 supervisor.await_ready(lambda: "never", WITHIN_S)
         finally:
             supervisor.stop()
-    assert stopped.value.exit_code == 3
-    assert "\n" not in str(stopped.value)
+    assert raised.value.exit_code == 3
+    assert "\n" not in str(raised.value)
 
 
 def test_a_child_dies_with_its_parent(cluster: Path) -> None:
@@ -232,11 +233,11 @@ def test_a_child_dies_with_its_parent(cluster: Path) -> None:
         "import sys, time\n"
         "from pathlib import Path\n"
         "from ops.cluster.supervisor import Supervisor\n"
-        "from tests.unit.ops.cluster.test_supervisor import WITHIN_S, Witnessed\n"
-        "made = Witnessed(Path(sys.argv[1]))\n"
-        "made.supervisor.start({'witness': ['witness', '--dir', sys.argv[1]]})\n"
-        "made.supervisor.await_ready(made.answers, WITHIN_S)\n"
-        "print(made.supervisor.pids()['witness'], flush=True)\n"
+        "from tests.unit.ops.cluster.test_supervisor import WITHIN_S, SupervisedWitness\n"
+        "witness = SupervisedWitness(Path(sys.argv[1]))\n"
+        "witness.supervisor.start({'witness': ['witness', '--dir', sys.argv[1]]})\n"
+        "witness.supervisor.await_ready(witness.unready_reason, WITHIN_S)\n"
+        "print(witness.supervisor.pids()['witness'], flush=True)\n"
         "sys.stdin.read()\n"
     )
     parent = subprocess.Popen(
@@ -246,9 +247,9 @@ def test_a_child_dies_with_its_parent(cluster: Path) -> None:
     with parent:
         assert parent.stdout is not None
         child = int(parent.stdout.readline())
-        watched = os.pidfd_open(child)
+        pidfd = os.pidfd_open(child)
         parent.kill()
-        assert wait_for_end(watched)
+        assert wait_for_end(pidfd)
 
 
 def wait_for_end(pidfd: int) -> bool:

@@ -29,7 +29,7 @@ def test_a_profile_that_is_added_to_a_new_file_takes_effect(tmp_path):
     assert (load(path, {}, {}).timing, profile_note(path, {})) == (PROFILES["slow"], None)
 
 
-@pytest.mark.parametrize("timing", [*PROFILES.values(), *(replace(one, retry_ms=5) for one in PROFILES.values())])
+@pytest.mark.parametrize("timing", [*PROFILES.values(), *(replace(timing, retry_ms=5) for timing in PROFILES.values())])
 def test_a_new_file_keeps_its_timings(tmp_path, timing):
     assert load(file_with(tmp_path, timing, "", for_editing=True), {}, {}).timing == timing
 

@@ -1,4 +1,4 @@
-"""The journal of what programs are told: a request never gets the result of another one with its id (A10)."""
+"""The journal of replies to programs: a request never gets the result of another request with its id (A10)."""
 
 from __future__ import annotations
 
@@ -19,46 +19,46 @@ UNKNOWN = Res("t1", "UNKNOWN")
 
 @pytest.fixture
 def journal() -> FacultyJournal:
-    """A transaction that the servers have confirmed, and two requests under its id."""
-    made = FacultyJournal("2025-2")
-    made.checker = InvariantChecker()
-    made.requested((3, "t1"), FIRST)
-    made.requested((3, "t1"), OTHER)
-    assert made.submitted(RESERVE)
-    made.said(3, Proposal("t1", ("C1",), (), (), 99), 1)
-    assert made.submitted(Answer("t1", 3, True))
-    made.said(3, Result("t1", "ACCEPTED", None, None, ("C1",)), 2)
-    return made
+    """Return a journal with a confirmed transaction and two different requests under its id."""
+    faculty_journal = FacultyJournal("2025-2")
+    faculty_journal.checker = InvariantChecker()
+    faculty_journal.requested((3, "t1"), FIRST)
+    faculty_journal.requested((3, "t1"), OTHER)
+    assert faculty_journal.submitted(RESERVE)
+    faculty_journal.said(3, Proposal("t1", ("C1",), (), (), 99), 1)
+    assert faculty_journal.submitted(Answer("t1", 3, True))
+    faculty_journal.said(3, Result("t1", "ACCEPTED", None, None, ("C1",)), 2)
+    return faculty_journal
 
 
-def test_each_request_may_be_told_what_is_true_of_it(journal: FacultyJournal) -> None:
+def test_valid_replies_to_each_request_are_accepted(journal: FacultyJournal) -> None:
     for request, res in ((FIRST, UNKNOWN), (FIRST, ACCEPTED), (OTHER, CONFLICT), (OTHER, UNKNOWN), (FIRST, ACCEPTED)):
         journal.told(3, request, res)
 
 
 @pytest.mark.parametrize(
-    ("first", "then"),
+    ("first", "second"),
     [
         ((FIRST, ACCEPTED), (OTHER, ACCEPTED)),
         ((FIRST, ACCEPTED), (FIRST, CONFLICT)),
         ((FIRST, CONFLICT), (FIRST, ACCEPTED)),
     ],
 )
-def test_the_result_of_another_request_is_found(
-    journal: FacultyJournal, first: tuple[ProgramRequest, Res], then: tuple[ProgramRequest, Res]
+def test_result_of_another_request_violates_a10(
+    journal: FacultyJournal, first: tuple[ProgramRequest, Res], second: tuple[ProgramRequest, Res]
 ) -> None:
     journal.told(3, *first)
     with pytest.raises(InvariantViolation, match="A10"):
-        journal.told(3, *then)
+        journal.told(3, *second)
 
 
-def test_a_conflict_with_nothing_is_found(journal: FacultyJournal) -> None:
+def test_conflict_without_a_conflicting_request_violates_i5(journal: FacultyJournal) -> None:
     journal.requested((3, "t2"), FIRST._replace(transaction_id="t2"))
     with pytest.raises(InvariantViolation, match="I5"):
         journal.told(3, FIRST._replace(transaction_id="t2"), CONFLICT._replace(transaction_id="t2"))
 
 
-def test_what_no_program_asked_is_found(journal: FacultyJournal) -> None:
+def test_submission_that_matches_no_program_request_is_a_violation(journal: FacultyJournal) -> None:
     assert not journal.submitted(RESERVE._replace(classrooms=2)), "a program contradicts itself"
     with pytest.raises(InvariantViolation, match="matches no program's request"):
         journal.submitted(RESERVE._replace(classrooms=3))

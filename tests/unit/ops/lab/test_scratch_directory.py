@@ -1,4 +1,4 @@
-"""A scratch directory is there as long as somebody may want to look into it."""
+"""Scratch directories and the reservation of ports."""
 
 from __future__ import annotations
 
@@ -15,35 +15,39 @@ from ops.lab import scratch_directory as scratch_directory_module
 from ops.lab.check_results import UnsupportedHost
 from ops.lab.scratch_directory import free_base_port, scratch_directory
 
-ASKS = "from ops.lab.scratch_directory import free_base_port; print(free_base_port(), flush=True); input()"
+RESERVE_PORTS = "from ops.lab.scratch_directory import free_base_port; print(free_base_port(), flush=True); input()"
 
 
-def test_ports_that_another_process_was_given_are_not_given_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Nothing listens there yet."""
-    with subprocess.Popen([sys.executable, "-c", ASKS], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:
-        assert other.stdout is not None
-        theirs, own = int(other.stdout.readline()), free_base_port()
-        monkeypatch.setattr(scratch_directory_module, "BASE_PORTS_TRIED", range(theirs, theirs + 1))
-        assert free_base_port() == theirs, "there is no other"
-        monkeypatch.setattr(scratch_directory_module, "BASE_PORTS_TRIED", (theirs, own))
-        assert {free_base_port() for _ in range(10)} == {own}
+def test_ports_reserved_by_another_process_are_not_reused(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The ports must be avoided although nothing listens on them yet."""
+    with subprocess.Popen(
+        [sys.executable, "-c", RESERVE_PORTS], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+    ) as other_process:
+        assert other_process.stdout is not None
+        other_base_port, own_base_port = int(other_process.stdout.readline()), free_base_port()
+        monkeypatch.setattr(scratch_directory_module, "BASE_PORTS_TRIED", range(other_base_port, other_base_port + 1))
+        assert free_base_port() == other_base_port, "there is no other"
+        monkeypatch.setattr(scratch_directory_module, "BASE_PORTS_TRIED", (other_base_port, own_base_port))
+        assert {free_base_port() for _ in range(10)} == {own_base_port}
 
 
-def test_it_is_gone_unless_it_is_to_be_kept() -> None:
-    with scratch_directory("test") as gone:
-        (gone.path / "log").touch()
-    with scratch_directory("test") as kept:
-        kept.is_kept = True
-    assert (gone.path.exists(), kept.path.exists()) == (False, True)
-    kept.path.rmdir()
+def test_scratch_directory_is_removed_unless_marked_as_kept() -> None:
+    with scratch_directory("test") as removed_scratch:
+        (removed_scratch.path / "log").touch()
+    with scratch_directory("test") as kept_scratch:
+        kept_scratch.is_kept = True
+    assert (removed_scratch.path.exists(), kept_scratch.path.exists()) == (False, True)
+    kept_scratch.path.rmdir()
 
 
-@pytest.mark.parametrize(("why", "is_kept"), [(OSError, True), (UnsupportedHost, False), (KeyboardInterrupt, False)])
-def test_it_stays_where_something_went_wrong(
-    why: type[BaseException], is_kept: bool, capsys: pytest.CaptureFixture[str]
+@pytest.mark.parametrize(
+    ("error_type", "is_kept"), [(OSError, True), (UnsupportedHost, False), (KeyboardInterrupt, False)]
+)
+def test_scratch_directory_is_kept_after_an_unexpected_error(
+    error_type: type[BaseException], is_kept: bool, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    with pytest.raises(why), scratch_directory("test") as scratch:
-        raise why("it went wrong")
+    with pytest.raises(error_type), scratch_directory("test") as scratch:
+        raise error_type("it went wrong")
     assert scratch.path.exists() == is_kept
     assert (str(scratch.path) in capsys.readouterr().err) == is_kept
     if is_kept:
@@ -51,12 +55,12 @@ def test_it_stays_where_something_went_wrong(
 
 
 def test_a_reserved_block_is_neither_probed_nor_included_in_a_longer_range(monkeypatch: pytest.MonkeyPatch) -> None:
-    own, theirs = free_base_port(2 * BASE_PORTS), 40_000 + os.getpid() % 20_000
+    own_base_port, other_base_port = free_base_port(2 * BASE_PORTS), 40_000 + os.getpid() % 20_000
     probed = []
     monkeypatch.setattr(scratch_directory_module, "_is_free", lambda port: probed.append(port) or True)
-    monkeypatch.setattr(scratch_directory_module, "BASE_PORTS_TRIED", (theirs - BASE_PORTS, own))
+    monkeypatch.setattr(scratch_directory_module, "BASE_PORTS_TRIED", (other_base_port - BASE_PORTS, own_base_port))
     monkeypatch.setattr(secrets, "randbelow", lambda _: 0)
     with socket.socket(socket.AF_UNIX) as claim:
-        claim.bind(f"\0aulario-ports-{theirs}")
-        assert free_base_port(BASE_PORTS + 1) == own
-    assert theirs not in probed
+        claim.bind(f"\0aulario-ports-{other_base_port}")
+        assert free_base_port(BASE_PORTS + 1) == own_base_port
+    assert other_base_port not in probed

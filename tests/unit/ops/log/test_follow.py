@@ -1,4 +1,4 @@
-"""Following a log gives every batch once and in order, even if another log takes its place."""
+"""Following a log yields every batch once and in order, even if the log is replaced."""
 
 from __future__ import annotations
 
@@ -39,22 +39,22 @@ def add(directory: Path, batches: Sequence[Batch], commit_seq: int | None = None
 
 @pytest.fixture(scope="module")
 def servers() -> Iterator[Executor]:
-    """A process that writes logs: LMDB opens what lies at a path but once in each."""
+    """Start a separate process that writes logs, because a process can open an LMDB path only once."""
     spawn = get_context("spawn")
     with ProcessPoolExecutor(1, spawn, initializer=die_with_parent, initargs=(os.getpid(),)) as process:
         yield process
 
 
 class Follower:
-    """Follows the log in a directory that holds the first three batches, which it has seen."""
+    """Follows a log whose first three batches it has already read."""
 
     def __init__(self, directory: Path, servers: Executor) -> None:
         self._servers = servers
         self.directory = directory
         self.make(BATCHES[:3], IDENTITY)
-        self.told: list[str] = []
+        self.notices: list[str] = []
         self.now_s = 0.0
-        self.log = LogTailer(directory, self.told.append, lambda: self.now_s)
+        self.log = LogTailer(directory, self.notices.append, lambda: self.now_s)
         assert self.news() == BATCHES[:3]
 
     def make(self, batches: Sequence[Batch], identity: NodeIdentity = WIPED) -> None:
@@ -66,16 +66,16 @@ class Follower:
     def news(self) -> list[Batch]:
         return list(self.log.news())
 
-    def soon(self) -> list[Batch]:
-        """What comes as it looks twice: once to see that a log is another one, once to read it."""
+    def poll_twice(self) -> list[Batch]:
+        """Poll twice: the first poll detects a replaced log, and the second reads it."""
         return self.news() + self.news()
 
     def replace(self, batches: list[Batch], identity: NodeIdentity = WIPED) -> None:
-        """As who moves the directory of a server away has it filled again."""
-        self.take_away()
+        """Replace the log, as when an operator moves a server's directory away and rebuilds it."""
+        self.move_away()
         self.make(batches, identity)
 
-    def take_away(self) -> None:
+    def move_away(self) -> None:
         self.directory.rename(self.directory.with_name(f"old-{len(list(self.directory.parent.iterdir()))}"))
 
 
@@ -86,11 +86,11 @@ def follower(tmp_path: Path, servers: Executor) -> Iterator[Follower]:
         yield follower
 
 
-def test_what_is_committed_from_now_on_comes_once(follower: Follower) -> None:
+def test_newly_committed_batches_are_returned_once(follower: Follower) -> None:
     follower.add(BATCHES[3:5], commit_seq=BATCHES[3].last_seq)
     assert (follower.news(), follower.news()) == (BATCHES[3:4], [])
     follower.add(BATCHES[5:])
-    assert (follower.news(), follower.told) == (BATCHES[4:], [])
+    assert (follower.news(), follower.notices) == (BATCHES[4:], [])
 
 
 def test_a_poll_during_a_commit_does_not_hide_that_commit(follower: Follower) -> None:
@@ -111,25 +111,25 @@ def test_polling_an_unchanged_log_reads_no_batches(follower: Follower, monkeypat
     assert follower.news() == []
 
 
-def test_a_log_that_is_filled_anew_goes_on_where_the_other_one_ended(follower: Follower) -> None:
+def test_rebuilt_log_is_followed_from_the_previous_position(follower: Follower) -> None:
     follower.replace([])
-    assert follower.soon() == []
+    assert follower.poll_twice() == []
     for batch in BATCHES[:3]:
         follower.add([batch])
         assert follower.news() == []
     follower.add(BATCHES[3:])
     assert (follower.news(), follower.news()) == (BATCHES[3:], [])
-    [told] = follower.told
-    assert told == (
+    [notice] = follower.notices
+    assert notice == (
         f"the log in {follower.directory} was replaced: continuing in the new one after seq 9 once it has caught "
         "up (now at seq 0)"
     )
 
 
-def test_a_log_that_has_more_already_goes_on_at_once(follower: Follower) -> None:
+def test_longer_replacement_log_is_followed_immediately(follower: Follower) -> None:
     follower.replace(BATCHES)
-    assert follower.soon() == BATCHES[3:]
-    assert follower.told == [f"the log in {follower.directory} was replaced: continuing in the new one after seq 9"]
+    assert follower.poll_twice() == BATCHES[3:]
+    assert follower.notices == [f"the log in {follower.directory} was replaced: continuing in the new one after seq 9"]
 
 
 def test_a_data_file_that_is_exchanged_within_its_directory_is_noticed(follower: Follower) -> None:
@@ -137,45 +137,45 @@ def test_a_data_file_that_is_exchanged_within_its_directory_is_noticed(follower:
     make(other, BATCHES, WIPED)
     (other / "data.mdb").rename(follower.directory / "data.mdb")
     shutil.copy(other / "last_write", follower.directory / "last_write")
-    assert follower.soon() == BATCHES[3:]
+    assert follower.poll_twice() == BATCHES[3:]
 
 
-def test_what_a_log_still_had_as_it_was_taken_away_comes_too(follower: Follower) -> None:
+def test_unread_batches_of_a_replaced_log_are_still_returned(follower: Follower) -> None:
     follower.add(BATCHES[3:4])
     follower.replace([])
     assert follower.news() == BATCHES[3:4]
     follower.add(BATCHES)
-    assert follower.soon() == BATCHES[4:]
+    assert follower.poll_twice() == BATCHES[4:]
 
 
-def test_a_log_is_replaced_again_and_again(follower: Follower) -> None:
+def test_log_can_be_replaced_repeatedly(follower: Follower) -> None:
     for length in (0, 2, 4, 3):
         follower.replace(BATCHES[:length])
-        assert follower.soon() == (BATCHES[3:4] if length == 4 else [])
+        assert follower.poll_twice() == (BATCHES[3:4] if length == 4 else [])
     follower.add(BATCHES[3:])
-    assert (follower.news(), len(follower.told)) == (BATCHES[4:], 4)
+    assert (follower.news(), len(follower.notices)) == (BATCHES[4:], 4)
 
 
 @pytest.mark.parametrize(
     "other", [replace(WIPED, cluster_id="another"), replace(WIPED, node="b")], ids=["cluster", "server"]
 )
-def test_the_log_of_another_cluster_or_server_is_not_gone_on_with(follower: Follower, other: NodeIdentity) -> None:
+def test_replacement_from_another_cluster_or_server_is_refused(follower: Follower, other: NodeIdentity) -> None:
     follower.replace(BATCHES, other)
     with pytest.raises(WrongCluster, match=f"was replaced by that of server '{other.node}' of cluster"):
-        follower.soon()
+        follower.poll_twice()
 
 
-@pytest.mark.parametrize("first_other", [0, 2])
-def test_another_history_is_not_gone_on_with(follower: Follower, first_other: int) -> None:
-    same = BATCHES[:first_other]
-    others = chain(4, head_of(same[-1]), epoch=2) if same else chain(4, epoch=2)
-    follower.replace([*same, *others])
-    with pytest.raises(CommandExit, match="has a different history than the one followed up to seq 9") as stopped:
-        follower.soon()
-    assert stopped.value.exit_code == INTEGRITY
+@pytest.mark.parametrize("first_difference", [0, 2])
+def test_replacement_with_a_different_history_is_refused(follower: Follower, first_difference: int) -> None:
+    common_batches = BATCHES[:first_difference]
+    diverging_batches = chain(4, head_of(common_batches[-1]), epoch=2) if common_batches else chain(4, epoch=2)
+    follower.replace([*common_batches, *diverging_batches])
+    with pytest.raises(CommandExit, match="has a different history than the one followed up to seq 9") as raised:
+        follower.poll_twice()
+    assert raised.value.exit_code == INTEGRITY
 
 
-def test_a_history_that_was_exchanged_within_the_file_is_not_gone_on_with(follower: Follower) -> None:
+def test_data_file_overwritten_with_a_different_history_is_refused(follower: Follower) -> None:
     other = follower.directory.with_name("other")
     make(other, chain(6, epoch=2), IDENTITY)
     with (follower.directory / "data.mdb").open("r+b") as data:
@@ -184,17 +184,17 @@ def test_a_history_that_was_exchanged_within_the_file_is_not_gone_on_with(follow
         follower.news()
 
 
-def test_a_log_that_is_gone_may_come_back_within_a_while(follower: Follower) -> None:
-    follower.take_away()
+def test_missing_log_may_reappear_within_the_timeout(follower: Follower) -> None:
+    follower.move_away()
     follower.news()
     follower.now_s = GONE_MAX_S - 1
     assert follower.news() == []
     follower.make(BATCHES[:4])
-    assert follower.soon() == BATCHES[3:4]
-    follower.take_away()
+    assert follower.poll_twice() == BATCHES[3:4]
+    follower.move_away()
     follower.now_s = 2 * GONE_MAX_S
     assert follower.news() == []
-    gone, replaced, gone_again = follower.told
+    gone, replaced, gone_again = follower.notices
     assert (
         gone == gone_again == (f"the log in {follower.directory} is gone: waiting {GONE_MAX_S:g} s for a replacement")
     )
@@ -213,9 +213,9 @@ def test_the_same_log_may_be_put_back(follower: Follower) -> None:
     assert follower.news() == BATCHES[3:]
 
 
-def test_a_log_that_is_gone_for_good_ends_it(follower: Follower) -> None:
+def test_log_missing_beyond_the_timeout_raises_log_missing(follower: Follower) -> None:
     shutil.rmtree(follower.directory)
-    assert follower.soon() == []
+    assert follower.poll_twice() == []
     follower.now_s = GONE_MAX_S
     with pytest.raises(LogMissing, match=f"is gone, and was not replaced within {GONE_MAX_S:g} s"):
         follower.news()

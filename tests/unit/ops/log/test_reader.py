@@ -1,4 +1,4 @@
-"""What reads a log does so in a child of the command, and the two end together, however they are told to."""
+"""A command reads logs in a child process, and any signal ends both processes."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ from tests.unit.ops.command import REPOSITORY, aulario
 from tests.waiting import WITHIN_S
 
 TAIL = ("log", "tail", "-n", 1, "--follow", "-o", "json")
-TOLD_TO_END, READER_LEFT = 130, 141
+INTERRUPTED, READER_LEFT = 130, 141
 ENDINGS = [
-    pytest.param(signal.SIGINT, TOLD_TO_END, id="SIGINT"),
-    pytest.param(signal.SIGTERM, TOLD_TO_END, id="SIGTERM"),
+    pytest.param(signal.SIGINT, INTERRUPTED, id="SIGINT"),
+    pytest.param(signal.SIGTERM, INTERRUPTED, id="SIGTERM"),
     pytest.param(signal.SIGHUP, -signal.SIGHUP, id="SIGHUP"),
     pytest.param(signal.SIGKILL, -signal.SIGKILL, id="SIGKILL"),
 ]
@@ -37,7 +37,7 @@ ENDINGS = [
 
 @contextmanager
 def started(*arguments: object) -> Iterator[subprocess.Popen[str]]:
-    """A command in a process group of its own, of which nothing is left in the end."""
+    """Start a command in its own process group, and kill the group if the test fails."""
     with subprocess.Popen(
         [sys.executable, *map(str, arguments)], cwd=REPOSITORY, env=environ(), text=True, process_group=0,
         stdout=subprocess.PIPE, stderr=subprocess.PIPE, preexec_fn=partial(die_with_parent, os.getpid()),
@@ -52,28 +52,30 @@ def started(*arguments: object) -> Iterator[subprocess.Popen[str]]:
 
 @contextmanager
 def following(directory: Path) -> Iterator[subprocess.Popen[str]]:
-    """`aulario log tail --follow`, once it has printed what is there and waits for more."""
+    """Start `aulario log tail --follow`, and wait until it has printed the existing events."""
     with started("-m", "ops.cli", *TAIL, directory) as process:
         assert process.stdout is not None and '"t1"' in process.stdout.readline()
         yield process
 
 
-def test_a_log_that_is_replaced_is_followed_on(history: Path) -> None:
-    """As who has a server filled anew: its directory is moved away, `init` makes another one, its peer fills it."""
-    own = history / "server-a"
-    with started("-m", "ops.cli", "log", "tail", own, "-n", 1, "--follow", "-o", "csv") as process:
+def test_tail_follows_a_replaced_log(history: Path) -> None:
+    """This imitates a rebuild: the directory is moved away, recreated by `init` and filled by a peer."""
+    data_dir = history / "server-a"
+    with started("-m", "ops.cli", "log", "tail", data_dir, "-n", 1, "--follow", "-o", "csv") as process:
         assert process.stdout is not None and process.stderr is not None
         header, last = process.stdout.readline(), process.stdout.readline()
-        own.rename(history / "old-a")
+        data_dir.rename(history / "old-a")
         assert aulario("init", "--dir", history).returncode == 0
-        with opened(history / "old-a") as old, closing(LmdbLog.open(own)) as new:
+        with opened(history / "old-a") as old, closing(LmdbLog.open(data_dir)) as new:
             new.write(LogWrite(list(old.batches()), commit_seq=old.head().seq))
-        following = process.stdout.readline()
+        next_line = process.stdout.readline()
         process.send_signal(signal.SIGINT)
-        code, out, told = ended(process)
-    assert [line.split(",")[0] for line in (header, last, following)] == ["seq", "7", "8"]
-    assert (code, out) == (TOLD_TO_END, "")
-    assert told.splitlines()[-1].startswith(f"the log in {own} was replaced: continuing in the new one after seq 7")
+        code, out, stderr = wait_for_exit(process)
+    assert [line.split(",")[0] for line in (header, last, next_line)] == ["seq", "7", "8"]
+    assert (code, out) == (INTERRUPTED, "")
+    assert stderr.splitlines()[-1].startswith(
+        f"the log in {data_dir} was replaced: continuing in the new one after seq 7"
+    )
 
 
 def test_following_ends_when_the_reader_of_stdout_has_gone(history: Path) -> None:
@@ -88,41 +90,41 @@ def readers_of(pid: int) -> list[int]:
     return [int(child) for child in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
 
 
-def ended(process: subprocess.Popen[str]) -> tuple[int, str, str]:
+def wait_for_exit(process: subprocess.Popen[str]) -> tuple[int, str, str]:
     """Exit status, stdout and stderr, after the command and its child have closed them."""
     out, err = process.communicate(timeout=WITHIN_S)
     return process.returncode, out, err.strip()
 
 
 @pytest.mark.parametrize(("number", "code"), ENDINGS)
-def test_who_reads_ends_with_the_command_that_is_told_to(history: Path, number: signal.Signals, code: int) -> None:
+def test_reader_child_exits_when_the_command_is_signaled(history: Path, number: signal.Signals, code: int) -> None:
     with following(history / "server-a") as process:
         process.send_signal(number)
-        assert ended(process) == (code, "", "")
+        assert wait_for_exit(process) == (code, "", "")
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM], ids=["Ctrl-C", "SIGTERM"])
-def test_a_signal_that_reaches_both_ends_both(history: Path, number: signal.Signals) -> None:
+def test_signal_to_the_process_group_ends_both_processes(history: Path, number: signal.Signals) -> None:
     with following(history / "server-a") as process:
         os.killpg(process.pid, number)
-        assert ended(process) == (TOLD_TO_END, "", "")
+        assert wait_for_exit(process) == (INTERRUPTED, "", "")
 
 
-def test_who_reads_and_cannot_end_by_itself_is_ended(history: Path) -> None:
+def test_stopped_reader_child_is_killed_on_sigterm(history: Path) -> None:
     with following(history / "server-a") as process:
         [reader] = readers_of(process.pid)
         os.kill(reader, signal.SIGSTOP)
         process.send_signal(signal.SIGTERM)
-        assert ended(process) == (TOLD_TO_END, "", "")
+        assert wait_for_exit(process) == (INTERRUPTED, "", "")
 
 
-def test_a_command_that_is_not_to_hear_ctrl_c_hears_who_asks_it_to_end(history: Path) -> None:
-    """A shell starts what runs in the background so."""
-    deaf = "import signal; signal.signal(signal.SIGINT, signal.SIG_IGN); from ops.cli import main; main()"
-    with started("-c", deaf, *TAIL, history / "server-a") as process:
+def test_sigint_ends_a_command_that_inherited_sig_ign(history: Path) -> None:
+    """Shells start background commands with SIGINT ignored."""
+    script = "import signal; signal.signal(signal.SIGINT, signal.SIG_IGN); from ops.cli import main; main()"
+    with started("-c", script, *TAIL, history / "server-a") as process:
         assert process.stdout is not None and '"t1"' in process.stdout.readline()
         process.send_signal(signal.SIGINT)
-        assert ended(process) == (TOLD_TO_END, "", "")
+        assert wait_for_exit(process) == (INTERRUPTED, "", "")
 
 
 FORKED = """
@@ -144,33 +146,37 @@ main()
 
 @pytest.mark.parametrize(("number", "code"), [ENDINGS[1], ENDINGS[3]])
 @pytest.mark.parametrize(
-    ("where", "whom"), [("pid", "os.getpid()"), ("pid == 0", "os.getppid()")], ids=["before the child", "by the child"]
+    ("condition", "target_pid"),
+    [("pid", "os.getpid()"), ("pid == 0", "os.getppid()")],
+    ids=["before the child", "by the child"],
 )
 def test_a_signal_at_the_moment_of_the_fork_ends_both(
-    history: Path, number: signal.Signals, code: int, where: str, whom: str
+    history: Path, number: signal.Signals, code: int, condition: str, target_pid: str
 ) -> None:
-    script = FORKED.format(where=where, whom=whom, number=int(number))
+    script = FORKED.format(where=condition, whom=target_pid, number=int(number))
     with started("-c", script, *TAIL, history / "server-a") as process:
-        ended_with, _, _ = ended(process)
-    assert ended_with == code
+        exit_status, _, _ = wait_for_exit(process)
+    assert exit_status == code
 
 
-def test_a_reader_that_is_killed_is_no_damage(history: Path) -> None:
+def test_killed_reader_child_is_not_reported_as_log_damage(history: Path) -> None:
     with following(history / "server-a") as process:
         [reader] = readers_of(process.pid)
         os.kill(reader, signal.SIGKILL)
-        assert ended(process) == (128 + signal.SIGKILL, "", "")
+        assert wait_for_exit(process) == (128 + signal.SIGKILL, "", "")
 
 
-@pytest.mark.parametrize(("others", "held"), [
+@pytest.mark.parametrize(("other_batches", "common_seq"), [
     (chain(4), 12),
     (chain(2), 6),
     ([], 0),
     ([*(first := chain(2)), *chain(3, head_of(first[-1]), epoch=2)], 6),
 ], ids=["the same", "shorter", "empty", "another end"])  # fmt: skip
-def test_what_all_hold_ends_where_one_ends_or_differs(tmp_path: Path, others: Sequence[Batch], held: int) -> None:
-    for name, batches in (("a", chain(4)), ("b", others)):
+def test_common_prefix_ends_where_a_log_ends_or_differs(
+    tmp_path: Path, other_batches: Sequence[Batch], common_seq: int
+) -> None:
+    for name, batches in (("a", chain(4)), ("b", other_batches)):
         with closing(LmdbLog.create(tmp_path / name, replace(IDENTITY, node=name))) as log:
             log.write(LogWrite(batches, commit_seq=min(3, 3 * len(batches))))
-    assert held_by_all([tmp_path / "a", tmp_path / "b"]) == held
-    assert held_by_all([tmp_path / "b", tmp_path / "a"]) == held
+    assert held_by_all([tmp_path / "a", tmp_path / "b"]) == common_seq
+    assert held_by_all([tmp_path / "b", tmp_path / "a"]) == common_seq

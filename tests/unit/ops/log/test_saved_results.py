@@ -1,4 +1,4 @@
-"""`aulario audit check --receipts`: every answer that names an event is held against it, field by field."""
+"""`aulario audit check --receipts` compares every field of a saved result with the log."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.driver import Driver
 
 NOT_IN_THE_LOG = {"copias", "reason", "elapsed_ms", "tipo"}
-"""Nothing says what they were; `tipo` says how a line is read."""
+"""Fields that the log cannot confirm. `tipo` only selects how a line is parsed."""
 
 COUNTS = {"aulas": "salones_propuestos", "laboratorios": "laboratorios_propuestos", "moviles": "aulas_moviles"}
 
 Line = dict[str, Any]
 
 
-class Told:
-    """A log, and every line that its clients may have kept of it."""
+class SavedResults:
+    """A log, and one saved result of each kind that its clients received."""
 
     def __init__(self, data_dir: Path) -> None:
         self.data_dir = data_dir
@@ -68,22 +68,22 @@ class Told:
             fields = {"faculty_id": 1} | fields_of(res_of(answer, receipt))
         self.lines[name] = json.loads(json.dumps({**fields, "elapsed_ms": 3.5}))
 
-    def checked(self, *lines: Line, not_here: tuple[str, ...] = ()) -> dict[str, Any]:
-        """What the checker finds in them."""
+    def check(self, *lines: Line, not_here: tuple[str, ...] = ()) -> dict[str, Any]:
+        """Check the lines against the log, and return the findings."""
         file = self.data_dir / "results.jsonl"
         file.write_text("".join(json.dumps(line) + "\n" for line in lines))
         return check_logs((self.data_dir,), read_results(file), not_here)
 
 
 @pytest.fixture(scope="module")
-def told(tmp_path_factory: pytest.TempPathFactory) -> Told:
-    return Told(tmp_path_factory.mktemp("log"))
+def results(tmp_path_factory: pytest.TempPathFactory) -> SavedResults:
+    return SavedResults(tmp_path_factory.mktemp("log"))
 
 
-def test_answers_of_every_kind_in_one_file_pass(told: Told) -> None:
-    for line in told.lines.values():
-        assert told.checked(line)["ok"], line
-    findings = told.checked(*told.lines.values(), {"faculty_id": 1, "transaction_id": "t9", "status": "UNKNOWN"})
+def test_answers_of_every_kind_in_one_file_pass(results: SavedResults) -> None:
+    for line in results.lines.values():
+        assert results.check(line)["ok"], line
+    findings = results.check(*results.lines.values(), {"faculty_id": 1, "transaction_id": "t9", "status": "UNKNOWN"})
     assert findings["ok"]
     assert findings["receipts"] == {
         "accepted": 1, "refused": 3, "released": 1, "closed": 1, "settled": 1, "without_receipt": 0, "passed_over": 1,
@@ -91,87 +91,94 @@ def test_answers_of_every_kind_in_one_file_pass(told: Told) -> None:
     }  # fmt: skip
 
 
-def forgeries(told: Told, line: Line) -> Iterator[tuple[str, Line]]:
-    """Each field with another value of its type, one at a time; codes and statuses of the others."""
+def forgeries(results: SavedResults, line: Line) -> Iterator[tuple[str, Line]]:
+    """Yield copies of a line with one field changed to another valid value."""
     for field, value in line.items():
         if field in NOT_IN_THE_LOG or (field, line["tipo"]) in (("transaction_id", "CER"), ("transaction_id", "HEC")):
             continue
         if field == "recibo":
             for part in value.keys() - NOT_IN_THE_LOG:
-                for other in ("0" * 64,) if part == "hash" else (value[part] + 1, 999_999):
-                    yield part, {**line, "recibo": {**value, part: other}}
+                for other_value in ("0" * 64,) if part == "hash" else (value[part] + 1, 999_999):
+                    yield part, {**line, "recibo": {**value, part: other_value}}
             continue
         if field == "cambios":
             for changes in (value[1:], value[::-1], [value[0] | {"a": "X"}, value[1]]):
                 yield field, {**line, field: changes}
             continue
-        others: list[Any] = [value + 1] if isinstance(value, int) else ["never-existed"]
+        other_values: list[Any] = [value + 1] if isinstance(value, int) else ["never-existed"]
         if isinstance(value, list):
-            others = [[*value[:-1], "B99-C99"] if value else ["B01-C01"], value[::-1] if len(value) > 1 else ["X"]]
+            other_values = [
+                [*value[:-1], "B99-C99"] if value else ["B01-C01"],
+                value[::-1] if len(value) > 1 else ["X"],
+            ]
             fewer = value[1:] or ["X"]
             yield field, {**line, field: fewer, COUNTS[field]: len(fewer)}
             yield field, {**line, field: fewer}
         if field == "code":
-            others = [one["code"] for one in told.lines.values() if one.get("code", value) != value] + [None]
+            other_values = [
+                other_line["code"] for other_line in results.lines.values() if other_line.get("code", value) != value
+            ] + [None]
         if field == "status":
-            others = [one for one in ("DENIED", "CANCELED", "UNKNOWN", "INVALID", "UNAVAILABLE") if one != value]
-        for other in others:
-            yield field, {**line, field: other}
+            other_values = [
+                status for status in ("DENIED", "CANCELED", "UNKNOWN", "INVALID", "UNAVAILABLE") if status != value
+            ]
+        for other_value in other_values:
+            yield field, {**line, field: other_value}
 
 
 @pytest.mark.parametrize("name", ["accepted", "rejected", "expired", "denied", "released", "closed", "settled"])
-def test_a_line_in_which_one_thing_is_another_is_found(told: Told, name: str) -> None:
-    line = told.lines[name]
-    tried = set()
-    for field, forged in forgeries(told, deepcopy(line)):
-        findings = told.checked(*told.lines.values(), forged)
+def test_any_altered_field_is_a_violation(results: SavedResults, name: str) -> None:
+    line = results.lines[name]
+    altered_fields = set()
+    for field, forged in forgeries(results, deepcopy(line)):
+        findings = results.check(*results.lines.values(), forged)
         assert not findings["ok"], (field, forged)
         assert findings["receipts"]["violations"] and not findings["logs"][0]["violations"]
-        tried.add(field)
+        altered_fields.add(field)
     expected = {*line, *line["recibo"]} - NOT_IN_THE_LOG - {"recibo"}
-    assert tried == expected - ({"transaction_id"} if name in ("closed", "settled") else set())
+    assert altered_fields == expected - ({"transaction_id"} if name in ("closed", "settled") else set())
 
 
 @pytest.mark.parametrize("name", ["rejected", "expired", "denied", "released"])
-def test_a_refusal_that_was_kept_without_its_receipt_is_looked_for_by_its_id(told: Told, name: str) -> None:
-    line = {field: value for field, value in told.lines[name].items() if field != "recibo"}
-    findings = told.checked(line)
+def test_refusal_without_a_receipt_is_matched_by_transaction_id(results: SavedResults, name: str) -> None:
+    line = {field: value for field, value in results.lines[name].items() if field != "recibo"}
+    findings = results.check(line)
     assert (findings["ok"], findings["receipts"]["without_receipt"]) == (True, 1)
     forged = {**line, "transaction_id": "never-existed"}
-    [violation] = told.checked(forged)["receipts"]["violations"]
+    [violation] = results.check(forged)["receipts"]["violations"]
     assert "never-existed" in violation
-    assert told.checked(forged, not_here=("server-b",))["ok"], "the log that is elsewhere may have it"
+    assert results.check(forged, not_here=("server-b",))["ok"], "the log that is elsewhere may have it"
 
 
 @pytest.mark.parametrize("name", ["accepted", "closed"])
-def test_what_is_always_said_with_a_receipt_is_no_answer_without(told: Told, name: str) -> None:
-    told.checked()
-    line = {field: value for field, value in told.lines[name].items() if field != "recibo"}
-    file = told.data_dir / "results.jsonl"
+def test_acceptance_or_closing_without_a_receipt_is_a_usage_error(results: SavedResults, name: str) -> None:
+    results.check()
+    line = {field: value for field, value in results.lines[name].items() if field != "recibo"}
+    file = results.data_dir / "results.jsonl"
     file.write_text(json.dumps(line))
-    done = aulario("audit", "check", told.data_dir, "--receipts", file)
-    assert (done.returncode, "line 1: not a result of" in done.stderr) == (2, True), done.stderr
+    process = aulario("audit", "check", results.data_dir, "--receipts", file)
+    assert (process.returncode, "line 1: not a result of" in process.stderr) == (2, True), process.stderr
 
 
-def test_an_answer_as_a_client_of_ones_own_gets_it_lacks_the_faculty_and_that_is_said(told: Told) -> None:
-    told.checked({field: value for field, value in told.lines["accepted"].items() if field != "elapsed_ms"})
-    raw = {field: value for field, value in told.lines["accepted"].items() if field != "faculty_id"}
+def test_raw_reply_without_faculty_id_is_a_usage_error(results: SavedResults) -> None:
+    results.check({field: value for field, value in results.lines["accepted"].items() if field != "elapsed_ms"})
+    raw = {field: value for field, value in results.lines["accepted"].items() if field != "faculty_id"}
     with pytest.raises(click.UsageError, match="line 1: this result lacks faculty_id: add the id of the faculty"):
-        told.checked(raw)
+        results.check(raw)
 
 
-def test_what_was_checked_is_shown_by_kind_and_a_forged_release_ends_with_4(told: Told) -> None:
-    file = told.data_dir / "results.jsonl"
-    told.checked(*told.lines.values())
-    check = ("audit", "check", told.data_dir, "--receipts", file)
-    shown = aulario(*check)
-    assert shown.returncode == 0
-    assert shown.stdout.endswith(
+def test_summary_counts_receipts_by_kind_and_a_forged_release_exits_4(results: SavedResults) -> None:
+    file = results.data_dir / "results.jsonl"
+    results.check(*results.lines.values())
+    check = ("audit", "check", results.data_dir, "--receipts", file)
+    process = aulario(*check)
+    assert process.returncode == 0
+    assert process.stdout.endswith(
         "7 receipts (1 accepted, 3 refused, 1 released, 1 closed, 1 settled) checked, 0 other results skipped, "
         "no violations\n"
     )
-    released = told.lines["released"]
-    told.checked({**released, "recibo": {**released["recibo"], "seq": 999_999}})
+    released = results.lines["released"]
+    results.check({**released, "recibo": {**released["recibo"], "seq": 999_999}})
     forged = aulario(*check, "-o", "json")
     [findings] = json_lines(forged.stdout)
     assert (forged.returncode, findings["receipts"]["beyond"]) == (4, 1)
@@ -179,10 +186,10 @@ def test_what_was_checked_is_shown_by_kind_and_a_forged_release_ends_with_4(told
     assert "a client saw transaction t5 of faculty 1 CANCELED (RELEASED) there; no log is committed beyond" in violation
 
 
-def test_a_line_that_says_one_thing_twice_is_no_answer(told: Told) -> None:
-    """Who reads the first would see what was not checked."""
-    file = told.data_dir / "results.jsonl"
-    line = json.dumps(told.lines["released"])
+def test_line_with_a_duplicate_key_is_a_usage_error(results: SavedResults) -> None:
+    """Another reader might use the first value, which was not checked."""
+    file = results.data_dir / "results.jsonl"
+    line = json.dumps(results.lines["released"])
     file.write_text('{"transaction_id": "t1", ' + line[1:])
-    done = aulario("audit", "check", told.data_dir, "--receipts", file)
-    assert (done.returncode, "line 1: not a result of" in done.stderr) == (2, True), done.stderr
+    process = aulario("audit", "check", results.data_dir, "--receipts", file)
+    assert (process.returncode, "line 1: not a result of" in process.stderr) == (2, True), process.stderr

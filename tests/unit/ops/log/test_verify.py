@@ -1,4 +1,4 @@
-"""`aulario log verify` against signed checkpoints: what contradicts them, what is not there, and who is believed."""
+"""`aulario log verify` with contradicting, missing and untrusted checkpoints."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def batches_of(data: Path) -> list[Batch]:
 
 
 def signed(directory: Path, batch: Batch, node: str = "a", incarnation: str | None = None) -> SignedCheckpoint:
-    """What a server's key signs about its directory and that batch."""
+    """Return a checkpoint for a batch, signed by a server."""
     with opened(directory / f"server-{node}") as log:
         owner = log.identity
     seed = load_secret(directory / "keys", principals.server(node)).signing_seed
@@ -42,16 +42,16 @@ def signed(directory: Path, batch: Batch, node: str = "a", incarnation: str | No
     return sign(seed, checkpoint._replace(incarnation=incarnation or owner.incarnation))
 
 
-def keep(place: Path, one: SignedCheckpoint) -> None:
-    checkpoint_files.replace(head_path(place, one.checkpoint.node), [one], durable=False)
+def keep(directory: Path, checkpoint: SignedCheckpoint) -> None:
+    checkpoint_files.replace(head_path(directory, checkpoint.checkpoint.node), [checkpoint], durable=False)
 
 
-def own_history(directory: Path, *some: SignedCheckpoint) -> None:
-    checkpoint_files.append(history_path(directory / "server-a"), b"".join(map(record, some)), durable=False)
+def own_history(directory: Path, *checkpoints: SignedCheckpoint) -> None:
+    checkpoint_files.append(history_path(directory / "server-a"), b"".join(map(record, checkpoints)), durable=False)
 
 
 def store(data: Path, batches: Sequence[Batch]) -> None:
-    """A log with the same owner and other batches in the place of the one that is there."""
+    """Replace a log with one that has the same identity and the given batches."""
     with opened(data) as log:
         owner = log.identity
     for file in ("data.mdb", "last_write", "lock.mdb"):
@@ -63,55 +63,55 @@ def store(data: Path, batches: Sequence[Batch]) -> None:
 
 
 def verify(directory: Path, *options: object) -> tuple[int, dict[str, Any]]:
-    done = aulario("log", "verify", directory / "server-a", "-o", "json", *map(str, options))
-    return done.returncode, json.loads(done.stdout)
+    process = aulario("log", "verify", directory / "server-a", "-o", "json", *map(str, options))
+    return process.returncode, json.loads(process.stdout)
 
 
 def test_a_log_without_signatures_is_not_proven(history: Path) -> None:
-    code, told = verify(history)
-    assert (code, told["findings"], told["signed_seq"], told["checkpoints"]) == (1, [], 0, 0)
-    assert told["unsigned_events"] == told["head_seq"]
-    assert "only its hash chain was checked" in told["unproven"][0]
+    code, report = verify(history)
+    assert (code, report["findings"], report["signed_seq"], report["checkpoints"]) == (1, [], 0, 0)
+    assert report["unsigned_events"] == report["head_seq"]
+    assert "only its hash chain was checked" in report["unproven"][0]
 
 
-def test_a_log_of_a_cluster_without_keys_is_whole_and_that_is_all(history: Path) -> None:
+def test_cluster_without_keys_verifies_only_the_hash_chain(history: Path) -> None:
     config = history / "aulario.toml"
     config.write_text(config.read_text().replace('security = "curve"', 'security = "none"'))
     assert verify(history)[0] == 1, "it has keys, so the configuration may have been forged"
     shutil.rmtree(history / "keys")
-    code, told = verify(history)
-    assert (code, told["findings"], told["unproven"]) == (0, [], [])
-    assert "only its hash chain was checked" in told["notes"][-1]
+    code, report = verify(history)
+    assert (code, report["findings"], report["unproven"]) == (0, [], [])
+    assert "only its hash chain was checked" in report["notes"][-1]
 
 
-def test_an_emptied_log_is_not_ok_where_anything_speaks_of_more(history: Path) -> None:
+def test_emptied_log_is_unproven_if_a_checkpoint_exists(history: Path) -> None:
     batches = batches_of(history / "server-a")
     keep(history / "server-b", signed(history, batches[0], "b"))
     store(history / "server-a", [])
-    code, told = verify(history)
-    assert (code, told["events"], told["findings"]) == (1, 0, [])
+    code, report = verify(history)
+    assert (code, report["events"], report["findings"]) == (1, 0, [])
     (history / "server-b" / "heads" / "b").unlink()
-    assert verify(history)[0] == 0, "nor is it more than empty: as before its first event"
+    assert verify(history)[0] == 0, "without checkpoints, an empty log is valid"
 
 
-@pytest.mark.parametrize("gone", ["the key", "every key", "the configuration"])
-def test_a_forged_log_is_not_ok_where_what_would_convict_it_was_taken_away(history: Path, gone: str) -> None:
+@pytest.mark.parametrize("removed", ["the key", "every key", "the configuration"])
+def test_forged_log_is_unproven_if_keys_or_configuration_are_removed(history: Path, removed: str) -> None:
     batches = batches_of(history / "server-a")
     own_history(history, *(signed(history, batch) for batch in batches))
     keep(history / "server-b", signed(history, batches[0], "b"))
     store(history / "server-a", [*batches[:1], *chain(6, head_of(batches[0]))])
     assert verify(history)[0] == 4
     allowed = history / "keys" / "allowed"
-    if gone == "the key":
+    if removed == "the key":
         next(allowed.glob("server-a.*")).unlink()
-    elif gone == "every key":
+    elif removed == "every key":
         shutil.rmtree(allowed)
     else:
         (history / "aulario.toml").unlink()
-    code, told = verify(history)
-    assert (code, told["findings"]) == (1, [])
-    assert "are signed with an unknown key, the newest at seq" in told["unproven"][0]
-    assert any(str(allowed) in note for note in told["notes"]) == (gone == "every key"), "why is told"
+    code, report = verify(history)
+    assert (code, report["findings"]) == (1, [])
+    assert "are signed with an unknown key, the newest at seq" in report["unproven"][0]
+    assert any(str(allowed) in note for note in report["notes"]) == (removed == "every key"), "a note gives the reason"
 
 
 def test_an_older_checkpoint_does_not_replace_one_with_a_removed_key(history: Path) -> None:
@@ -120,35 +120,35 @@ def test_an_older_checkpoint_does_not_replace_one_with_a_removed_key(history: Pa
     store(history / "server-a", [*batches[:1], *chain(6, head_of(batches[0]))])
     assert against(history, lines)[0] == 4
     next((history / "keys" / "allowed").glob("server-a.*")).unlink()
-    code, told, _ = against(history, lines)
-    assert (code, told["findings"], told["signed_seq"]) == (1, [], batches[0].last_seq)
-    assert f"the newest at seq {batches[-1].last_seq} ({lines})" in told["unproven"][0]
+    code, report, _ = against(history, lines)
+    assert (code, report["findings"], report["signed_seq"]) == (1, [], batches[0].last_seq)
+    assert f"the newest at seq {batches[-1].last_seq} ({lines})" in report["unproven"][0]
     own_history(history, signed(history, batches[-1]))
-    assert against(history, lines)[0] == 1, "also where the same lies beside the log"
+    assert against(history, lines)[0] == 1, "also if the server has the same checkpoint"
 
 
 def test_an_unreadable_file_of_checkpoints_is_no_proof_of_tampering(history: Path) -> None:
     keep(history / "witness", signed(history, batches_of(history / "server-a")[-1]))
     history_path(history / "server-a").mkdir()
-    code, told = verify(history)
-    assert (code, told["findings"]) == (1, [])
-    assert told["damaged"] == [f"{history_path(history / 'server-a')} cannot be read: Is a directory"]
+    code, report = verify(history)
+    assert (code, report["findings"]) == (1, [])
+    assert report["damaged"] == [f"{history_path(history / 'server-a')} cannot be read: Is a directory"]
 
 
-def test_a_log_that_is_as_signed_says_how_far_and_by_whom(history: Path) -> None:
+def test_valid_log_reports_the_signed_seq_and_the_signers(history: Path) -> None:
     first, *_, last = batches_of(history / "server-a")
     own_history(history, signed(history, first))
     keep(history / "witness", signed(history, last))
     keep(history / "server-b", signed(history, first, "b"))
-    code, told = verify(history)
-    assert (code, told["findings"], told["notes"]) == (0, [], [])
-    assert (told["signed_seq"], told["unsigned_events"], told["checkpoints"]) == (last.last_seq, 0, 3)
-    assert told["signed_by"] == ["a", "b"]
-    shown = aulario("log", "verify", history / "server-a").stdout
-    assert f"signed up to seq {last.last_seq}, 0 events after it; 3 checkpoints" in shown
+    code, report = verify(history)
+    assert (code, report["findings"], report["notes"]) == (0, [], [])
+    assert (report["signed_seq"], report["unsigned_events"], report["checkpoints"]) == (last.last_seq, 0, 3)
+    assert report["signed_by"] == ["a", "b"]
+    output = aulario("log", "verify", history / "server-a").stdout
+    assert f"signed up to seq {last.last_seq}, 0 events after it; 3 checkpoints" in output
 
 
-def test_a_history_that_was_hashed_anew_is_found_between_two_checkpoints(history: Path) -> None:
+def test_rehashed_history_is_located_between_two_checkpoints(history: Path) -> None:
     batches = batches_of(history / "server-a")
     own_history(history, signed(history, batches[0]))
     keep(history / "witness", signed(history, batches[2]))
@@ -161,15 +161,15 @@ def test_a_history_that_was_hashed_anew_is_found_between_two_checkpoints(history
 
 
 @pytest.mark.parametrize("agreeing", [1, 2], ids=["at that seq", "beyond it"])
-def test_two_histories_that_were_signed_are_no_range_of_altered_events(history: Path, agreeing: int) -> None:
-    """The hash of a later batch covers the earlier ones: the log is one of the two histories, whole."""
+def test_two_signed_histories_are_reported_as_a_fork_instead_of_a_range(history: Path, agreeing: int) -> None:
+    """A later batch's hash covers the earlier batches, so the log is one of the two histories, unaltered."""
     batches = batches_of(history / "server-a")
-    one = signed(history, batches[1])
-    other = signed_as(history, one.checkpoint._replace(hash=bytes(32)))
+    checkpoint = signed(history, batches[1])
+    other_checkpoint = signed_as(history, checkpoint.checkpoint._replace(hash=bytes(32)))
     own_history(history, signed(history, batches[0]), signed(history, batches[agreeing]))
-    keep(history / "witness", other)
-    code, told = verify(history)
-    [finding] = told["findings"]
+    keep(history / "witness", other_checkpoint)
+    code, report = verify(history)
+    [finding] = report["findings"]
     assert (code, "kept by the witness" in finding, "altered" in finding) == (4, True, False)
     up_to = batches[agreeing].last_seq
     assert finding.endswith(
@@ -178,88 +178,88 @@ def test_two_histories_that_were_signed_are_no_range_of_altered_events(history: 
     )
 
 
-def test_a_configuration_of_another_cluster_says_nothing_about_the_log(history: Path) -> None:
+def test_configuration_of_another_cluster_leaves_the_log_unproven(history: Path) -> None:
     own_history(history, signed(history, batches_of(history / "server-a")[-1]))
     with opened(history / "server-a") as log:
-        own = log.identity.cluster_id
+        cluster_id = log.identity.cluster_id
     (history / "aulario.toml").write_text("")
-    code, told = verify(history)
-    assert (code, told["findings"]) == (1, [])
-    assert told["unproven"] == [
-        f"the configuration does not match the log: it is for cluster 'aulario', but the log is from {own!r}"
+    code, report = verify(history)
+    assert (code, report["findings"]) == (1, [])
+    assert report["unproven"] == [
+        f"the configuration does not match the log: it is for cluster 'aulario', but the log is from {cluster_id!r}"
     ]
 
 
-def test_a_checkpoint_of_a_server_of_the_cluster_that_is_configured_convicts_the_log_of_another(history: Path) -> None:
+def test_checkpoint_of_the_configured_cluster_detects_a_log_of_another_cluster(history: Path) -> None:
     keep(history / "witness", signed(history, batches_of(history / "server-a")[-1]))
     for file in ("data.mdb", "last_write", "lock.mdb"):
         (history / "server-a" / file).unlink()
     log = LmdbLog.create(history / "server-a", NodeIdentity("another", "a", "7f3e"))
     log.write(LogWrite(chain(9), commit_seq=1))
     log.close()
-    code, told = verify(history)
-    assert (code, "but the log belongs to cluster 'another'" in told["findings"][0]) == (4, True)
+    code, report = verify(history)
+    assert (code, "but the log belongs to cluster 'another'" in report["findings"][0]) == (4, True)
 
 
-def test_a_checkpoint_of_the_other_server_convicts_as_well(history: Path) -> None:
+def test_checkpoint_of_the_other_server_detects_an_altered_log(history: Path) -> None:
     batches = batches_of(history / "server-a")
     keep(history / "server-b", signed(history, batches[1], "b"))
     store(history / "server-a", chain(6))
-    code, told = verify(history)
-    assert (code, len(told["findings"])) == (4, 1)
-    assert "server b had signed" in told["findings"][0]
+    code, report = verify(history)
+    assert (code, len(report["findings"])) == (4, 1)
+    assert "server b had signed" in report["findings"][0]
 
 
-def test_a_cut_log_is_found_and_a_log_that_is_merely_behind_another_is_not(history: Path) -> None:
+def test_truncated_log_is_a_finding_but_a_lagging_log_is_not(history: Path) -> None:
     batches = batches_of(history / "server-a")
     store(history / "server-a", batches[:2])
     keep(history / "server-b", signed(history, batches[-1], "b"))
-    code, told = verify(history)
-    assert (code, told["findings"], told["checkpoints"]) == (1, [], 1), "nothing speaks of what it holds so far"
+    code, report = verify(history)
+    assert (code, report["findings"], report["checkpoints"]) == (1, [], 1), "no checkpoint covers its events"
     own_history(history)
     keep(history / "server-b", signed(history, batches[-1]))
-    code, told = verify(history)
-    assert (code, len(told["findings"])) == (4, 1)
-    assert f"the log ends at seq {batches[1].last_seq}" in told["findings"][0]
+    code, report = verify(history)
+    assert (code, len(report["findings"])) == (4, 1)
+    assert f"the log ends at seq {batches[1].last_seq}" in report["findings"][0]
 
 
-def test_a_directory_made_anew_must_catch_up(history: Path) -> None:
+def test_recreated_directory_is_a_finding_until_it_has_caught_up(history: Path) -> None:
     batches = batches_of(history / "server-a")
     keep(history / "witness", signed(history, batches[-1], incarnation="before"))
     assert verify(history)[0] == 0
     store(history / "server-a", batches[:2])
-    code, told = verify(history)
-    assert (code, "recreated and has not caught up" in told["findings"][0]) == (4, True)
+    code, report = verify(history)
+    assert (code, "recreated and has not caught up" in report["findings"][0]) == (4, True)
 
 
-def test_its_own_checkpoints_may_not_be_missing_while_another_keeps_one(history: Path) -> None:
+def test_missing_own_checkpoints_are_a_finding_if_a_peer_has_one(history: Path) -> None:
     keep(history / "witness", signed(history, batches_of(history / "server-a")[0]))
-    code, told = verify(history)
+    code, report = verify(history)
     assert code == 4
-    assert "the server's own checkpoints are missing" in told["findings"][0]
+    assert "the server's own checkpoints are missing" in report["findings"][0]
     own_history(history)
-    code, told = verify(history)
-    assert (code, told["findings"], len(told["damaged"])) == (1, [], 1), "empty, as after a power cut"
-    assert "the server's own checkpoint file is empty, though it had signed up to seq" in told["damaged"][0]
+    code, report = verify(history)
+    assert (code, report["findings"], len(report["damaged"])) == (1, [], 1), "empty, as after a power cut"
+    assert "the server's own checkpoint file is empty, though it had signed up to seq" in report["damaged"][0]
 
 
-def test_the_directory_of_the_other_server_is_told(history: Path) -> None:
+def test_swapped_server_directory_is_a_finding(history: Path) -> None:
     (history / "server-a").rename(history / "aside")
     (history / "server-b").rename(history / "server-a")
-    code, told = verify(history)
-    assert (code, told["findings"]) == (4, ["this is the directory of server a, but the log is of server b"])
+    code, report = verify(history)
+    assert (code, report["findings"]) == (4, ["this is the directory of server a, but the log is of server b"])
 
 
 def test_a_signature_of_an_unknown_key_is_reported_but_proves_nothing(history: Path) -> None:
     forged = chain(1)[0]
-    one = signed(history, forged)
+    checkpoint = signed(history, forged)
     keys = new_keys(principals.server("a"), "2026-01-31T12:00:00Z")
     assert keys.signing_seed is not None
     own_history(history)
-    keep(history / "witness", sign(keys.signing_seed, one.checkpoint))
-    code, told = verify(history)
-    assert (code, told["findings"], told["checkpoints"]) == (1, [], 0)
-    assert "1 checkpoint is signed with an unknown key" in told["unproven"][0]
+    keep(history / "witness", sign(keys.signing_seed, checkpoint.checkpoint))
+    code, report = verify(history)
+    assert (code, report["findings"], report["checkpoints"]) == (1, [], 0)
+    assert "1 checkpoint is signed with an unknown key" in report["unproven"][0]
 
     save_allowed(history / "elsewhere", keys.public)
     [public] = (history / "elsewhere" / "allowed").iterdir()
@@ -270,85 +270,87 @@ def test_a_torn_record_at_the_end_is_reported_but_proves_nothing(history: Path) 
     own_history(history, signed(history, batches_of(history / "server-a")[0]))
     with history_path(history / "server-a").open("ab") as file:
         file.write(b"\0\x10torn")
-    code, told = verify(history)
-    assert (code, told["damaged"], told["checkpoints"]) == (0, [], 1)
-    assert "is torn at byte" in told["notes"][0]
+    code, report = verify(history)
+    assert (code, report["damaged"], report["checkpoints"]) == (0, [], 1)
+    assert "is torn at byte" in report["notes"][0]
 
 
 @pytest.mark.parametrize("content", [b"", b"foreign", b"\0" * 1_000], ids=["emptied", "short", "long"])
-@pytest.mark.parametrize("place", ["server-a/checkpoints", "server-a/heads/a", "server-b/heads/a", "witness/heads/a"])
-def test_damaged_evidence_is_no_evidence_and_is_told_as_such(history: Path, place: str, content: bytes) -> None:
+@pytest.mark.parametrize("path", ["server-a/checkpoints", "server-a/heads/a", "server-b/heads/a", "witness/heads/a"])
+def test_damaged_checkpoint_file_is_reported_and_leaves_the_log_unproven(
+    history: Path, path: str, content: bytes
+) -> None:
     last = signed(history, batches_of(history / "server-a")[-1])
     own_history(history, last)
     for keeper in ("server-a", "server-b", "witness"):
         keep(history / keeper, last)
     assert verify(history)[0] == 0
-    (history / place).write_bytes(content)
-    done = aulario("log", "verify", history / "server-a")
-    assert done.returncode == 1
-    assert done.stdout.startswith("NOT SHOWN: ")
-    assert done.stderr.startswith(f"Error: a checkpoint file for the log in {history}/server-a is damaged: ")
-    assert done.stderr.count("\n") == 1
+    (history / path).write_bytes(content)
+    process = aulario("log", "verify", history / "server-a")
+    assert process.returncode == 1
+    assert process.stdout.startswith("NOT SHOWN: ")
+    assert process.stderr.startswith(f"Error: a checkpoint file for the log in {history}/server-a is damaged: ")
+    assert process.stderr.count("\n") == 1
     assert verify(history)[1]["findings"] == []
 
 
-def test_a_public_key_file_that_is_none_is_wrong_usage_as_a_saved_checkpoint_is(history: Path) -> None:
-    wrong = history / "aulario.toml"
+def test_invalid_key_or_checkpoint_file_is_a_usage_error(history: Path) -> None:
+    invalid_file = history / "aulario.toml"
     for option in ("--key", "--against"):
-        misused = aulario("log", "verify", history / "server-a", option, wrong)
-        assert (misused.returncode, misused.stdout, str(wrong) in misused.stderr) == (2, "", True), option
+        process = aulario("log", "verify", history / "server-a", option, invalid_file)
+        assert (process.returncode, process.stdout, str(invalid_file) in process.stderr) == (2, "", True), option
 
 
-def test_what_keepers_on_other_hosts_have_is_said_to_be_elsewhere(history: Path) -> None:
+def test_checkpoints_on_other_hosts_are_noted_as_not_local(history: Path) -> None:
     shutil.rmtree(history / "server-b")
     assert "the checkpoints kept by server b are not on this host" in verify(history)[1]["notes"]
 
 
-def test_a_saved_checkpoint_is_what_verify_takes(history: Path) -> None:
+def test_output_of_log_checkpoint_works_with_verify_against(history: Path) -> None:
     batches = batches_of(history / "server-a")
-    none = aulario("log", "checkpoint", history / "server-a")
-    assert (none.returncode, "has no checkpoint signed by server" in none.stderr) == (1, True)
+    unsigned = aulario("log", "checkpoint", history / "server-a")
+    assert (unsigned.returncode, "has no checkpoint signed by server" in unsigned.stderr) == (1, True)
     own_history(history, signed(history, batches[0]), signed(history, batches[-1]))
-    printed = aulario("log", "checkpoint", history / "server-a")
+    process = aulario("log", "checkpoint", history / "server-a")
     saved = history / "saved.json"
-    saved.write_text(printed.stdout)
-    assert json.loads(printed.stdout)["seq"] == batches[-1].last_seq
-    code, told = verify(history, "--against", saved)
-    assert (code, str(saved) in told["places"]) == (0, True)
+    saved.write_text(process.stdout)
+    assert json.loads(process.stdout)["seq"] == batches[-1].last_seq
+    code, report = verify(history, "--against", saved)
+    assert (code, str(saved) in report["places"]) == (0, True)
     store(history / "server-a", batches[:1])
     history_path(history / "server-a").write_bytes(b"")
     assert verify(history)[0] == 1
-    code, told = verify(history, "--against", saved)
-    assert (code, str(saved) in told["findings"][0]) == (4, True)
+    code, report = verify(history, "--against", saved)
+    assert (code, str(saved) in report["findings"][0]) == (4, True)
 
 
 @pytest.mark.parametrize(
     "text", ["", "\n", "no json", "[]", "{}", '{"cluster_id": "c"}', '{"cluster_id": 1, "hash": []}']
 )
-def test_a_file_that_is_no_saved_checkpoint_is_wrong_usage(history: Path, text: str) -> None:
+def test_malformed_saved_checkpoint_is_a_usage_error(history: Path, text: str) -> None:
     saved = history / "saved.json"
     saved.write_text(text)
-    misused = aulario("log", "verify", history / "server-a", "--against", saved)
-    assert (misused.returncode, misused.stdout, misused.stderr.count("\n")) == (2, "", 1)
-    assert str(saved) in misused.stderr
+    process = aulario("log", "verify", history / "server-a", "--against", saved)
+    assert (process.returncode, process.stdout, process.stderr.count("\n")) == (2, "", 1)
+    assert str(saved) in process.stderr
 
 
 def test_checkpoints_of_a_rotated_key_are_covered_by_a_newer_one(history: Path) -> None:
     batches = batches_of(history / "server-a")
-    before = signed(history, batches[0])
+    old_checkpoint = signed(history, batches[0])
     shutil.rmtree(history / "keys" / "allowed")
     keys = new_keys(principals.server("a"), "2026-01-31T12:00:00Z")
     save_secret(history / "keys", keys)
     save_allowed(history / "keys", keys.public)
-    own_history(history, before, signed(history, batches[-1]))
-    code, told = verify(history)
-    assert (code, told["signed_seq"], told["checkpoints"]) == (0, batches[-1].last_seq, 1)
+    own_history(history, old_checkpoint, signed(history, batches[-1]))
+    code, report = verify(history)
+    assert (code, report["signed_seq"], report["checkpoints"]) == (0, batches[-1].last_seq, 1)
 
 
-def save(directory: Path, *some: SignedCheckpoint, key: bytes | None = None) -> Path:
-    """A file as `aulario log checkpoint` prints it."""
+def save(directory: Path, *checkpoints: SignedCheckpoint, key: bytes | None = None) -> Path:
+    """Write checkpoints to a file in the format of `aulario log checkpoint`."""
     saved = directory / "saved.json"
-    saved.write_text("".join(json.dumps(to_plain(one, key)) + "\n" for one in some))
+    saved.write_text("".join(json.dumps(to_plain(checkpoint, key)) + "\n" for checkpoint in checkpoints))
     return saved
 
 
@@ -359,29 +361,31 @@ def key_of(directory: Path, node: str = "a") -> bytes:
 
 
 def against(directory: Path, saved: Path) -> tuple[int, dict[str, Any], str]:
-    """Exit status, what is told, and the sentence on stderr."""
-    done = aulario("log", "verify", directory / "server-a", "-o", "json", "--against", saved)
-    return done.returncode, json.loads(done.stdout), done.stderr
+    """Run `log verify --against`, and return the exit status, the JSON report and stderr."""
+    process = aulario("log", "verify", directory / "server-a", "-o", "json", "--against", saved)
+    return process.returncode, json.loads(process.stdout), process.stderr
 
 
 def test_a_saved_checkpoint_that_was_altered_is_forged(history: Path) -> None:
-    one = signed(history, batches_of(history / "server-a")[-1])
-    own_history(history, one)
-    saved = save(history, one._replace(checkpoint=one.checkpoint._replace(hash=bytes(32))), key=key_of(history))
-    code, told, said = against(history, saved)
-    assert (code, told["findings"], len(told["forged"])) == (4, [], 1)
-    assert told["unproven"] == told["notes"] == [], "it is not said besides to be signed with a key that is not known"
-    assert f"in {saved} is forged: its signature does not match its key" in told["forged"][0]
-    assert said == f"Error: {told['forged'][0]}\n"
+    checkpoint = signed(history, batches_of(history / "server-a")[-1])
+    own_history(history, checkpoint)
+    saved = save(
+        history, checkpoint._replace(checkpoint=checkpoint.checkpoint._replace(hash=bytes(32))), key=key_of(history)
+    )
+    code, report, stderr = against(history, saved)
+    assert (code, report["findings"], len(report["forged"])) == (4, [], 1)
+    assert report["unproven"] == report["notes"] == [], "it is not also reported as an unknown key"
+    assert f"in {saved} is forged: its signature does not match its key" in report["forged"][0]
+    assert stderr == f"Error: {report['forged'][0]}\n"
 
 
-def test_a_saved_checkpoint_of_a_key_that_is_not_known_proves_nothing_and_says_so(history: Path) -> None:
-    one = signed(history, batches_of(history / "server-a")[-1])
-    saved = save(history, one, key=key_of(history))
+def test_saved_checkpoint_with_an_unknown_key_proves_nothing(history: Path) -> None:
+    checkpoint = signed(history, batches_of(history / "server-a")[-1])
+    saved = save(history, checkpoint, key=key_of(history))
     rotate_keys(history / "keys", principals.server("a"), keep_old=False)
-    code, told, said = against(history, saved)
-    assert (code, told["findings"], told["signed_seq"]) == (1, [], 0)
-    assert said == (
+    code, report, stderr = against(history, saved)
+    assert (code, report["findings"], report["signed_seq"]) == (1, [], 0)
+    assert stderr == (
         f"Error: {saved} proves nothing about the log: it is not signed with a known key of server a; if the key "
         "was rotated, pass the old one with --key\n"
     )
@@ -389,14 +393,14 @@ def test_a_saved_checkpoint_of_a_key_that_is_not_known_proves_nothing_and_says_s
 
 
 def test_a_saved_checkpoint_of_another_cluster_proves_nothing(history: Path) -> None:
-    one = signed(history, batches_of(history / "server-a")[-1])
+    checkpoint = signed(history, batches_of(history / "server-a")[-1])
     keys = new_keys(principals.server("a"), "2026-01-31T12:00:00Z")
     assert keys.signing_seed is not None
-    other = sign(keys.signing_seed, one.checkpoint._replace(cluster_id="another"))
-    code, told, said = against(history, save(history, other, key=keys.public.signing))
-    assert (code, told["findings"], "it is for cluster 'another'" in said) == (1, [], True)
-    of_known_key = save(history, signed_as(history, one.checkpoint._replace(cluster_id="another")))
-    assert against(history, of_known_key)[0] == 4, "a key that is known says that the log is of another cluster"
+    other_checkpoint = sign(keys.signing_seed, checkpoint.checkpoint._replace(cluster_id="another"))
+    code, report, stderr = against(history, save(history, other_checkpoint, key=keys.public.signing))
+    assert (code, report["findings"], "it is for cluster 'another'" in stderr) == (1, [], True)
+    of_known_key = save(history, signed_as(history, checkpoint.checkpoint._replace(cluster_id="another")))
+    assert against(history, of_known_key)[0] == 4, "a known key signed for another cluster"
 
 
 def signed_as(directory: Path, checkpoint: Checkpoint) -> SignedCheckpoint:
@@ -409,15 +413,15 @@ def test_a_saved_checkpoint_beyond_the_log_of_another_server_proves_nothing(hist
     batches = batches_of(history / "server-a")
     saved = save(history, signed(history, batches[-1], "b"))
     store(history / "server-a", batches[:2])
-    code, told, said = against(history, saved)
-    assert (code, told["findings"]) == (1, [])
-    assert said.endswith(f"it is for seq {batches[-1].last_seq}, but the log ends at seq {batches[1].last_seq}\n")
+    code, report, stderr = against(history, saved)
+    assert (code, report["findings"]) == (1, [])
+    assert stderr.endswith(f"it is for seq {batches[-1].last_seq}, but the log ends at seq {batches[1].last_seq}\n")
 
 
-def test_of_several_saved_checkpoints_one_that_counts_is_enough(history: Path) -> None:
+def test_one_valid_saved_checkpoint_among_several_is_enough(history: Path) -> None:
     batches = batches_of(history / "server-a")
-    before = signed(history, batches[0])
+    old_checkpoint = signed(history, batches[0])
     rotate_keys(history / "keys", principals.server("a"), keep_old=False)
     own_history(history, signed(history, batches[1]))
-    code, told, _ = against(history, save(history, before, signed(history, batches[1])))
-    assert (code, told["unproven"], told["signed_seq"]) == (0, [], batches[1].last_seq)
+    code, report, _ = against(history, save(history, old_checkpoint, signed(history, batches[1])))
+    assert (code, report["unproven"], report["signed_seq"]) == (0, [], batches[1].last_seq)

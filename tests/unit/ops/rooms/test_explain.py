@@ -82,11 +82,18 @@ def test_labs_are_named_only_if_they_were_requested(cluster: Path) -> None:
 
 
 def test_json_output_has_every_field(cluster: Path) -> None:
-    [explain] = json_lines(aulario("explain", "t3", "--dir", cluster, "-o", "json").stdout)
-    assert (explain["transaction_id"], explain["result"], explain["reason"]["missing"]) == ("t3", "denied", 24)
-    assert [other["transaction_id"] for other in explain["others"]] == ["t5", "t2", "t1"]
-    assert (explain["others"][0]["fit"]["hours"], explain["others"][0]["fit"]["group"]) == (["MO 08:00-09:50"], "01")
-    taken_rooms = [(entry["rooms"], [by["hours"] for by in entry["by"]]) for entry in explain["reason"]["taken"]]
+    [explanation] = json_lines(aulario("explain", "t3", "--dir", cluster, "-o", "json").stdout)
+    assert (explanation["transaction_id"], explanation["result"], explanation["reason"]["missing"]) == (
+        "t3",
+        "denied",
+        24,
+    )
+    assert [other["transaction_id"] for other in explanation["others"]] == ["t5", "t2", "t1"]
+    assert (explanation["others"][0]["fit"]["hours"], explanation["others"][0]["fit"]["group"]) == (
+        ["MO 08:00-09:50"],
+        "01",
+    )
+    taken_rooms = [(entry["rooms"], [by["hours"] for by in entry["by"]]) for entry in explanation["reason"]["taken"]]
     assert taken_rooms == [(["B01-C01", "B01-C02", "B01-C03"], [[]]), (["B01-C04"], [["MO 08:00-09:50"]])]
 
 

@@ -17,14 +17,14 @@ def test_abbreviation_is_unique_among_all_known_ids():
 
 
 def test_ids_chosen_by_users_are_neither_abbreviated_nor_expanded():
-    known = ["20260803-algebra", "enrollment-2026-17"]
-    assert short_ids(known, known) == {one: one for one in known}
-    assert [full_id(typed, known) for typed in ("20260803", "enrollment")] == ["20260803", "enrollment"]
+    known_ids = ["20260803-algebra", "enrollment-2026-17"]
+    assert short_ids(known_ids, known_ids) == {known_id: known_id for known_id in known_ids}
+    assert [full_id(typed, known_ids) for typed in ("20260803", "enrollment")] == ["20260803", "enrollment"]
 
 
 def test_every_abbreviation_expands_to_its_id():
-    known = [FIRST, TWIN, OTHER, "74978b80", f"{FIRST}-2"]
-    assert [full_id(short_ids(known, known)[one], known) for one in known] == known
+    known_ids = [FIRST, TWIN, OTHER, "74978b80", f"{FIRST}-2"]
+    assert [full_id(short_ids(known_ids, known_ids)[known_id], known_ids) for known_id in known_ids] == known_ids
 
 
 def test_exact_match_wins_over_a_prefix():

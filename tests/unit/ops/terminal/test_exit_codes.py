@@ -1,4 +1,4 @@
-"""How a command ends: one sentence, and the exit code that belongs to it."""
+"""Each error ends a command with one line and its exit code."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from tests.waiting import WITHIN_S
 
 
 @pytest.mark.parametrize(
-    ("error", "sentence", "exit_code"),
+    ("error", "message", "exit_code"),
     [
         (CommandExit("the logs differ", INTEGRITY), "the logs differ", INTEGRITY),
         (LogWriteFailed("the log could not be written"), "the log could not be written", UNREACHABLE),
@@ -37,18 +37,18 @@ from tests.waiting import WITHIN_S
         "memory",
     ],
 )  # fmt: skip
-def test_an_error_is_one_sentence(
-    error: Exception, sentence: str, exit_code: int, capsys: pytest.CaptureFixture[str]
+def test_expected_error_prints_one_line_and_sets_the_exit_code(
+    error: Exception, message: str, exit_code: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def command() -> None:
         raise error
 
-    with pytest.raises(SystemExit) as left:
+    with pytest.raises(SystemExit) as exit_info:
         leave_with(command)
-    assert (left.value.code, capsys.readouterr().err) == (exit_code, f"Error: {sentence}\n")
+    assert (exit_info.value.code, capsys.readouterr().err) == (exit_code, f"Error: {message}\n")
 
 
-def test_a_fault_of_this_program_is_not_made_a_sentence() -> None:
+def test_unexpected_exception_propagates() -> None:
     def command() -> None:
         raise KeyError("x")
 
@@ -64,15 +64,15 @@ def test_a_fault_of_this_program_is_not_made_a_sentence() -> None:
     ],
     ids=["keys", "system", "fault"],
 )  # fmt: skip
-def test_a_process_says_with_1_that_a_person_must_mend_something(error: Exception, exit_code: int) -> None:
+def test_process_exits_1_for_key_errors_and_3_for_other_failures(error: Exception, exit_code: int) -> None:
     @click.command()
     @process_options
     def process(**options: object) -> None:
         raise error
 
-    with pytest.raises(SystemExit) as left:
+    with pytest.raises(SystemExit) as exit_info:
         leave_with(lambda: process.main([], standalone_mode=False))
-    assert left.value.code == exit_code
+    assert exit_info.value.code == exit_code
 
 
 def test_ctrl_c_before_the_command_is_imported_leaves_no_traceback(tmp_path: Path) -> None:
@@ -81,5 +81,5 @@ def test_ctrl_c_before_the_command_is_imported_leaves_no_traceback(tmp_path: Pat
     )
     environ = {**os.environ, "PYTHONPATH": f"{tmp_path}:{REPOSITORY}"}
     command = [sys.executable, "-P", "-m", "ops", "--help"]
-    ended = subprocess.run(command, env=environ, capture_output=True, text=True, timeout=WITHIN_S, check=False)
-    assert (ended.returncode, ended.stdout, ended.stderr) == (130, "", "")
+    process = subprocess.run(command, env=environ, capture_output=True, text=True, timeout=WITHIN_S, check=False)
+    assert (process.returncode, process.stdout, process.stderr) == (130, "", "")

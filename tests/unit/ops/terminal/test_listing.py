@@ -61,20 +61,21 @@ def test_optional_column_is_truncated_before_a_required_one_and_is_reported():
 
 @pytest.mark.parametrize("seed", range(20))
 def test_every_row_takes_one_line_and_no_loss_is_silent(seed):
-    chance = random.Random(seed)
-    width, names = chance.randint(60, 120), ("course", "hours", "room", "by")
+    rng = random.Random(seed)
+    width, names = rng.randint(60, 120), ("course", "hours", "room", "by")
     rows = [
-        {name: "".join(chance.choices("abé生", k=1 + int(chance.expovariate(1 / 12)))) for name in names}
-        for _ in range(30)
+        {name: "".join(rng.choices("abé生", k=1 + int(rng.expovariate(1 / 12)))) for name in names} for _ in range(30)
     ]
     header, *lines = listing(rows, width, keep=names, optional=("by",))
     assert max(map(cell_len, lines)) <= width
     note = " ".join(lines[len(rows) :])
-    shown = header.split()
-    changed = [line for row, line in zip(rows, lines, strict=False) if line.split() != [row[name] for name in shown]]
-    assert all("…" in line for line in changed)
-    assert (f"{len(changed)} row" in note) == bool(changed)
-    assert ("not shown: by" in note) == ("by" not in shown)
+    shown_columns = header.split()
+    truncated_lines = [
+        line for row, line in zip(rows, lines, strict=False) if line.split() != [row[name] for name in shown_columns]
+    ]
+    assert all("…" in line for line in truncated_lines)
+    assert (f"{len(truncated_lines)} row" in note) == bool(truncated_lines)
+    assert ("not shown: by" in note) == ("by" not in shown_columns)
 
 
 def test_pipe_gets_every_column_in_full(capsys):

@@ -1,4 +1,4 @@
-"""Commands that are printed to be pasted mean what they were made of, whatever a value looks like."""
+"""Printed retry commands parse back to the original request, whatever its values contain."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ def words(command: str, verb: str) -> list[str]:
 
 
 @pytest.mark.parametrize("text", TEXTS)
-def test_a_request_asks_again_for_the_same(text: str) -> None:
-    asked = ProgramRequest(text, 1, 2, text, partial=True, transaction_id=text)
-    given = words(request._retry_command(asked, "2025-2", 7, where_of(Path(text), None)), "request")
-    params = request.request.make_context("request", given).params
+def test_request_retry_command_round_trips(text: str) -> None:
+    original = ProgramRequest(text, 1, 2, text, partial=True, transaction_id=text)
+    arguments = words(request._retry_command(original, "2025-2", 7, where_of(Path(text), None)), "request")
+    params = request.request.make_context("request", arguments).params
     assert {
         "program": text, "classrooms": 1, "labs": 2, "term": text, "partial": True, "transaction_id": text,
         "faculty_id": 7, "directory": Path(text),
@@ -38,7 +38,7 @@ def test_a_request_asks_again_for_the_same(text: str) -> None:
 
 
 @pytest.mark.parametrize("text", TEXTS)
-def test_a_release_asks_again_for_the_same(text: str) -> None:
+def test_release_retry_command_round_trips(text: str) -> None:
     again = registrar._retry_command(ReleaseRequest(text, 7, text), where_of(Path("d"), Path(text)), OPERATOR)
     params = registrar.release.make_context("release", words(again, "release")).params
     assert {
@@ -47,11 +47,11 @@ def test_a_release_asks_again_for_the_same(text: str) -> None:
 
 
 @pytest.mark.parametrize("text", TEXTS)
-def test_a_closing_asks_again_for_the_same(text: str) -> None:
+def test_term_close_retry_command_round_trips(text: str) -> None:
     again = registrar._retry_command(CloseRequest("t1", text), "--dir d", asking.OPERATOR)
     assert registrar.close.make_context("close", words(again, "term close")).params["name"] == text
 
 
-def test_what_looks_like_no_option_is_written_as_people_do() -> None:
+def test_retry_command_has_plain_syntax_for_ordinary_values() -> None:
     again = registrar._retry_command(ReleaseRequest("t1", 7, "it leaks"), "--dir d", OPERATOR)
     assert again == "aulario release t1 --faculty 7 --reason 'it leaks' --dir d --as operator:ana"

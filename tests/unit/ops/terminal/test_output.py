@@ -1,4 +1,4 @@
-"""What is printed, on terminals of several widths and on streams that take little or nothing."""
+"""Output on terminals of several widths, in pipes and on closed streams."""
 
 from __future__ import annotations
 
@@ -34,9 +34,9 @@ def on_terminal(columns: tuple[str, ...], values: list[object], width: int) -> l
 def test_a_status_fits_a_terminal_and_no_port_is_lost(width: int) -> None:
     lines = on_terminal(STATUS_COLUMNS, STATUS, width)
     assert max(map(len, lines)) <= width
-    shown = "\n".join(lines)
-    assert all(column in shown for column in STATUS_COLUMNS)
-    assert all(str(value) in shown for value in STATUS if value is not None)
+    text = "\n".join(lines)
+    assert all(column in text for column in STATUS_COLUMNS)
+    assert all(str(value) in text for value in STATUS if value is not None)
 
 
 @pytest.mark.parametrize("width", [80, 120])
@@ -47,14 +47,12 @@ def test_long_cell_is_wrapped_within_its_column(width: int) -> None:
     assert " ".join(line[header.index("what") :] for line in (first, *rest)).split() == EVENT[-1].split()
 
 
-def test_what_could_move_a_cursor_is_replaced() -> None:
+def test_control_characters_are_replaced() -> None:
     assert printable("the \x1b[31mroof\u202e leaks\n") == "the �[31mroof� leaks�"
 
 
 @pytest.mark.parametrize("text", ["=1+1", "+1", "-1", "@x", " =1", "\N{FULLWIDTH EQUALS SIGN}1", "=cmd|' /C calc'!A1"])
-def test_a_text_that_a_spreadsheet_would_compute_is_shown_as_it_is(
-    text: str, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_formula_like_text_is_escaped_in_csv_but_not_in_json(text: str, capsys: pytest.CaptureFixture[str]) -> None:
     row = {"program": text, "rooms": [text, "B01-C01"], "change": -1, "share": -0.5, "nothing": None, "of": "a=b"}
     print_rows([row], tuple(row), "csv")
     assert [*csv.reader(capsys.readouterr().out.splitlines())][1] == [
@@ -64,7 +62,7 @@ def test_a_text_that_a_spreadsheet_would_compute_is_shown_as_it_is(
     assert json.loads(capsys.readouterr().out) == row
 
 
-def test_wide_letters_have_the_room_that_they_take() -> None:
+def test_wide_characters_are_not_wrapped() -> None:
     lines = on_terminal(("program", "rooms"), ["Biología Ñandú 生物", "B01-C01"], 80)
     assert any("Biología Ñandú 生物" in line for line in lines)
 
@@ -98,7 +96,7 @@ def test_in_a_pipe_nothing_is_cut_or_folded(capsys: pytest.CaptureFixture[str]) 
 
 
 @pytest.mark.parametrize(("columns", "values"), [(STATUS_COLUMNS, STATUS), (EVENT_COLUMNS, EVENT)])
-def test_what_fits_no_line_becomes_a_line_for_each_column(columns: tuple[str, ...], values: list[object]) -> None:
+def test_table_too_wide_for_the_terminal_is_printed_vertically(columns: tuple[str, ...], values: list[object]) -> None:
     unwrapped = re.sub(r"\n +", " ", "\n".join(on_terminal(columns, values, 40)))
     lines = [line.split(maxsplit=1) for line in unwrapped.splitlines() if line]
     assert [name for name, _ in lines] == list(columns)
@@ -108,23 +106,25 @@ def test_what_fits_no_line_becomes_a_line_for_each_column(columns: tuple[str, ..
 @pytest.mark.parametrize("output", ["table", "csv", "json"])
 def test_an_ascii_stdout_is_given_escapes(tmp_path: Path, history: Path, output: str) -> None:
     ascii_only = {"PYTHONIOENCODING": "ascii"}
-    told = aulario("log", "tail", history / "server-a", "-n", 100, "-o", output, environ=ascii_only)
-    assert (told.returncode, told.stderr) == (0, "")
-    assert told.stdout.isascii()
+    process = aulario("log", "tail", history / "server-a", "-n", 100, "-o", output, environ=ascii_only)
+    assert (process.returncode, process.stderr) == (0, "")
+    assert process.stdout.isascii()
     if output == "json":
-        assert json_lines(told.stdout) == json_lines(aulario("log", "export", history / "server-a").stdout)
+        assert json_lines(process.stdout) == json_lines(aulario("log", "export", history / "server-a").stdout)
 
 
-def test_what_is_not_known_is_an_empty_field_of_csv(history: Path) -> None:
+def test_unknown_values_are_empty_csv_fields(history: Path) -> None:
     first = aulario("status", "--dir", history, "-o", "csv").stdout.splitlines()[1]
     assert first.startswith("server-a,dead,,,,,,tcp://")
 
 
 @pytest.mark.parametrize("closed", [">&-", ">&- 2>&-", "<&- >&- 2>&-"])
-def test_what_a_closed_stdout_was_to_get_goes_nowhere_else(history: Path, closed: str) -> None:
-    """A file opened later would have its number; the log, for one."""
+def test_output_for_a_closed_stdout_is_not_written_to_another_file(history: Path, closed: str) -> None:
+    """A file that is opened later, such as the log, would otherwise get the descriptor of stdout."""
     for arguments in (f"status --dir {history}", f"log tail {history}/server-a"):
         command = f"{sys.executable} -m ops.cli {arguments} {closed}"
-        ended = subprocess.run(["sh", "-c", command], cwd=REPOSITORY, capture_output=True, text=True, timeout=WITHIN_S)
-        assert (ended.returncode, "Traceback" in ended.stderr) == (3, False), ended.stderr
+        process = subprocess.run(
+            ["sh", "-c", command], cwd=REPOSITORY, capture_output=True, text=True, timeout=WITHIN_S
+        )
+        assert (process.returncode, "Traceback" in process.stderr) == (3, False), process.stderr
     assert json.loads(aulario("log", "verify", history / "server-a", "-o", "json").stdout)["events"] > 0

@@ -1,4 +1,4 @@
-"""A run that nobody ran: two loads of two rounds, a failover, cases, with durations that are easy to reckon with."""
+"""A synthetic run with round durations: two loads of two rounds, a failover and some acceptance cases."""
 
 from __future__ import annotations
 
@@ -54,38 +54,38 @@ def config(directory: Path) -> ClusterConfig:
     return one_host(directory, cluster_id="c", faculties=2, names=names)
 
 
-def told(number: int, term: str, load: LoadSpec, status: str = "ACCEPTED") -> FinalReply:
-    """The n-th request: it took n ms at its program."""
+def final_reply(number: int, term: str, load: LoadSpec, status: str = "ACCEPTED") -> FinalReply:
+    """Return the reply to request `number`, which took `number` ms at its program."""
     return FinalReply(
         1 if load is ASYNC else 2, PROGRAMS[number % 2], str(UUID(int=number)), term, load.classrooms, load.labs,
         load.pattern, status, None, 2, 1, 4_990_000 + number, 1_000 * number,
     )  # fmt: skip
 
 
-def everything_told() -> list[FinalReply]:
+def all_replies() -> list[FinalReply]:
     """Ten requests a round; the last one of every round is denied."""
     requests = [
-        told(10 * place + number, one.term, one.load, "DENIED" if number == 9 else "ACCEPTED")
-        for place, one in enumerate(ROUNDS) for number in range(10)
+        final_reply(10 * index + number, load_round.term, load_round.load, "DENIED" if number == 9 else "ACCEPTED")
+        for index, load_round in enumerate(ROUNDS) for number in range(10)
     ]  # fmt: skip
-    requests += [told(100 + number, "struck-0", LOADS[number % 2]) for number in range(4)]
-    requests.append(told(200, "stress-10-0", ASYNC))
-    requests.append(told(201, "stress-10-0", ASYNC, "UNKNOWN"))
+    requests += [final_reply(100 + number, "struck-0", LOADS[number % 2]) for number in range(4)]
+    requests.append(final_reply(200, "stress-10-0", ASYNC))
+    requests.append(final_reply(201, "stress-10-0", ASYNC, "UNKNOWN"))
     return requests
 
 
 def model() -> LatencyReadModel:
-    """Every second ms of a request was spent at the server."""
-    made = LatencyReadModel()
-    for one in everything_told():
-        made.tell(one)
-    for request in made.requests.values():
+    """Return a latency model in which half of each request's time was spent at the server."""
+    latencies = LatencyReadModel()
+    for reply in all_replies():
+        latencies.tell(reply)
+    for request in latencies.requests.values():
         if request.status != "UNKNOWN":
             request.server_sol_res_us = (request.program_us or 0) // 2
-    made.recoveries.append(RECOVERY)
-    return made
+    latencies.recoveries.append(RECOVERY)
+    return latencies
 
 
 def a_report(directory: Path, run: RunRecord | None = RUN) -> dict[str, Any]:
-    """The figures of the run, or of the same requests without one."""
+    """Return the report's figures for a run, or for the same requests without a run."""
     return figures(config(directory), model(), run, ROOMS)

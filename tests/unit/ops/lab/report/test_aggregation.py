@@ -1,4 +1,4 @@
-"""From requests to figures: what belongs to which load, who was satisfied, what each leg took."""
+"""Aggregating requests into figures by load, program and leg."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from ops.lab.report.aggregation import figures
 from ops.lab.report.statistics import nearest_rank
 from ops.lab.report.tables import OUTCOMES
 from projections.rooms.history.latency import LatencyReadModel, LatencySample, LatencySource
-from tests.unit.ops.lab.report.sample_run import ASYNC, ROUNDS, a_report, config, everything_told, told
+from tests.unit.ops.lab.report.sample_run import ASYNC, ROUNDS, a_report, all_replies, config, final_reply
 
 
-def test_a_load_is_all_its_rounds_and_nothing_else(tmp_path: Path) -> None:
+def test_load_aggregates_exactly_its_own_rounds(tmp_path: Path) -> None:
     first, second = a_report(tmp_path)["loads"]
     assert (first["pattern"], first["classrooms"], first["labs"]) == ("async", 7, 2)
     assert (second["pattern"], second["classrooms"], second["labs"]) == ("lbb", 10, 4)
@@ -21,42 +21,44 @@ def test_a_load_is_all_its_rounds_and_nothing_else(tmp_path: Path) -> None:
         assert load["per_second"] == 20.0
 
 
-def test_who_was_refused_has_his_answer(tmp_path: Path) -> None:
-    made = LatencyReadModel()
+def test_each_status_is_counted_under_its_outcome(tmp_path: Path) -> None:
+    latencies = LatencyReadModel()
     statuses = ("ACCEPTED", "DENIED", "CANCELED", "UNAVAILABLE", "UNAVAILABLE", "INVALID", "UNKNOWN")
     for number, status in enumerate(statuses):
-        made.tell(told(number, "stress-0", ASYNC, status))
-    made.take(
+        latencies.tell(final_reply(number, "stress-0", ASYNC, status))
+    latencies.take(
         LatencySource("server", "a", 1), LatencySample(1, "sol_res", "async", "", 1, 0, "nobody knows more", 9, 9)
     )
-    [load] = figures(config(tmp_path), made, None, [])["loads"]
+    [load] = figures(config(tmp_path), latencies, None, [])["loads"]
     assert [load[outcome] for outcome in OUTCOMES] == [1, 1, 1, 3, 2]
     assert (load["satisfied"], load["unsatisfied"], load["requests"]) == (1, 7, 8)
 
 
-def test_durations_are_those_of_the_load(tmp_path: Path) -> None:
+def test_percentiles_use_only_the_loads_requests(tmp_path: Path) -> None:
     load = a_report(tmp_path)["loads"][0]
-    terms = {one.term for one in ROUNDS if one.load.pattern == "async"}
-    own = sorted(one.us for one in everything_told() if one.term in terms)
-    assert load["program"]["p95_ms"] == nearest_rank(own, 95) / 1_000
-    assert load["server"]["max_ms"] == max(own) / 2_000
+    terms = {load_round.term for load_round in ROUNDS if load_round.load.pattern == "async"}
+    durations_us = sorted(reply.us for reply in all_replies() if reply.term in terms)
+    assert load["program"]["p95_ms"] == nearest_rank(durations_us, 95) / 1_000
+    assert load["server"]["max_ms"] == max(durations_us) / 2_000
     assert load["distribution"]["program"][94] == load["program"]["p95_ms"]
     assert len(load["distribution"]["program"]) == 100
 
 
-def test_every_program_has_its_satisfied_and_its_other_requests(tmp_path: Path) -> None:
+def test_each_program_has_satisfied_and_unsatisfied_counts(tmp_path: Path) -> None:
     programs = a_report(tmp_path)["programs"]
-    told = {
-        (program["faculty"], program["program"]): [(one["satisfied"], one["unsatisfied"]) for one in program["loads"]]
+    counts = {
+        (program["faculty"], program["program"]): [
+            (load["satisfied"], load["unsatisfied"]) for load in program["loads"]
+        ]
         for program in programs
     }
-    assert told == {
+    assert counts == {
         ("Facultad 1", "Álgebra"): [(10, 0)], ("Facultad 1", "Física"): [(8, 2)],
         ("Facultad 2", "Álgebra"): [(10, 0)], ("Facultad 2", "Física"): [(8, 2)],
     }  # fmt: skip
 
 
-def test_the_legs_are_those_somebody_measured(tmp_path: Path) -> None:
+def test_only_measured_legs_are_reported(tmp_path: Path) -> None:
     legs = [(leg["pattern"], leg["measured_by"], leg["leg"], leg["measured"]) for leg in a_report(tmp_path)["legs"]]
     assert legs == [
         ("async", "server", "sol_res", 20), ("async", "program", "program", 20),
@@ -64,17 +66,21 @@ def test_the_legs_are_those_somebody_measured(tmp_path: Path) -> None:
     ]  # fmt: skip
 
 
-def test_the_kill_and_the_steps_have_their_own_requests(tmp_path: Path) -> None:
-    found = a_report(tmp_path)
-    assert (found["strike"]["first_reply_ms"], found["strike"]["requests"], found["strike"]["satisfied"]) == (450, 4, 4)
-    assert found["strike"]["timeline"][0] == (-9.9, 100.0, "async")
-    first, second = found["steps"]
+def test_failover_and_stress_steps_count_their_own_requests(tmp_path: Path) -> None:
+    report = a_report(tmp_path)
+    assert (report["strike"]["first_reply_ms"], report["strike"]["requests"], report["strike"]["satisfied"]) == (
+        450,
+        4,
+        4,
+    )
+    assert report["strike"]["timeline"][0] == (-9.9, 100.0, "async")
+    first, second = report["steps"]
     assert (first["requests"], first["answered"], first["refused"], first["per_second"]) == (2, 1, 1, 4.0)
     assert (second["requests"], second["program"]) == (0, None)
 
 
-def test_without_a_run_requests_are_told_by_pattern(tmp_path: Path) -> None:
-    found = a_report(tmp_path, run=None)
-    assert [(load["pattern"], load["classrooms"]) for load in found["loads"]] == [("async", None), ("lbb", None)]
-    assert sum(load["requests"] for load in found["loads"]) == len(everything_told())
-    assert (found["strike"], found["steps"], found["cases"]) == (None, [], [])
+def test_without_a_run_requests_are_grouped_by_pattern(tmp_path: Path) -> None:
+    report = a_report(tmp_path, run=None)
+    assert [(load["pattern"], load["classrooms"]) for load in report["loads"]] == [("async", None), ("lbb", None)]
+    assert sum(load["requests"] for load in report["loads"]) == len(all_replies())
+    assert (report["strike"], report["steps"], report["cases"]) == (None, [], [])

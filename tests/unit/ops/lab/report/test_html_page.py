@@ -1,4 +1,4 @@
-"""The page stands alone, says what the tables say, and is sound HTML in both languages."""
+"""The report page is self-contained, well-formed HTML that matches the tables, in both languages."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ LOADS = {"src", "href", "srcset", "poster", "data", "action", "xlink:href"}
 
 
 class Parsed(HTMLParser):
-    """Fails on a tag that is not closed; keeps what is loaded and what is written."""
+    """Checks that tags are balanced, and collects resource references and text."""
 
     def __init__(self, text: str) -> None:
         super().__init__()
@@ -47,7 +47,7 @@ class Parsed(HTMLParser):
 
 @pytest.mark.parametrize("language", LANGUAGES)
 @pytest.mark.parametrize("run", [RUN, None])
-def test_it_needs_nothing_else_and_says_what_the_tables_say(tmp_path: Path, language: str, run: Any) -> None:
+def test_page_is_self_contained_and_includes_the_tables(tmp_path: Path, language: str, run: Any) -> None:
     figures, words = a_report(tmp_path, run), words_of(language)
     text = page(figures, words, language)
     assert not re.search(r"https?://|@import|url\(", text)
@@ -62,7 +62,7 @@ def test_it_needs_nothing_else_and_says_what_the_tables_say(tmp_path: Path, lang
     assert text.count("<figure>") == (9 if run else 4)
 
 
-def test_what_people_named_cannot_break_the_page(tmp_path: Path) -> None:
+def test_user_supplied_names_are_escaped(tmp_path: Path) -> None:
     figures = a_report(tmp_path)
     figures["programs"][0]["program"] = '<script>alert("x")</script>'
     figures["rooms"][0]["name"] = "<b>"

@@ -1,4 +1,4 @@
-"""Which log a report is made from, and when its figures count as there."""
+"""The choice of a report's log, and the verdict of CP7."""
 
 from __future__ import annotations
 
@@ -17,22 +17,22 @@ from ops.lab.report.runner import _cp7
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 
 
-def test_the_logs_of_other_machines_are_not_looked_for(tmp_path: Path) -> None:
+def test_longest_log_skips_servers_whose_data_is_not_local(tmp_path: Path) -> None:
     config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=20_000)
     initialise(config)
     a, b = (server.data for server in config.servers)
     shutil.rmtree(a)
     assert longest_log(config) == b
     shutil.rmtree(b)
-    with pytest.raises(CommandExit) as stopped:
+    with pytest.raises(CommandExit) as raised:
         longest_log(config)
-    assert stopped.value.exit_code == UNREACHABLE
+    assert raised.value.exit_code == UNREACHABLE
 
 
 @pytest.mark.parametrize(("status", "is_met"), [("ACCEPTED", True), ("DENIED", True), ("UNKNOWN", False)])
-def test_a_table_of_requests_that_nobody_answered_is_not_filled(status: str, is_met: bool) -> None:
+def test_cp7_is_not_met_if_a_request_is_unanswered(status: str, is_met: bool) -> None:
     programs = workloads.FACULTIES * workloads.FACULTIES
-    told = [SimpleNamespace(term="t", status="ACCEPTED") for _ in range(programs - 1)]
-    stage = SimpleNamespace(told=[*told, SimpleNamespace(term="t", status=status)])
+    replies = [SimpleNamespace(term="t", status="ACCEPTED") for _ in range(programs - 1)]
+    stage = SimpleNamespace(told=[*replies, SimpleNamespace(term="t", status=status)])
     case = _cp7(cast(Any, stage), [cast(Any, SimpleNamespace(term="t", load=(7, 2)))])
     assert case.is_met is is_met

@@ -1,4 +1,4 @@
-"""CPU and memory are those of the processes that were named, bounded however long it takes, in few lines."""
+"""CPU and memory sampling, its bounded size, and its grouping for charts."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.unit.ops.lab.report.sample_run import a_report
 BUSY = "print(flush=True)\nwhile True: pass"
 
 
-def test_a_busy_process_and_one_that_is_gone() -> None:
+def test_sampler_measures_a_busy_process_and_skips_a_dead_one() -> None:
     with subprocess.Popen([sys.executable, "-c", BUSY], stdout=subprocess.PIPE) as busy:
         try:
             assert busy.stdout is not None
@@ -25,7 +25,7 @@ def test_a_busy_process_and_one_that_is_gone() -> None:
             sampler = UsageSampler(lambda: {"busy": busy.pid, "gone": 2**22 + 1, "us": os.getpid()}, every_s=0.01)
             while not sum(sampler._series.get("busy", resource_usage._ProcessSamples()).cpu_percent[4:]):
                 os.sched_yield()
-            sampled = {one.process: one for one in sampler.stop()}
+            sampled = {usage.process: usage for usage in sampler.stop()}
         finally:
             busy.kill()
     assert {"busy", "us", "us workers"} == sampled.keys()
@@ -39,17 +39,17 @@ def test_samples_are_thinned_instead_of_growing(monkeypatch: pytest.MonkeyPatch)
     sampler = UsageSampler(lambda: {"us": os.getpid()}, every_s=0.001)
     while sampler._every_s < 0.004:
         os.sched_yield()
-    [ours] = [one for one in sampler.stop() if one.process == "us"]
-    assert len(ours.at_us) == len(ours.cpu_percent) == len(ours.resident_bytes) <= 9
+    [own_usage] = [usage for usage in sampler.stop() if usage.process == "us"]
+    assert len(own_usage.at_us) == len(own_usage.cpu_percent) == len(own_usage.resident_bytes) <= 9
 
 
 def sampled(process: str, at_ms: list[int], value: float) -> dict[str, object]:
-    """What a report says of a process that used the same all the time."""
+    """Return the report entry of a process with constant usage."""
     return {"process": process, "samples": len(at_ms), "began_us": 0, "at_ms": at_ms,
             "cpu_percent": [value] * len(at_ms)}  # fmt: skip
 
 
-def test_a_server_and_its_workers_are_one_line_and_so_are_all_faculties(tmp_path: Path) -> None:
+def test_server_is_grouped_with_its_workers_and_faculties_with_each_other(tmp_path: Path) -> None:
     groups = over_time(a_report(tmp_path)["usage"], "cpu_percent")
     assert list(groups) == ["server-a", "faculties"]
     assert [value for _, value in groups["server-a"]] == [(50.0 + 70.0) / 2 + (10.0 + 30.0) / 2]
@@ -57,7 +57,7 @@ def test_a_server_and_its_workers_are_one_line_and_so_are_all_faculties(tmp_path
 
 
 @pytest.mark.parametrize("seconds", [1, 4, 12, 60])
-def test_a_line_of_any_length_falls_nowhere_between_samples(seconds: int) -> None:
+def test_constant_usage_gives_a_flat_line_for_any_duration(seconds: int) -> None:
     at_ms = [103 * number + 19 * (number % 2) for number in range(10 * seconds)]  # a sampler is never quite on time
     groups = over_time([sampled("server-a", at_ms, 40.0), sampled("server-a workers", at_ms, 2.5)], "cpu_percent")
     assert {value for _, value in groups["server-a"]} == {42.5}

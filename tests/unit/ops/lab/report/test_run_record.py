@@ -1,4 +1,4 @@
-"""What a run keeps is read again as it was; files that are none are refused; the tables as files have their columns."""
+"""Run files round-trip, invalid run files are refused, and output files have the expected columns."""
 
 from __future__ import annotations
 
@@ -13,21 +13,29 @@ from ops.lab.report.output_files import LEG_COLUMNS, PAGE, USAGE_COLUMNS, write_
 from ops.lab.report.run_record import PROGRAMS_FILE, RUN_FILE, InvalidRunFile, read_run, read_told, write_run
 from projections.rooms.history.latency import COLUMNS
 from tests.unit.ops.command import aulario
-from tests.unit.ops.lab.report.sample_run import RUN, a_report, everything_told, model
+from tests.unit.ops.lab.report.sample_run import RUN, a_report, all_replies, model
 
 
-def test_a_run_is_read_again_as_it_was(tmp_path: Path) -> None:
+def test_run_record_round_trips(tmp_path: Path) -> None:
     assert (read_run(tmp_path), read_told(tmp_path)) == (None, [])
-    write_run(tmp_path, RUN, everything_told())
-    read = read_run(tmp_path)
-    assert read is not None
-    assert replace(read, rounds=tuple(read.rounds), steps=tuple(read.steps), cases=tuple(read.cases),
-                   usage=tuple(read.usage)) == RUN  # fmt: skip
-    assert read_told(tmp_path) == everything_told()
+    write_run(tmp_path, RUN, all_replies())
+    loaded_run = read_run(tmp_path)
+    assert loaded_run is not None
+    assert (
+        replace(
+            loaded_run,
+            rounds=tuple(loaded_run.rounds),
+            steps=tuple(loaded_run.steps),
+            cases=tuple(loaded_run.cases),
+            usage=tuple(loaded_run.usage),
+        )
+        == RUN
+    )
+    assert read_told(tmp_path) == all_replies()
 
 
 @pytest.mark.parametrize("name", [RUN_FILE, PAGE])
-def test_a_run_does_not_begin_over_what_is_there(tmp_path: Path, name: str) -> None:
+def test_run_refuses_to_overwrite_an_existing_run(tmp_path: Path, name: str) -> None:
     (tmp_path / name).write_text("important")
     refused = aulario("report", "--run", tmp_path)
     assert (refused.returncode, refused.stderr) == (
@@ -37,7 +45,7 @@ def test_a_run_does_not_begin_over_what_is_there(tmp_path: Path, name: str) -> N
 
 
 @pytest.mark.parametrize("content", ["", "{}", '{"format": 2}', '{"format": 1}', "[]"])
-def test_what_is_no_run_is_refused_in_one_sentence(tmp_path: Path, content: str) -> None:
+def test_invalid_run_file_is_refused(tmp_path: Path, content: str) -> None:
     (tmp_path / RUN_FILE).write_text(content)
     with pytest.raises(InvalidRunFile, match="is not a valid run file"):
         read_run(tmp_path)
@@ -51,7 +59,7 @@ def test_a_run_of_another_format_is_refused(tmp_path: Path) -> None:
         read_run(tmp_path)
 
 
-def test_what_no_program_was_told_is_refused(tmp_path: Path) -> None:
+def test_invalid_programs_file_is_refused(tmp_path: Path) -> None:
     (tmp_path / PROGRAMS_FILE).write_text("faculty_id\nx\n")
     with pytest.raises(InvalidRunFile, match=PROGRAMS_FILE):
         read_told(tmp_path)
@@ -62,7 +70,7 @@ def rows(path: Path) -> list[dict[str, str]]:
         return list(csv.DictReader(file))
 
 
-def test_the_files_have_their_shapes(tmp_path: Path) -> None:
+def test_output_files_have_the_expected_columns_and_rows(tmp_path: Path) -> None:
     figures = a_report(tmp_path)
     write_files(tmp_path / "out", figures, model(), "en")
     out = tmp_path / "out"
@@ -71,6 +79,6 @@ def test_the_files_have_their_shapes(tmp_path: Path) -> None:
     assert [tuple(row) for row in rows(out / "usage.csv")] == [USAGE_COLUMNS] * 6
     requests = rows(out / "requests.csv")
     assert tuple(requests[0]) == (*COLUMNS, "status")
-    assert len(requests) == len(everything_told())
+    assert len(requests) == len(all_replies())
     assert {row["status"] for row in requests} == {"ACCEPTED", "DENIED", "UNKNOWN"}
     assert len(rows(out / "table3.csv")) == 8

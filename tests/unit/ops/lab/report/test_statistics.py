@@ -13,11 +13,15 @@ from ops.lab.report.statistics import nearest_rank, summarise
 
 def by_definition(values: list[int], percent: int) -> int:
     """The smallest value that at least `percent` of all values do not exceed."""
-    return min(one for one in values if Fraction(sum(other <= one for other in values), len(values)) * 100 >= percent)
+    return min(
+        candidate
+        for candidate in values
+        if Fraction(sum(value <= candidate for value in values), len(values)) * 100 >= percent
+    )
 
 
 @given(st.lists(st.integers(0, 50), min_size=1, max_size=60), st.integers(1, 100))
-def test_the_nearest_rank_is_what_its_definition_says(values: list[int], percent: int) -> None:
+def test_nearest_rank_matches_its_definition(values: list[int], percent: int) -> None:
     assert nearest_rank(sorted(values), percent) == by_definition(values, percent)
 
 
@@ -26,6 +30,6 @@ def test_a_summary_is_in_ms() -> None:
     assert summary == (100, 50.5, 1.0, 100.0, 50.0, 95.0, 99.0)
 
 
-@pytest.mark.parametrize("nothing", [[], [None]])
-def test_nothing_measured_is_no_summary(nothing: list[int | None]) -> None:
-    assert summarise(nothing) is None
+@pytest.mark.parametrize("values", [[], [None]])
+def test_no_measurements_give_no_summary(values: list[int | None]) -> None:
+    assert summarise(values) is None

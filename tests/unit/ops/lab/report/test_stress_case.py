@@ -9,12 +9,14 @@ import pytest
 from ops.lab.report import tables
 from ops.lab.report.acceptance_runner import cp9
 from ops.lab.report.translations import words_of
-from tests.unit.ops.lab.report.sample_run import ASYNC, STEPS, told
+from tests.unit.ops.lab.report.sample_run import ASYNC, STEPS, final_reply
 
 
 def stress_case(statuses: list[str], *, alive: bool = True):
     """Judge a run of two steps of 400 requests. The first is fully answered; the second has these outcomes."""
-    results = [told(1, "stress-10-0", ASYNC)] * 400 + [told(2, "stress-50-0", ASYNC, status) for status in statuses]
+    results = [final_reply(1, "stress-10-0", ASYNC)] * 400 + [
+        final_reply(2, "stress-50-0", ASYNC, status) for status in statuses
+    ]
     return cp9(STEPS, results, alive=alive)
 
 
@@ -30,7 +32,9 @@ def stress_case(statuses: list[str], *, alive: bool = True):
     ],
     ids=["no loss", "documented loss", "undocumented loss", "no answers", "no records", "process died"],
 )
-def test_verdict(statuses: list[str], alive: bool, is_met: bool) -> None:
+def test_cp9_is_met_only_without_undocumented_losses_or_dead_processes(
+    statuses: list[str], alive: bool, is_met: bool
+) -> None:
     assert stress_case(statuses, alive=alive).is_met is is_met
 
 

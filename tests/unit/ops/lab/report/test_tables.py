@@ -1,4 +1,4 @@
-"""Table 3 in its order, cases with a plain verdict, conclusions that follow from the figures."""
+"""Table 3, the verdicts of the acceptance cases, and the conclusions."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ from tests.unit.ops.lab.report.sample_run import a_report
 def test_table3_has_the_five_measures_first_and_a_column_for_each_load(tmp_path: Path, language: str) -> None:
     words = words_of(language)
     table = tables.table3(a_report(tmp_path), words)
-    wanted = ("server_mean", "server_range", "program_mean", "satisfied", "unsatisfied")
-    assert [row[0] for row in table.rows[:5]] == [words[name] for name in wanted]
+    measures = ("server_mean", "server_range", "program_mean", "satisfied", "unsatisfied")
+    assert [row[0] for row in table.rows[:5]] == [words[name] for name in measures]
     assert table.labels == [words["measure"], "async 7+2", "lbb 10+4"]
     assert all(len(row) == len(table.columns) == 3 for row in table.rows)
 
 
-def test_table3_tells_the_figures(tmp_path: Path) -> None:
+def test_table3_shows_the_expected_figures(tmp_path: Path) -> None:
     rows = [row[1:] for row in tables.table3(a_report(tmp_path), words_of("en")).rows]
     assert rows == [
         ["7.25", "12.25"], ["0.00 … 14.50", "5.00 … 19.50"], ["14.50", "24.50"],
@@ -35,7 +35,7 @@ def test_table3_names_every_outcome_that_it_counts(language: str) -> None:
     assert len(words_of(language)["outcomes"].split(" / ")) == len(tables.OUTCOMES)
 
 
-def test_a_case_is_met_or_not_or_was_not_measured(tmp_path: Path) -> None:
+def test_case_verdict_is_met_not_met_or_not_measured(tmp_path: Path) -> None:
     rows = tables.cases(a_report(tmp_path), words_of("en")).rows
     assert [(row[0], row[3]) for row in rows] == [
         ("CP3", "met"), ("CP6", "not met"), ("CP11", "not measured in this run"),
@@ -44,14 +44,14 @@ def test_a_case_is_met_or_not_or_was_not_measured(tmp_path: Path) -> None:
 
 
 def test_the_conclusion_names_what_is_not_met_and_what_was_not_measured(tmp_path: Path) -> None:
-    said = tables.conclusions(a_report(tmp_path), words_of("en"))
-    assert "In Table 3, 36 of 40 requests were satisfied." in said
-    assert {"1 of 3 acceptance cases are met.", "Not met: CP6.", "Not measured in this run: CP11."} <= set(said)
-    assert any("within 450 ms" in sentence for sentence in said)
+    conclusions = tables.conclusions(a_report(tmp_path), words_of("en"))
+    assert "In Table 3, 36 of 40 requests were satisfied." in conclusions
+    assert {"1 of 3 acceptance cases are met.", "Not met: CP6.", "Not measured in this run: CP11."} <= set(conclusions)
+    assert any("within 450 ms" in sentence for sentence in conclusions)
 
 
 @pytest.mark.parametrize(
     ("figure", "text"), [(None, "–"), (0.5, "0.50"), (12.346, "12.35"), (123.46, "123.5"), (1234.5, "1234"), (7, "7")]
 )
-def test_figures_have_as_many_digits_as_mean_something(figure: float | None, text: str) -> None:
+def test_figures_are_rounded_by_magnitude(figure: float | None, text: str) -> None:
     assert tables.shown(figure) == text

@@ -1,4 +1,4 @@
-"""Both languages say everything, in the same places, and nothing that nobody uses."""
+"""The report's languages have the same keys and placeholders, and no unused texts."""
 
 from __future__ import annotations
 
@@ -20,28 +20,28 @@ def fields(text: str) -> set[str]:
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
-def test_a_language_is_complete(language: str) -> None:
+def test_language_has_every_key_and_placeholder(language: str) -> None:
     english, words = words_of("en"), words_of(language)
     assert words.keys() == english.keys()
     assert {key: fields(text) for key, text in words.items()} == {key: fields(text) for key, text in english.items()}
     assert all(text.strip() for text in words.values())
 
 
-def test_spanish_is_no_copy() -> None:
+def test_spanish_texts_differ_from_english() -> None:
     english, spanish = words_of("en"), words_of("es")
-    same = {key for key in english if english[key] == spanish[key]}
-    assert same <= {"lbb", "ms", "seconds", "p50", "p95", "p99", "no"}
+    untranslated = {key for key in english if english[key] == spanish[key]}
+    assert untranslated <= {"lbb", "ms", "seconds", "p50", "p95", "p99", "no"}
 
 
-def test_what_the_code_says_is_there_and_what_is_there_is_said() -> None:
-    known = words_of("en").keys()
-    named = set(re.findall(r"""words\[["'](\w+)["']\]""", CODE))
-    assert named <= known
+def test_every_key_in_the_code_exists_and_every_text_is_used() -> None:
+    defined_keys = words_of("en").keys()
+    used_keys = set(re.findall(r"""words\[["'](\w+)["']\]""", CODE))
+    assert used_keys <= defined_keys
     quoted = set(re.findall(r"""["'](\w+)["']""", CODE))
-    built = {key for key in known if re.match(r"(expected|observed|distribution)_", key)}
-    assert known - quoted - built <= set(PATTERNS)
+    built = {key for key in defined_keys if re.match(r"(expected|observed|distribution)_", key)}
+    assert defined_keys - quoted - built <= set(PATTERNS)
 
 
-def test_every_case_has_what_is_expected_and_what_was_observed() -> None:
+def test_every_case_has_expected_and_observed_texts() -> None:
     for number in range(1, 12):
         assert {f"expected_CP{number}", f"observed_CP{number}"} <= words_of("en").keys()
