@@ -7,7 +7,14 @@ from collections.abc import Iterator, Sequence
 from ops.rooms.services.corrections import CorrectionBuilder
 from projections.rooms.commands import Change, PlacementChange
 from projections.rooms.domain.periods import NEVER, Times, union
-from projections.rooms.domain.placements import Move, Placements, moved, unchanged_meetings, whole_meetings
+from projections.rooms.domain.placements import (
+    Move,
+    Placements,
+    meeting_periods,
+    moved,
+    unchanged_meetings,
+    whole_meetings,
+)
 from projections.rooms.domain.requested_dates import whole_days
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import is_weekly, occupied
@@ -63,7 +70,8 @@ class _Reopening:
             if times == all_times:
                 yield change.simplified()
             else:
-                yield from (change._replace(hours=hours, weeks=weeks) for hours, weeks in times.periods())
+                periods = meeting_periods(history.hours(row), times)
+                yield from (change._replace(hours=hours, weeks=weeks) for hours, weeks in periods)
 
     def _moves(self, row: int, closing_seqs: Sequence[int]) -> Iterator[Move]:
         history = self._history

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import chain
 from typing import Any
@@ -24,9 +24,10 @@ from projections.rooms.commands import (
     Result,
     TermChangeResult,
 )
-from projections.rooms.correction_results import allocations_after, closures_after
+from projections.rooms.correction_results import CorrectedAllocation, allocations_after, closures_after
 from projections.rooms.decisions.field_validation import cut, term_reason
 from projections.rooms.decisions.missing_rooms import missing_rooms
+from projections.rooms.decisions.past_meetings import changed_past_day
 from projections.rooms.decisions.quotas import lack_for_correction
 from projections.rooms.decisions.replacement_rooms import ReplacementSearch, replacement_fit
 from projections.rooms.decisions.requested_changes import (
@@ -46,7 +47,7 @@ from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.limits import CHANGES_MAX
 from projections.rooms.domain.meeting_times import Hours, hour_texts, week_texts
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
-from projections.rooms.domain.placements import Move, move_during
+from projections.rooms.domain.placements import Move, meeting_periods, move_during
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.state import outcomes
 from projections.rooms.state.term import Term, TransactionKey
@@ -306,7 +307,8 @@ class _Correction:
         for (section, room, to, as_lab), times in times_by_move.items():
             if times != move_during(section.placements, section.fit.times, room, to, self._requested.scope).times:
                 yield from (
-                    events.PlacementMoved(*section.key, room, to, *period, as_lab) for period in times.periods()
+                    events.PlacementMoved(*section.key, room, to, *period, as_lab)
+                    for period in meeting_periods(section.fit.times, times)
                 )
             elif room is None:
                 yield events.PlacementMoved(*section.key, room, to, as_lab=as_lab)
@@ -319,6 +321,7 @@ class _Correction:
         Placements may merge into one that needs its room all week, which is more than each of them needed.
         """
         new_allocations, scratch = allocations_after(event, self._state.placements), self._vacated(closures)
+        self._check_past(event, new_allocations)
         self._close(scratch, event, closures)
         for key, section in self._requested.sections.items():
             for room, times, _ in new_allocations[key].placements if key in new_allocations else section.placements:
@@ -327,6 +330,16 @@ class _Correction:
                     self._check_other_terms(room, self._gain(scratch, section, room, times), is_closure=False)
         for room, times in closures.items() if self._term.neighbors else ():
             self._check_other_terms(room, scratch.in_effect(times - self._term.closed_times(room), ()), is_closure=True)
+
+    def _check_past(self, event: events.Corrected, results: Mapping[TransactionKey, CorrectedAllocation]) -> None:
+        if event.at is None or self._term.calendar is None:
+            return
+        for faculty_id, request_id, *_ in event.amendments:
+            section = self._requested.sections[faculty_id, request_id]
+            if day := changed_past_day(section, results[section.key], self._requested.scope, self._term.calendar):
+                name = section_name(self._state, section.key)
+                message = f"the meeting of {name} on {day} would change, although it is before the correction's dates"
+                raise CorrectionRefused(commands.OVERTAKEN if self._command.exact else commands.BAD_FIELD, message)
 
     def _check_other_terms(self, position: int, new_times: Times, *, is_closure: bool) -> None:
         """Refuse the correction if an overlapping term uses a room at times that are new for this term."""

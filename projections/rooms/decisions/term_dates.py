@@ -146,13 +146,13 @@ def _moved_week_one_reason(
 def _dropped_meetings_reason(state: WriteModel, calendar: TermCalendar, bookings: Sequence[_Booking]) -> str | None:
     """Return a reason if bookings for specific dates would lose meetings that fall outside the new dates.
 
-    A series follows the term's first day and, unless it has a last day of its own, the term's last day.
+    A series, like a request for all week, follows the term's first and last day unless it has its own.
     """
     dropped = {}
     for booking in bookings:
         requirements, hours = booking.requirements, booking.requirements.times
         lost = requested_times(booking.calendar, hours) - calendar.days(calendar.first, calendar.last)
-        if is_weekly(hours) and requested_times(calendar, hours):
+        if (is_weekly(hours) or not requirements.hours) and requested_times(calendar, hours):
             has_own_end = requirements.last or requirements.weeks
             lost &= calendar.days(
                 None if requirements.first else calendar.first, None if has_own_end else calendar.last

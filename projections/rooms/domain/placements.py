@@ -7,11 +7,12 @@ from the events alone. Changing them would change the meaning of stored logs.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from itertools import pairwise
 from typing import Any, NamedTuple, TypeAlias
 
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.meeting_times import Hours, spans_of
-from projections.rooms.domain.periods import ALWAYS, NEVER, Times
+from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
 
 
 class Placement(NamedTuple):
@@ -67,6 +68,18 @@ def whole_meetings(hours: Hours, times: Times) -> Times:
     if not hours:
         return times
     return Times.of_spans((start, end, weeks & times.weeks_during(start, end)) for start, end, weeks in spans_of(hours))
+
+
+def meeting_periods(hours: Hours, times: Times) -> tuple[Period, ...]:
+    """Express some of a request's meetings as periods, such that no meeting overlaps two of them.
+
+    `Times.periods` would cut meetings that overlap on different dates into pieces, each of which selects the whole.
+    """
+    meetings = sorted((start, end, weeks & times.weeks_during(start, end)) for start, end, weeks in spans_of(hours))
+    meetings = [meeting for meeting in meetings if meeting[2]]
+    if all(earlier[1] <= later[0] for earlier, later in pairwise(meetings)):
+        return times.periods()
+    return tuple(period for meeting in meetings for period in Times((meeting,)).periods())
 
 
 def move_during(placements: Placements, hours: Hours, room: int | None, to: int | None, times: Times) -> Move:

@@ -9,7 +9,7 @@ from projections.rooms.commands import Amendment, Change, CorrectPlacements, Pla
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
-from projections.rooms.domain.placements import Move, Placement, Placements, moved, rescheduled
+from projections.rooms.domain.placements import Move, Placement, Placements, meeting_periods, moved, rescheduled
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import is_weekly, occupied
@@ -256,4 +256,5 @@ def _changes(
         if times == Times.of(reversal.hours):
             yield change.simplified()
         else:
-            yield from (change._replace(hours=hours, weeks=weeks) for hours, weeks in times.periods())
+            periods = meeting_periods(reversal.hours, times)
+            yield from (change._replace(hours=hours, weeks=weeks) for hours, weeks in periods)

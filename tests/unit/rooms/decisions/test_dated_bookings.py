@@ -256,3 +256,26 @@ def test_list_row_that_no_room_can_hold_is_recorded_once_and_can_be_dismissed(ca
     campus.correct(dismisses=((1, "huge"),))
     history = RequestHistory.of(campus.batches)
     assert (history.unsatisfiable, history.dismissed) == ({0}, {0: history.seq})
+
+
+def test_meetings_that_overlap_on_different_dates_are_moved_once_each():
+    campus = Campus()
+    campus.book("talks", hours=(), dates=(("2027-03-15", 480, 600), ("2027-03-29", 540, 660), ("2027-04-05", 480, 600)))
+    before = campus.meetings("talks")
+    campus.move("talks", "A1", "A2", {"first": "2027-03-15", "last": "2027-03-29"})
+    assert isinstance(campus.undo(), TermChangeResult)
+    assert campus.meetings("talks") == before
+
+
+def test_exact_amendment_from_today_that_changes_a_past_meeting_is_refused():
+    campus = Campus()
+    campus.book("lecture")
+    reply = campus.amend("lecture", {"since": TODAY, "exact": True}, hours=hours_of(["MO 10:00-12:00"]))
+    assert (reply.code, "on 2027-02-22 would change" in reply.reason) == ("OVERTAKEN", True)
+
+
+def test_all_week_request_granted_from_today_follows_the_last_day_of_the_term():
+    campus = Campus()
+    campus.reserve("all rooms", 3, 0, term=TERM, fit=Requirements(hours=MONDAY, last="2027-03-01"), accept=True)
+    assert campus.reserve("office", 1, 0, term=TERM, accept=True).fit.since == TODAY
+    assert isinstance(campus.set_dates(TERM, None, "2027-04-02"), TermChangeResult)

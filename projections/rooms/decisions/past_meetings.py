@@ -1,0 +1,41 @@
+"""Check that an amendment for some dates leaves the meetings before those dates as they are.
+
+An exact amendment states its result, which may have been computed before another change of the same request.
+"""
+
+from __future__ import annotations
+
+from datetime import date
+
+from projections.rooms.correction_results import CorrectedAllocation
+from projections.rooms.decisions.requested_changes import AffectedAllocation
+from projections.rooms.domain.periods import NEVER, Times, union
+from projections.rooms.domain.term_calendar import TermCalendar, requested_times
+
+
+def changed_past_day(
+    section: AffectedAllocation, result: CorrectedAllocation, scope: Times, calendar: TermCalendar
+) -> date | None:
+    """Return the first day before `scope` on which a meeting's time, rooms or enrollment would change, or None.
+
+    A new first day, new weeks or new dates may add earlier meetings.
+    """
+    old, new, occurrences = section.stored.fit, result.fit, calendar.occurrences(scope)
+    if not old.hours or not occurrences:
+        return None
+    later_days = calendar.days(occurrences[0].day)
+    past, new_past = (requested_times(calendar, requirements.times) - later_days for requirements in (old, new))
+    if not past:
+        return None
+    changed = [past - new_past]
+    if (old.weeks, old.first, old.dates) == (new.weeks, new.first, new.dates):
+        changed.append(new_past - past)
+    old_rooms, new_rooms = (
+        {room: times & past for room, times, _ in rooms} for rooms in (section.original, result.placements)
+    )
+    for room in old_rooms.keys() | new_rooms.keys():
+        old_times, new_times = old_rooms.get(room, NEVER), new_rooms.get(room, NEVER)
+        changed += (old_times - new_times, new_times - old_times)
+    days = [day for day, _, _ in calendar.occurrences(union(changed))]
+    days += [day for day, _, _ in calendar.occurrences(past) if old.seats_on(day) != new.seats_on(day)]
+    return min(days, default=None)
