@@ -3,29 +3,31 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from datetime import date
 from operator import attrgetter, or_
 from typing import Any, Final
 
 from ops.rooms.options.allocation_filter import AllocationFilter
-from ops.rooms.services.placement_fields import filled, placement_fields, used_columns
+from ops.rooms.services.placement_fields import filled, placement_fields, spread_details, used_columns
 from ops.terminal.abbreviations import short_ids
 from ops.terminal.listing import print_listing
 from ops.terminal.output import JSON, TABLE, XLSX, print_rows, print_table, time_text
 from ops.terminal.time_zone import local
 from ops.terminal.wrapping import terminal_width
-from ops.text.placements import amendments_in_words, schedule_in_words
+from ops.text.placements import amendments_in_words, placements_in_words, schedule_in_words
 from ops.text.room_ranges import shortened
 from ops.text.translations import texts_of
 from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.domain.meeting_times import hours_in_short, hours_of
+from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import ADDED, Allocation, AllocationChange
-from projections.rooms.queries.request_schedules import Schedule, revisions_of, schedule_of
+from projections.rooms.queries.request_schedules import Schedule, past_placements_of, revisions_of, schedule_of
 
 _NOT_PRINTED_AS_IS: Final = ("also", "placements", "request", "requirements")
 FIELDS: Final = tuple(name for name in Allocation.__dataclass_fields__ if name not in _NOT_PRINTED_AS_IS)
 CHANGE_FIELDS: Final = tuple(name for name in AllocationChange._fields if name not in ("allocation", "since_seq"))
-APPENDED_FIELDS: Final = ("also", "dates", "dates_before", "dates_after", "amended")
+APPENDED_FIELDS: Final = ("also", "dates", "dates_before", "dates_after", "amended", "past")
 """Fields that follow all others, and only if they have a value."""
 CORRECTION_FIELDS: Final = ("corrected", "moved_from", "moved_to")
 OPTIONAL_FIELDS: Final = ("asked_as", "hours", "group", "weeks", *CORRECTION_FIELDS)
@@ -46,10 +48,10 @@ KEPT_COLUMNS: Final = (
 # The columns that a terminal shows only if they fit, most important first.
 _DETAILS: Final = ("dates", "confirmed", "corrected", "asked as", "also")
 _ENDED_DETAILS: Final = (
-    "ended", "dates", "id", "faculty", "reason", "by", "confirmed", "corrected", "asked as", "also"
+    "ended", "dates", "past", "id", "faculty", "reason", "by", "confirmed", "corrected", "asked as", "also"
 )  # fmt: skip
 _ROOM_HISTORY_DETAILS: Final = (
-    "dates", "state", "moved to", "reason", "by", "moved from", "id", "faculty", "corrected", "asked as", "also"
+    "dates", "past", "state", "moved to", "reason", "by", "moved from", "id", "faculty", "corrected", "asked as", "also"
 )  # fmt: skip
 _CHANGE_DETAILS: Final = ("changed", "dates_after", "reason", "faculty", "id", "by", "dates_before", "asked as", "also")
 
@@ -60,11 +62,11 @@ _required_values: Final = attrgetter(*_REQUIRED_FIELDS)
 _optional_values: Final = attrgetter(*OPTIONAL_FIELDS)
 
 
-def print_allocations(history: RequestHistory, selected: AllocationFilter, output: str) -> None:
+def print_allocations(history: RequestHistory, selected: AllocationFilter, output: str, today: date | None) -> None:
     """Print the selected allocations. The fields about corrections appear only if any room was ever moved."""
-    allocations = list(selected.allocations(history))
+    allocations = list(selected.allocations(history, today))
     is_room_history = selected.include_ended and selected.room is not None
-    appended = [_dated_fields(history, allocation, output, is_room_history) for allocation in allocations]
+    appended = [_dated_fields(history, allocation, output, today, is_room_history) for allocation in allocations]
     if output == TABLE:
         columns = COLUMNS + ENDING_COLUMNS if selected.include_ended else COLUMNS
         details = _ROOM_HISTORY_DETAILS if is_room_history else _ENDED_DETAILS if selected.include_ended else _DETAILS
@@ -103,15 +105,18 @@ def time_cell(ts_us: int | None) -> str | None:
 def _print(
     records: Iterable[dict[str, Any]], appended: Sequence[dict[str, Any]], columns: Sequence[str], output: str
 ) -> None:
-    print_records(map(or_, records, appended), [*columns, *used_columns(appended, APPENDED_FIELDS)], output)
+    detail_columns = () if output == JSON else spread_details(appended)
+    columns = [*columns, *used_columns(appended, APPENDED_FIELDS), *detail_columns]
+    print_records(map(or_, records, appended), columns, output)
 
 
 def _print_table(
     history: RequestHistory, rows: Iterable[dict[str, Any]], appended: Sequence[dict[str, Any]],
-    columns: Sequence[str], details: Sequence[str],
+    columns: Sequence[str], optional: Sequence[str],
 ) -> None:  # fmt: skip
+    detail_columns = spread_details(appended)
     table = list(map(or_, rows, appended))
-    columns = [*columns, *used_columns(appended, APPENDED_FIELDS)]
+    columns = [*columns, *used_columns(appended, APPENDED_FIELDS), *detail_columns]
     columns = [name for name in columns if name not in OPTIONAL_COLUMNS or any(row[name] for row in table)]
     if terminal_width() is None:
         print_table(table, columns)
@@ -125,29 +130,49 @@ def _print_table(
     position = columns.index("transaction")
     columns[position : position + 1] = ("rooms", "mobile") if "classrooms" in columns else ()
     columns = [name for name in dict.fromkeys(("id", *columns)) if name not in ("classrooms", "labs")]
-    print_listing(table, columns, keep=KEPT_COLUMNS, optional=details)
+    print_listing(table, columns, keep=KEPT_COLUMNS, optional=(*optional, *detail_columns))
 
 
-def _dated_fields(history: RequestHistory, allocation: Allocation, output: str, is_one_room: bool) -> dict[str, Any]:
-    """Return an allocation's further names and dates. An entry of a room's history says nothing about other rooms."""
-    if not (allocation.placements or allocation.weeks):
-        return filled(also=_names(allocation, output)) if allocation.also else {}
+def _dated_fields(
+    history: RequestHistory, allocation: Allocation, output: str, today: date | None, is_one_room: bool
+) -> dict[str, Any]:
+    """Return an allocation's further names, dates and details. A room's history says nothing about other rooms."""
+    if allocation.requirements is None and not allocation.placements and not allocation.ended:
+        return {}
+    fields = _descriptive_fields(allocation, output)
+    if allocation.ended and history.dated_releases:
+        past = past_placements_of(history, allocation.request)
+        past = [placement for placement in past if not is_one_room or allocation.has(placement.room)]
+        fields |= filled(past="; ".join(placements_in_words(past, None, texts_of("en"))))
+    if not (allocation.placements or _has_dates(allocation)):
+        return fields
     if is_one_room and allocation.placements:
         schedule = Schedule(allocation.placements[0].when, allocation.placements, None)
     else:
-        schedule = schedule_of(history, allocation.request)
+        schedule = schedule_of(history, allocation.request, today=today)
         if is_one_room:
             schedule = schedule._replace(placements=[RoomPlacement(room, schedule.when) for room in _rooms(allocation)])
     dates = schedule_in_words(schedule, texts_of("en"))
     placements = placement_fields(schedule.placements, schedule.unplaced) if dates and output == JSON else None
-    return filled(also=_names(allocation, output), dates=dates, placements=placements)
+    return fields | filled(dates=dates, placements=placements)
+
+
+def _has_dates(allocation: Allocation) -> bool:
+    return bool(allocation.weeks or (allocation.requirements or ANY).schedule)
+
+
+def _descriptive_fields(allocation: Allocation, output: str) -> dict[str, Any]:
+    details = (allocation.requirements or ANY).details
+    if not (allocation.also or details):
+        return {}
+    return filled(also=allocation.also if output == JSON else "; ".join(allocation.also), details=dict(details))
 
 
 def _dated_change_fields(history: RequestHistory, change: AllocationChange, output: str) -> dict[str, Any]:
     """Return an allocation's further names, its dates before and after a change, and its amended values."""
     allocation, say = change.allocation, texts_of("en")
-    if not (allocation.corrected or allocation.weeks):
-        return filled(also=_names(allocation, output))
+    if not (allocation.corrected or _has_dates(allocation)):
+        return _descriptive_fields(allocation, output)
     request = allocation.request
     before, after = (schedule_of(history, request, seq) for seq in (change.since_seq, change.changed_seq))
     revisions = [
@@ -156,14 +181,10 @@ def _dated_change_fields(history: RequestHistory, change: AllocationChange, outp
     amendments: Iterable[str] = ()
     if revisions and change.change != ADDED:
         amendments = amendments_in_words(revisions[0].before, revisions[-1].after, after.when.calendar, say)
-    return filled(
-        also=_names(allocation, output), dates_before=change.before and schedule_in_words(before, say),
+    return _descriptive_fields(allocation, output) | filled(
+        dates_before=change.before and schedule_in_words(before, say),
         dates_after=change.after and schedule_in_words(after, say), amended="; ".join(amendments),
     )  # fmt: skip
-
-
-def _names(allocation: Allocation, output: str) -> Sequence[str] | str:
-    return allocation.also if output == JSON else "; ".join(allocation.also)
 
 
 def _rooms(allocation: Allocation) -> list[str]:

@@ -10,6 +10,7 @@ from ops.log.log_point import LogPoint, at_option
 from ops.log.most_recent_log import from_longest_log, log_options
 from ops.rooms.allocation_output import print_allocations, print_records, time_cell
 from ops.rooms.options.allocation_filter import AllocationFilter, filter_options
+from ops.rooms.options.viewed_day import viewed_day
 from ops.rooms.options.write_back_option import WriteBackOptions, into_options, print_copy
 from ops.rooms.services.term_dates import break_text, calendar_fields, calendar_of
 from ops.terminal.listing import print_listing
@@ -41,6 +42,9 @@ def allocations(
     DATA_DIR is a server's data directory, a copy of one, or a backup. Without it, the cluster's longest log on this
     machine is read, whether or not its server is running. The log and the last event read are reported on stderr.
 
+    A running term is described from today on (with --at, from that day on): a section that was moved has only its new
+    room. --whole-term adds the rooms of past meetings.
+
     With --all and --room, show the room's history: one row for each period in which a program had it. "confirmed" and
     its event are then the start of that period, which may be a move.
 
@@ -67,6 +71,9 @@ def allocations(
       dates          the dates of a booking, or each room with its dates if the
                      rooms differ between meetings
       placements     in JSON, the same as data: room (null: none), times, days
+      past           the rooms and dates of a released section's past meetings
+      details        texts such as a title; except in JSON, one column
+                     "detail:NAME" for each
 
     \b
     Examples:
@@ -84,9 +91,9 @@ def allocations(
 
     history = from_longest_log(cluster, RequestHistory(), check_filter, at=at)
     if into.path is None:
-        print_allocations(history, selected, output)
+        print_allocations(history, selected, output, selected.first_day(history, at))
     else:
-        print_copy(into, history, selected, cluster)
+        print_copy(into, history, selected, cluster, selected.first_day(history, at))
 
 
 @click.command("list")
@@ -106,7 +113,7 @@ def list_terms(cluster: ClusterOptions, output: str) -> None:
     """
 
     def rows(history: RequestHistory) -> list[dict[str, Any]]:
-        allocations = AllocationHistory(history)
+        allocations = AllocationHistory(history, viewed_day(history))
         return [
             (
                 _term_row(name, summary, allocations.rooms_in_use(name))

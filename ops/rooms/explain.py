@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from datetime import date
 from itertools import islice
 from typing import Any, NamedTuple
 
@@ -10,6 +11,7 @@ import click
 
 from es.name_validation import plain
 from ops.log.most_recent_log import from_longest_log, log_options
+from ops.rooms.options.viewed_day import viewed_day
 from ops.rooms.services.placement_fields import filled, placement_fields
 from ops.terminal.abbreviations import full_id
 from ops.terminal.exit_codes import USAGE, CommandExit
@@ -23,11 +25,19 @@ from ops.text.requests import LifecycleStep, in_words, rooms_in_words, steps
 from ops.text.room_ranges import shortened
 from ops.text.shortfalls import BlockedRow, blocked_rows, remedy_in_words
 from ops.text.translations import texts_of
-from projections.rooms.domain.meeting_times import hour_texts, week_texts, weeks_in
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.dated_times import RoomPlacement
+from projections.rooms.domain.meeting_times import hour_texts, is_scheduled, week_texts, weeks_in
+from projections.rooms.domain.requirements import FLAT_FIELDS, Requirements
 from projections.rooms.history.store import HELD, RequestHistory
 from projections.rooms.queries.explanations import BlockingRequest, ResultExplanation, reason_of
-from projections.rooms.queries.request_schedules import Booking, Schedule, bookings_of, limited_closures, schedule_of
+from projections.rooms.queries.request_schedules import (
+    Booking,
+    Schedule,
+    bookings_of,
+    limited_closures,
+    past_placements_of,
+    schedule_of,
+)
 from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
 from projections.rooms.queries.room_status import CLOSED, SHARED, RoomStatusQuery
 from projections.rooms.queries.shortfalls import Shortfall, shortfall_of
@@ -47,6 +57,7 @@ class ExplainedRequest(NamedTuple):
     schedule: Schedule
     steps: Sequence[LifecycleStep]
     blocked: Sequence[BlockedRow]
+    past: Sequence[RoomPlacement]
 
 
 class Explanations(NamedTuple):
@@ -65,7 +76,7 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
     """Explain the result of a request: which rooms were free, who had the others, and what would help after a denial.
 
     Identify the request by its transaction id (the first eight characters of a UUID suffice), by a room that it has or
-    had, or by its program. The newest requests come first.
+    had, by its program, or by a text in its details. The newest requests come first.
 
     Like `aulario allocations`, this command reads a log.
 
@@ -77,7 +88,7 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
     """
 
     def read(history: RequestHistory) -> Explanations:
-        return _find(history, what)
+        return _find(history, what, viewed_day(history))
 
     explanations = from_longest_log(cluster, RequestHistory(), read)
     if output == JSON:
@@ -96,49 +107,58 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
         echo(f"\n{omitted} left out: `aulario allocations --all` has those that got rooms.")
 
 
-def _find(history: RequestHistory, what: str) -> Explanations:
+def _find(history: RequestHistory, what: str, today: date) -> Explanations:
     """Explain the requests of the transaction, room or program named `what`. Raise CommandExit if it is unknown."""
     requests = RequestQuery(history)
-    lifecycles = sorted(requests.with_id(what), reverse=True)
+    lifecycles = sorted(requests.with_id(what, today), reverse=True)
     room_status = None
     if not lifecycles and (room := _room(history, what)) is not None:
         tenures = RoomStatusQuery(history).history(room)
         lifecycles = [
-            lifecycle for tenure in reversed(tenures) if (lifecycle := requests.story(tenure.request)) is not None
+            lifecycle
+            for tenure in reversed(tenures)
+            if (lifecycle := requests.story(tenure.request, today)) is not None
         ]
-        state = _state(history, room, was_allocated=bool(lifecycles))
-        room_status = (
-            f"{printable(room)} {state}.{_describe_closures(history, room)}{_describe_reservation(history, room)}"
-        )
+        state = _state(history, room, today, was_allocated=bool(lifecycles))
+        notes = _describe_closures(history, room, today) + _describe_reservation(history, room)
+        room_status = f"{printable(room)} {state}.{notes}"
     elif not lifecycles:
         lifecycles = [
-            lifecycle for lifecycle in requests.search(program=what, limit=history.seq)
+            lifecycle for lifecycle in requests.search(program=what, limit=history.seq, today=today)
             if plain(what) in (plain(lifecycle.program), plain(lifecycle.asked_as or ""))
             or is_listed_under(plain(what), [plain(name) for name in (lifecycle.fit.also if lifecycle.fit else ())])
         ]  # fmt: skip
-        # An abbreviation is tried last, so that a room or program with exactly this name wins.
-        lifecycles = lifecycles or sorted(requests.with_id(full_id(what, history.transaction_ids())), reverse=True)
+        # Abbreviations and details are tried last, so that a room or program with exactly this name wins.
+        lifecycles = lifecycles or sorted(
+            requests.with_id(full_id(what, history.transaction_ids()), today), reverse=True
+        )
+        lifecycles = lifecycles or [
+            lifecycle for lifecycle in requests.search(text=what, limit=history.seq, today=today)
+            if any(plain(what) in plain(text) for text in lifecycle.details.values())
+        ]  # fmt: skip
         if not lifecycles:
             raise CommandExit(f"no transaction, room or program is called {what!r}", USAGE)
-    explained = [_explained(history, requests, lifecycle) for lifecycle in lifecycles[:SHOWN_MAX]]
+    explained = [_explained(history, requests, lifecycle, today) for lifecycle in lifecycles[:SHOWN_MAX]]
     return Explanations(explained, len(lifecycles[SHOWN_MAX:]), room_status)
 
 
-def _state(history: RequestHistory, room: str, *, was_allocated: bool) -> str:
+def _state(history: RequestHistory, room: str, today: date, *, was_allocated: bool) -> str:
     """Describe a room's state in the open terms as the end of a sentence, such as "is free"."""
-    status, states = RoomStatusQuery(history), set[str]()
+    status, states, closed_in = RoomStatusQuery(history), set[str](), list[str]()
     term_of_booking: dict[Booking, str] = {}
     for term in history.terms.values():
         if term.closed_seq is None and (position := term.position_of(room)) is not None:
             part_ids = term.catalog.rooms[position].parts or (term.catalog.ids[position],)
-            states |= {state.state for state in status.rooms(term.name) if state.room.id in part_ids}
-            by_room = bookings_of(history, term.name)
+            term_states = {state.state for state in status.rooms(term.name, today=today) if state.room.id in part_ids}
+            states |= term_states
+            closed_in += [term.name] if term_states == {CLOSED} else []
+            by_room = bookings_of(history, term.name, part_ids, today=today)
             term_of_booking |= {booking: term.name for single in part_ids for booking in by_room.get(single, ())}
     if not term_of_booking:
         if states == {CLOSED}:
             return "is closed"
         if SHARED in states:
-            return "has no bookings"
+            return f"is closed in {printable(', '.join(closed_in))}" if closed_in else "has no bookings"
         return "is free" if was_allocated else "is free and has never been allocated"
     return _describe_bookings(history, term_of_booking)
 
@@ -152,8 +172,10 @@ def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[Booking
         lifecycle = RequestQuery(history).story(booking.request)
         assert lifecycle is not None, "a room is given by a request"
         if is_shared:
-            is_limited = not booking.when.is_whole or limits_in_words(booking.when, say)
-            when = f"({meetings_in_words(booking.when, say)})" if is_limited else when_in_words(lifecycle.hours, say)
+            is_limited = (
+                not booking.when.is_whole or is_scheduled(booking.when.hours) or limits_in_words(booking.when, say)
+            )
+            when = f"({meetings_in_words(booking.when, say)})" if is_limited else when_in_words(booking.when.hours, say)
             description = f"{printable(lifecycle.called)} {when}"
         else:
             description = (
@@ -165,14 +187,16 @@ def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[Booking
     return f"is used by {'; '.join(descriptions)}" if is_shared else " and ".join(descriptions)
 
 
-def _describe_closures(history: RequestHistory, room: str) -> str:
+def _describe_closures(history: RequestHistory, room: str, today: date) -> str:
     """Return a sentence for each limited closure of a room or its parts in an open term."""
     closures = []
     for term in history.terms.values():
         if term.closed_seq is None and (position := term.position_of(room)) is not None:
             part_ids = term.catalog.rooms[position].parts or (term.catalog.ids[position],)
             closures += [
-                closure for single, closure in limited_closures(history, term.name).items() if single in part_ids
+                closure
+                for single, closure in limited_closures(history, term.name, today=today).items()
+                if single in part_ids
             ]
     return "".join(f" {printable(sentence)}." for sentence in closures_in_words(closures, texts_of(LANGUAGE)))
 
@@ -192,18 +216,21 @@ def _room(history: RequestHistory, name: str) -> str | None:
     return next((room for known_id, room in ids if plain(known_id) == plain(name)), None)
 
 
-def _explained(history: RequestHistory, requests: RequestQuery, lifecycle: RequestLifecycle) -> ExplainedRequest:
+def _explained(
+    history: RequestHistory, requests: RequestQuery, lifecycle: RequestLifecycle, today: date
+) -> ExplainedRequest:
     reason = reason_of(history, lifecycle.number)
     others = [other for number in reason.others if (other := requests.story(number)) is not None]
-    shortfall, say = shortfall_of(history, lifecycle.number, reason), texts_of(LANGUAGE)
+    shortfall, say = shortfall_of(history, lifecycle.number, reason, today), texts_of(LANGUAGE)
     return ExplainedRequest(
-        lifecycle,
-        reason,
-        others,
-        shortfall,
-        schedule_of(history, lifecycle.number),
-        list(steps(history, lifecycle, say)),
-        blocked_rows(history, lifecycle, shortfall.blocked, say),
+        lifecycle=lifecycle,
+        reason=reason,
+        others=others,
+        shortfall=shortfall,
+        schedule=schedule_of(history, lifecycle.number, today=today),
+        steps=list(steps(history, lifecycle, say)),
+        blocked=blocked_rows(history, lifecycle, shortfall.blocked, say),
+        past=past_placements_of(history, lifecycle.number),
     )
 
 
@@ -223,6 +250,12 @@ def _lines(explained: ExplainedRequest) -> Iterator[str]:
     if (schedule := explained.schedule).is_split:
         for phrase in placements_in_words(schedule.placements, schedule.unplaced, say):
             yield f"dates        {printable(phrase)}"
+    elif is_scheduled(schedule.when.hours):
+        yield f"dates        {meetings_in_words(schedule.when, say)}"
+    for phrase in placements_in_words(explained.past, None, say):
+        yield f"past         {printable(phrase)}"
+    for name, text in lifecycle.details.items():
+        yield printable(f"detail       {name}: {text}")
     if lifecycle.fit and lifecycle.fit.also:
         yield f"also         {printable('; '.join(lifecycle.fit.also))}"
     for seq, ts_us, sentence in explained.steps:
@@ -261,6 +294,7 @@ def _fields(explained: ExplainedRequest) -> dict[str, Any]:
     reason = {**_plain_fields(explained.reason), "in_words": sentence}
     dates = schedule_in_words(schedule, texts_of(LANGUAGE))
     appended = filled(dates=dates, placements=dates and placement_fields(schedule.placements, schedule.unplaced))
+    appended |= filled(past=placement_fields(explained.past, None), details=explained.lifecycle.details)
     others = [{name: _plain(getattr(other, name)) for name in _OF_OTHERS} for other in explained.others]
     return {**_plain_fields(explained.lifecycle), "reason": reason, "others": others, **appended}
 
@@ -274,9 +308,14 @@ def _plain_fields(record: Any) -> dict[str, Any]:
 
 
 def _plain(value: Any) -> Any:
-    if isinstance(value, (Requirements, BlockingRequest)):
-        weeks = weeks_in(value.times if isinstance(value, Requirements) else value.hours)
-        return value._asdict() | {"hours": hour_texts(value.hours), "weeks": week_texts(weeks)}
+    if isinstance(value, Requirements):
+        # Later fields appear only if they have a value. `placements` has the dates that `schedule` means.
+        later = {name: field for name, field in value.told().items() if name != "schedule"}
+        original = dict(islice(value._asdict().items(), FLAT_FIELDS))
+        return original | {"hours": [], "weeks": []} | later
+    if isinstance(value, BlockingRequest):
+        times = {"hours": hour_texts(value.hours), "weeks": week_texts(weeks_in(value.hours))}
+        return {name: field for name, field in value._asdict().items() if field or name != "term"} | times
     if hasattr(value, "_asdict"):
         return _plain_fields(value)
     return [_plain(item) for item in value] if isinstance(value, (list, tuple)) else value

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
+from datetime import date
 from typing import Any, Final
 
 import click
@@ -11,16 +12,18 @@ import click
 from ops.log.most_recent_log import from_longest_log, log_options
 from ops.rooms.allocation_output import ALL_WEEK
 from ops.rooms.options.default_term import default_term, require_term, term_option
+from ops.rooms.options.viewed_day import viewed_day
 from ops.rooms.services.placement_fields import filled, used_columns
 from ops.terminal.listing import print_listing
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, in_order, output_option, print_rows
 from ops.terminal.wrapping import terminal_width
+from ops.text.dates import meetings_in_words
 from ops.text.placements import placements_in_words
 from ops.text.room_ranges import shortened
 from ops.text.translations import texts_of
 from projections.rooms.domain.catalog import LAB
-from projections.rooms.domain.meeting_times import hours_in_short
+from projections.rooms.domain.meeting_times import hours_in_short, is_scheduled
 from projections.rooms.domain.name_matching import SimilarNameIndex
 from projections.rooms.history.store import DENIED, RESULTS, RequestHistory
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery
@@ -54,7 +57,7 @@ def program() -> None:
 @output_option(TABLE, JSON, CSV, XLSX)
 def list_programs(cluster: ClusterOptions, term: str | None, output: str) -> None:
     """List every program with its number of requests and denials in a term, the total rooms it requested, and the rooms
-    it has now.
+    it has from today on.
 
     A terminal also shows the meeting times and rooms. Its columns "requested" and "allocated" count classrooms and labs
     together; piped output counts them separately.
@@ -76,10 +79,13 @@ def list_programs(cluster: ClusterOptions, term: str | None, output: str) -> Non
         if term is not None:
             require_term(term, history.terms)
         name = default_term(cluster, history.terms) if term is None else term
-        rows = _rows(history, name)
+        today = viewed_day(history)
+        sections = PlacementQuery(history, name).sections if name in history.terms else ()
+        sections = [section.from_day(today) for section in sections]
+        rows = _rows(history, name, sections, today)
         if not is_for_terminal:
             return list(rows.values())
-        schedules = _schedule_cells(history, name) if name in history.terms else {}
+        schedules = _schedule_cells(history, sections)
         return [{**row, **_totals(row), **schedules.get(program, {})} for program, row in rows.items()]
 
     rows = from_longest_log(cluster, RequestHistory(), programs)
@@ -100,21 +106,32 @@ def _totals(row: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def _schedule_cells(history: RequestHistory, term: str) -> Mapping[_Program, Mapping[str, str | None]]:
+def _schedule_cells(
+    history: RequestHistory, all_sections: Sequence[PlacedSection]
+) -> Mapping[_Program, Mapping[str, str | None]]:
     """Return each program's meeting times and rooms. If its sections meet at different times, count the times."""
     sections = defaultdict[_Program, list[PlacedSection]](list)
-    for section in PlacementQuery(history, term).sections:
+    for section in all_sections:
         sections[_program_of(history, history.row_of(section.request))].append(section)
     cells = {}
     for program, program_sections in sections.items():
-        times = {hours_in_short(section.fit.times) or ALL_WEEK for section in program_sections}
+        times = {_times_cell(section) for section in program_sections}
         rooms = {room for section in program_sections for room, _ in section.placements}
         hours = times.pop() if len(times) == 1 else f"{len(times)} different times"
         cells[program] = {"hours": hours, "rooms": shortened(sorted(rooms, key=in_order))}
     return cells
 
 
-def _rows(history: RequestHistory, term: str) -> Mapping[_Program, Mapping[str, Any]]:
+def _times_cell(section: PlacedSection) -> str:
+    when = section.when
+    return (
+        meetings_in_words(when, texts_of("en")) if is_scheduled(when.hours) else hours_in_short(when.hours) or ALL_WEEK
+    )
+
+
+def _rows(
+    history: RequestHistory, term: str, sections: Sequence[PlacedSection], today: date
+) -> Mapping[_Program, Mapping[str, Any]]:
     counts: defaultdict[_Program, Counter[str]] = defaultdict(Counter)
     term_requests = {number: request for number, request in enumerate(history.wishes.values) if request.term == term}
     denied = RESULTS.index(DENIED)
@@ -125,7 +142,7 @@ def _rows(history: RequestHistory, term: str) -> Mapping[_Program, Mapping[str, 
             counts[_program_of(history, row)].update(request_counts)
     if term in history.terms:
         labs = {room.id for room in history.terms[term].catalog.single if room.kind == LAB}
-        for room, tenants in RoomStatusQuery(history).tenants(term).items():
+        for room, tenants in RoomStatusQuery(history).tenants(term, today=today).items():
             for program in {
                 _program_of(history, history.row_of(tenant.request)) for tenant in tenants if not tenant.waits
             }:
@@ -133,7 +150,7 @@ def _rows(history: RequestHistory, term: str) -> Mapping[_Program, Mapping[str, 
     names: defaultdict[int, SimilarNameIndex] = defaultdict(SimilarNameIndex)
     for (faculty_id, _), name in history.programs.items():
         names[faculty_id].add(name)
-    appended = _appended_fields(history, term) if term in history.terms else {}
+    appended = _appended_fields(history, sections)
     return {
         key: {
             "faculty": history.faculties[key[0]], "program": name,
@@ -144,16 +161,18 @@ def _rows(history: RequestHistory, term: str) -> Mapping[_Program, Mapping[str, 
     }  # fmt: skip
 
 
-def _appended_fields(history: RequestHistory, term: str) -> Mapping[_Program, Mapping[str, str]]:
+def _appended_fields(
+    history: RequestHistory, sections: Sequence[PlacedSection]
+) -> Mapping[_Program, Mapping[str, str]]:
     also, dates = defaultdict[_Program, list[str]](list), defaultdict[_Program, list[str]](list)
-    for section in PlacementQuery(history, term).sections:
+    for section in sections:
         program = _program_of(history, history.row_of(section.request))
         also[program] += section.fit.also
         if section.revisions and (
             section.unplaced or not all(placement.when.is_whole for placement in section.placements)
         ):
             rooms = "; ".join(placements_in_words(section.placements, section.unplaced, texts_of("en")))
-            dates[program].append(f"{section.names[0]}: {rooms}")
+            dates[program].append(f"{section.name}: {rooms}")
     return {program: filled(also="; ".join(also[program]), dates=". ".join(dates[program])) for program in also}
 
 

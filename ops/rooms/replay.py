@@ -80,12 +80,13 @@ def replay(
         if uncommitted:
             click.echo(f"{count(uncommitted, 'later event')} left out: stored, but not known to be committed", err=True)
         click.echo(f"hash chain and rules verified; state digest {short_hash(digest.hex(), err=True)}", err=True)
+        first_day = selected.first_day(history, at)
         if since_seq is None:
-            print_allocations(history, selected, output)
+            print_allocations(history, selected, output, first_day)
         else:
             start = f"after {position_text(since_seq, history.ts_us(since_seq))}" if since_seq else "from the start"
             click.echo(f"changes {start}", err=True)
-            print_changes(history, list(selected.changes(history, since_seq)), output)
+            print_changes(history, list(selected.changes(history, since_seq, first_day)), output)
         sys.stdout.flush()
 
     with longest_log(cluster) as source:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from datetime import date
 from typing import Any
 
 import click
@@ -12,27 +14,31 @@ from ops.log.log_point import LogPoint, at_option
 from ops.log.most_recent_log import from_longest_log, log_options
 from ops.rooms.options.booking_times import times_typed
 from ops.rooms.options.default_term import config_of_log, default_term, require_term, term_option
-from ops.rooms.services.placement_fields import filled, used_columns
+from ops.rooms.options.viewed_day import viewed_day, whole_term_option
+from ops.rooms.services.placement_fields import filled, spread_details, used_columns
 from ops.terminal.listing import print_listing
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows
 from ops.text.dates import limits_in_words, weekly_hours
-from ops.text.placements import closure_in_words
+from ops.text.placements import closure_in_words, room_use_in_words
 from ops.text.translations import texts_of
-from projections.rooms.domain.catalog import SEATS_MAX, Room
-from projections.rooms.domain.meeting_times import Hours, hour_texts, hours_in_short, hours_of
+from projections.rooms.domain.catalog import SEATS_MAX, Room, positions_in
+from projections.rooms.domain.meeting_times import Hours, hour_texts, hours_in_short, hours_of, weeks_in
+from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.request_schedules import Booking, bookings_of, limited_closures, weekly_order
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.room_search import has_feature, room_states
-from projections.rooms.queries.room_status import FREE, RoomState
+from projections.rooms.queries.room_status import FREE, HELD, TAKEN, RoomState
+from projections.rooms.queries.room_uses import uses_in_other_terms
+from projections.rooms.queries.upcoming import searched_hours
 
 COLUMNS = (
     "id", "kind", "building", "seats", "labels", "state", "faculty", "program", "transaction", "kept_for", "group",
     "hours",
 )  # fmt: skip
-APPENDED_COLUMNS = ("also", "dates", "closed")
+APPENDED_COLUMNS = ("also", "dates", "closed", "other_terms")
 
 
 @click.command("list")
@@ -45,6 +51,7 @@ APPENDED_COLUMNS = ("also", "dates", "closed")
 @click.option("--seats", type=click.IntRange(1, SEATS_MAX), help="Only rooms with at least this many seats.")
 @click.option("--need", "needs", type=NAME, multiple=True, metavar="LABEL",
               help="Only rooms with this label, which may be a building. May be repeated.")  # fmt: skip
+@whole_term_option
 @output_option(TABLE, JSON, CSV, XLSX)
 def list_rooms(
     cluster: ClusterOptions,
@@ -55,12 +62,16 @@ def list_rooms(
     when: str | None,
     seats: int | None,
     needs: tuple[str, ...],
+    whole_term: bool,
     output: str,
 ) -> None:
     """List the rooms of a term in catalog order, with their occupants. A room shared by the hour has one line per
     section.
 
-    The column "dates" appears if a section has its room on some dates only, and "closed" if a room is closed on some.
+    A running term is described from today on, unless --when names a date or --whole-term is given.
+
+    The column "dates" appears if a section has its room on some dates only, "closed" if a room is closed on some, and
+    "other_terms" if a term with overlapping dates uses it.
 
     Like `aulario allocations`, this command reads a log. A term without requests shows the configured rooms. The output
     of `-o xlsx` can be edited and imported again as a room file.
@@ -83,21 +94,14 @@ def list_rooms(
         if config is not None and term_name in (config.term, *(config.terms or ())):
             return [_row(RoomState(room, FREE)) for room in configured_catalog(config).rooms]
         require_term(term_name, history.terms)
-        is_open = history.terms[term_name].closed_seq is None
-        bookings, closures = (
-            (bookings_of(history, term_name), limited_closures(history, term_name)) if is_open else ({}, {})
-        )
-        states = room_states(history, term_name, history.seq, hours)
-        return [
-            _row(state) | (_occupant_fields(history, booking) if booking else {}) | _closure_field(state.room, closures)
-            for state in states for booking in _bookings_in(state.room, bookings, hours) or (None,)
-        ]  # fmt: skip
+        is_about_dates = whole_term or weeks_in(hours)
+        return _term_rows(history, term_name, hours, None if is_about_dates else viewed_day(history, at))
 
     all_rows = from_longest_log(cluster, RequestHistory(), rooms, at=at)
     selected_rows = [
         row for row in all_rows
         if (not free or row["state"] == FREE)
-        and (not taken or row["transaction"] is not None)
+        and (not taken or row["transaction"] is not None or row["state"] in (HELD, TAKEN))
         and (row["seats"] or 0) >= (seats or 0)
         and all(has_feature(need, row["id"], row["building"], row["labels"]) for need in needs)
     ]  # fmt: skip
@@ -105,6 +109,36 @@ def list_rooms(
         print_rows(selected_rows, COLUMNS, output)
     else:
         _print_rooms(selected_rows, output)
+
+
+def _term_rows(history: RequestHistory, term: str, hours: Hours, today: date | None) -> list[dict[str, Any]]:
+    """Return a row for each room and booking. Without `today`, past meetings count, also those of released sections."""
+    term_history = history.terms[term]
+    if term_history.closed_seq is not None:
+        return list(map(_row, room_states(history, term, history.seq)))
+    searched = searched_hours(hours, term_history.calendar_at(history.seq), today)
+    bookings = bookings_of(history, term, today=today, with_past=today is None)
+    closures, elsewhere = limited_closures(history, term, today=today), _other_terms(history, term, searched)
+    rows = []
+    for state in room_states(history, term, history.seq, hours, today, with_past=today is None):
+        uses = dict.fromkeys(use for part in state.room.parts or (state.room.id,) for use in elsewhere.get(part, ()))
+        notes = _closure_field(state.room, closures) | filled(other_terms="; ".join(uses))
+        for booking in _bookings_in(state.room, bookings, hours and searched) or (None,):
+            rows.append(_row(state) | (_occupant_fields(history, booking) if booking else {}) | notes)
+    return rows
+
+
+def _other_terms(history: RequestHistory, term: str, hours: Hours) -> Mapping[str, Sequence[str]]:
+    """Describe what overlapping terms do with each single room at these times."""
+    term_history, descriptions = history.terms[term], defaultdict[str, list[str]](list)
+    calendar = term_history.calendar_at(history.seq)
+    for use in uses_in_other_terms(history, term_history, history.seq):
+        if use.times.overlaps(requested_times(calendar, hours)):
+            for position in positions_in(use.rooms):
+                descriptions[term_history.catalog.ids[position]].append(
+                    room_use_in_words(history, use, calendar, texts_of("en"))
+                )
+    return descriptions
 
 
 def _print_rooms(selected_rows: Sequence[Mapping[str, Any]], output: str) -> None:
@@ -118,11 +152,25 @@ def _print_rooms(selected_rows: Sequence[Mapping[str, Any]], output: str) -> Non
          "hours": ", ".join(row["hours"]), "also": "; ".join(row.get("also", ())) or None}
         for row in selected_rows
     ]  # fmt: skip
-    columns = [*(column for column in COLUMNS if column not in hidden), *used_columns(rows, APPENDED_COLUMNS)]
+    detail_columns = spread_details(rows)
+    columns = [column for column in COLUMNS if column not in hidden]
+    columns += [*used_columns(rows, APPENDED_COLUMNS), *detail_columns]
     if output == TABLE:
         for row, fields in zip(rows, selected_rows, strict=True):
-            row["hours"] = hours_in_short(hours_of(fields["hours"]))
-        optional = "dates", "closed", "faculty", "labels", "kept_for", "kind", "building", "also"
+            # Parsed one by one, because the hours of different dates may overlap.
+            row["hours"] = hours_in_short(tuple(slot for text in fields["hours"] for slot in hours_of([text])))
+        optional = (
+            "dates",
+            "closed",
+            "other_terms",
+            "faculty",
+            "labels",
+            "kept_for",
+            "kind",
+            "building",
+            "also",
+            *detail_columns,
+        )
         print_listing(rows, columns, keep=("id", "program", "group", "hours", "dates", "closed"), optional=optional)
     else:
         print_rows(rows, columns, output)
@@ -154,7 +202,11 @@ def _occupant_fields(history: RequestHistory, booking: Booking) -> dict[str, Any
         "transaction": lifecycle.transaction_id,
         "group": lifecycle.group,
         "hours": hour_texts(weekly_hours(booking.when)),
-        **filled(also=lifecycle.fit and lifecycle.fit.also, dates=limits_in_words(booking.when, texts_of("en"))),
+        **filled(
+            also=lifecycle.fit and lifecycle.fit.also,
+            dates=limits_in_words(booking.when, texts_of("en")),
+            details=lifecycle.details,
+        ),
     }
 
 

@@ -41,7 +41,7 @@ def use(
 
     Each faculty's hours are compared with the available hours of all rooms. Enrollment comes from the requests
     (--seats); requests without it count as "hours_unknown" and are left out of the seat percentage. Closed rooms are
-    excluded. Bookings and closures for some dates are averaged over the term.
+    excluded. Bookings and closures for some dates are averaged over the term, including its past.
 
     Like `aulario allocations`, this command reads a log.
 

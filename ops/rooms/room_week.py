@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from datetime import datetime
+from collections.abc import Iterator, Sequence
+from datetime import date, datetime
 from functools import update_wrapper
+from operator import itemgetter
 from pathlib import Path
 from typing import Any
 
@@ -13,16 +14,18 @@ import click
 from ops.log.log_point import LogPoint, at_option
 from ops.log.most_recent_log import from_longest_log, log_options
 from ops.log.reader import LOG_DIRECTORY, is_standalone_log
-from ops.rooms.options.default_term import default_term, require_term, term_option
+from ops.rooms.options.default_term import config_of_log, default_term, require_term, term_option
+from ops.rooms.options.viewed_day import viewed_day, whole_term_option
 from ops.rooms.services.calendar_sections import TermSections, find_subject, select_sections
 from ops.rooms.services.export_rows import COLUMNS, ICS
-from ops.rooms.services.placement_fields import used_columns
+from ops.rooms.services.placement_fields import filled, spread_details, used_columns
 from ops.rooms.services.timetable import (
     APPENDED_COLUMNS,
     TimetableFilters,
     UnknownName,
     break_notes,
     closure_notes,
+    dated_row,
     resolve_filters,
     timetable_row,
     unplaced_notes,
@@ -33,10 +36,16 @@ from ops.terminal.options import DATE, NAME, ClusterOptions, Command
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows, printable
 from ops.terminal.time_zone import warn_if_zone_is_unknown
 from ops.terminal.wrapping import echo
+from ops.text.placements import room_use_in_words
 from ops.text.translations import texts_of
+from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.timetable import Meeting, week_of
+from projections.rooms.queries.overview import terms_on
+from projections.rooms.queries.placements import PlacementQuery
+from projections.rooms.queries.room_uses import uses_in_other_terms
+from projections.rooms.queries.timetable import is_listed_under, requirements_of, week_of
+from projections.rooms.queries.upcoming import running_day
 
 
 def _optional_room(command: Command) -> Command:
@@ -58,6 +67,8 @@ def _optional_room(command: Command) -> Command:
 @click.option("--building", type=NAME, help="Only the rooms of this building.")
 @click.option("--program", type=NAME, help="Only the meetings of this program.")
 @term_option
+@click.option("--on", type=DATE, metavar="DATE", help="Show the meetings of this date, past or future.")
+@whole_term_option
 @click.option("--from", "first", type=DATE, metavar="DATE", help="With -o ics: weekly events from this day on.")
 @click.option("--to", "last", type=DATE, metavar="DATE", help="With -o ics: weekly events until this day.")
 @output_option(TABLE, JSON, CSV, XLSX, ICS)
@@ -67,12 +78,17 @@ def week(
     building: str | None,
     program: str | None,
     term: str | None,
+    on: datetime | None,
+    whole_term: bool,
     first: datetime | None,
     last: datetime | None,
     cluster: ClusterOptions,
     output: str,
 ) -> None:
     """Show the weekly timetable of ROOM, a building, a program, or all rooms.
+
+    A running term is described from today on, unless --whole-term is given. With --on, list who had or will have the
+    rooms on one date, in every term that contains it. A joined room includes the meetings in its parts.
 
     With -o ics, write a calendar file with one event for each meeting date. With --from and --to it has weekly events
     instead; a term without dates requires them as its first and last day.
@@ -82,6 +98,7 @@ def week(
     \b
     Examples:
       aulario room week A-101
+      aulario room week A-101 --on 2026-10-14
       aulario room week A-101 /backups/aulario --at 2026-08-03
       aulario room week --building "Bloque A" -o xlsx > week.xlsx
       aulario room week A-101 -o ics > A-101.ics
@@ -89,28 +106,34 @@ def week(
     """
     if output != ICS and (first or last):
         raise click.UsageError("--from and --to require -o ics")
+    if on and (whole_term or output == ICS):
+        raise click.UsageError("--on cannot be combined with --whole-term or -o ics")
     if output == ICS:
         click.echo(_calendar(cluster, at, term, first, last, room=room, building=building, program=program), nl=False)
         return
 
-    def read(history: RequestHistory) -> tuple[Sequence[Mapping[str, Any]], Sequence[str]]:
+    def read(history: RequestHistory) -> tuple[list[dict[str, Any]], Sequence[str]]:
+        typed = TimetableFilters(room, building, program)
+        if on is not None:
+            return _day(history, _terms_of_day(history, cluster, term, on.date()), typed, on.date()), ()
         term_name = default_term(cluster, history.terms) if term is None else term
-        meetings, notes = _week(history, term_name, room, building, program)
-        return [timetable_row(history, meeting, texts_of("en")) for meeting in meetings], notes
+        return _week(history, term_name, typed, None if whole_term else viewed_day(history, at))
 
     rows, notes = from_longest_log(cluster, RequestHistory(), read, at=at)
-    _print_week(rows, notes, output)
+    _print_week(rows, notes, output, COLUMNS if on is None else ("date", "term", *COLUMNS))
 
 
-def _print_week(rows: Sequence[Mapping[str, Any]], notes: Sequence[str], output: str) -> None:
+def _print_week(rows: list[dict[str, Any]], notes: Sequence[str], output: str, fields: Sequence[str]) -> None:
     """Print the meetings, followed by the notes, which go to stderr if the output is for a program."""
-    columns = [*COLUMNS, *used_columns(rows, APPENDED_COLUMNS)]
+    detail_columns = () if output == JSON else spread_details(rows)
+    columns = [*fields, *used_columns(rows, APPENDED_COLUMNS), *detail_columns]
     if output == TABLE:
         empty = [column for column in ("group", "weeks") if not any(row[column] for row in rows)]
         shown = [column for column in columns if column not in empty]
         rows = [{**row, "day": row["day"] or "all week"} for row in rows]
         kept_columns = "day", "start", "end", "room", "program", "group", "dates"
-        print_listing(rows, shown, keep=kept_columns, optional=("seats", "faculty", "building", "also"))
+        optional = "seats", "faculty", "building", "also", *detail_columns
+        print_listing(rows, shown, keep=kept_columns, optional=optional)
     else:
         print_rows(rows, columns, output)
     for note in notes:
@@ -152,23 +175,78 @@ def _calendar(
 
 
 def _week(
-    history: RequestHistory, term: str, room: str | None, building: str | None, program: str | None
-) -> tuple[Sequence[Meeting], Sequence[str]]:
-    """Return the meetings that match the filters, and notes on breaks, closures and meetings without a room.
+    history: RequestHistory, term: str, typed: TimetableFilters, today: date | None
+) -> tuple[list[dict[str, Any]], Sequence[str]]:
+    """Return the rows that match the filters, and notes on breaks, closures, other terms and meetings without a room.
 
     Raise CommandExit for an unknown term, room, building or program.
     """
     require_term(term, history.terms)
-    rooms, say = history.terms[term].catalog.single, texts_of("en")
+    catalog, say = history.terms[term].catalog, texts_of("en")
     try:
-        room, building, program = resolve_filters(history, term, rooms, TimetableFilters(room, building, program))
+        filters = resolve_filters(history, term, catalog.offered, typed)
     except UnknownName as error:
         raise CommandExit(str(error), USAGE) from None
-    meetings = week_of(history, term, room=room, building=building, program=program)
-    breaks = break_notes(history.terms[term].calendar_at(history.seq), say)
-    if program is not None:
-        return meetings, breaks + unplaced_notes(history, term, program, say)
-    shown = {
-        candidate.id for candidate in rooms if room in (None, candidate.id) and building in (None, candidate.building)
-    }
-    return meetings, breaks + closure_notes(history, term, shown, say)
+    rows = [
+        timetable_row(history, meeting, say) | filled(details=dict(requirements_of(history, meeting).details))
+        for meeting in week_of(history, term, **filters._asdict(), today=today, with_past=today is None)
+    ]
+    notes = break_notes(history.terms[term].calendar_at(history.seq), say)
+    if filters.program is not None:
+        return rows, notes + unplaced_notes(history, term, filters.program, say, today)
+    rooms = _selected_rooms(catalog, filters)
+    notes += closure_notes(history, term, {catalog.ids[position] for position in positions_in(rooms)}, say, today)
+    return rows, notes + (list(_other_term_notes(history, term, rooms, today)) if filters.room else [])
+
+
+def _selected_rooms(catalog: Catalog, filters: TimetableFilters) -> int:
+    """Return the bitmask of the single rooms that the filters select."""
+    return catalog.mask(
+        position for position, room in enumerate(catalog.rooms)
+        if filters.room in (None, room.id) and filters.building in (None, room.building)
+    )  # fmt: skip
+
+
+def _other_term_notes(history: RequestHistory, term: str, rooms: int, today: date | None) -> Iterator[str]:
+    calendar = history.terms[term].calendar_at(history.seq)
+    for use in uses_in_other_terms(history, history.terms[term], history.seq):
+        if use.rooms & rooms and calendar and use.times.overlaps(calendar.days(running_day(calendar, today))):
+            yield f"In another term: {room_use_in_words(history, use, calendar, texts_of('en'))}"
+
+
+def _terms_of_day(history: RequestHistory, cluster: ClusterOptions, term: str | None, day: date) -> list[str]:
+    """Return `term`, or all terms that contain a date. Raise CommandExit if that leaves none."""
+    config = config_of_log(cluster)
+    terms = terms_on(history, day, None if config is None else config.term, with_closed=True)
+    if term is None:
+        if not terms:
+            raise CommandExit(f"no term contains {day}; `aulario term list` shows their dates", USAGE)
+        return terms
+    require_term(term, history.terms)
+    if (calendar := history.terms[term].calendar_at(history.seq)) is None:
+        raise CommandExit(f"term {term} has no dates; set them with `aulario term dates`", USAGE)
+    if term not in terms:
+        raise CommandExit(f"{day} is not within term {term}, {calendar.first} to {calendar.last}", USAGE)
+    return [term]
+
+
+def _day(history: RequestHistory, terms: Sequence[str], typed: TimetableFilters, day: date) -> list[dict[str, Any]]:
+    """Return the rows of a date's meetings. Raise CommandExit if no term knows the room, building or program."""
+    rows, errors = [], []
+    for term in terms:
+        catalog = history.terms[term].catalog
+        try:
+            filters = resolve_filters(history, term, catalog.rooms, typed)
+        except UnknownName as error:
+            errors.append(error)
+            continue
+        mask = _selected_rooms(catalog, filters)
+        rooms = {room.id: room for room, bits in zip(catalog.rooms, catalog.bits, strict=True) if bits & mask}
+        for meeting in PlacementQuery(history, term).meetings_on(day):
+            section, program = meeting.section, filters.program
+            is_selected = program in (None, section.program) or is_listed_under(program or "", section.fit.also)
+            if is_selected and (meeting.room in rooms or not (filters.room or filters.building)):
+                rows.append(dated_row(history, term, meeting, rooms.get(meeting.room or "")))
+    if len(errors) == len(terms):
+        raise CommandExit(str(errors[0]), USAGE)
+    return sorted(rows, key=itemgetter("start", "end"))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterator, Mapping
 from datetime import date, datetime
 from itertools import groupby
@@ -14,9 +13,10 @@ import click
 from nodes.rooms.catalog_file import configured_calendars, configured_catalog
 from ops.log.most_recent_log import from_longest_log, log_options
 from ops.rooms.options.default_term import config_of_log, default_term, require_term
+from ops.terminal import time_zone
 from ops.terminal.options import NAME, ClusterOptions
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, output_option, print_rows, print_table, printable
-from ops.terminal.time_zone import local
+from ops.terminal.wrapping import echo
 from ops.text.dates import date_in_words
 from ops.text.today import closure_in_words, section_in_words, term_in_words
 from ops.text.translations import Translations, texts_of
@@ -24,7 +24,7 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import hour_texts
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability, DayAvailability
-from projections.rooms.queries.overview import Overview, current_term, empty_overview, overview_of
+from projections.rooms.queries.overview import Overview, empty_overview, overview_of, terms_on
 from projections.rooms.queries.pending_decisions import CLOSED_ROOM
 
 COLUMNS: Final = (
@@ -38,7 +38,7 @@ SHOWN: Final = 5
 
 @click.command()
 @log_options
-@click.option("--term", type=NAME, help="The term (default: the configured one, or another that is in progress).")
+@click.option("--term", type=NAME, help="The term (default: all that are in progress, or the configured one).")
 @click.option("--on", type=click.DateTime(["%Y-%m-%d"]), metavar="DATE", help="Show this date instead of today.")
 @click.option("--faculty", "faculty_id", type=click.IntRange(1), metavar="ID", help="Only this faculty's sections.")
 @click.option("--free", is_flag=True, help="Show the number of free rooms by building and hour instead.")
@@ -48,8 +48,9 @@ def today(
     cluster: ClusterOptions, term: str | None, on: datetime | None, faculty_id: int | None, free: bool, show_all: bool,
     output: str,
 ) -> None:  # fmt: skip
-    """Show what needs a decision: sections without a room on some or all dates, sections over capacity, and closed
-    rooms. Past dates are left out.
+    """Show what needs a decision: sections that lack a room on some or all dates, sections over capacity, closed
+    rooms, and rooms that two terms were given at once. Past dates and dismissed requests are left out. If several
+    terms are in progress, each is listed, and JSON, CSV and XLSX have the field "term".
 
     With --free, count the rooms that are free for each whole hour. Before or after the term, its first or last day is
     counted. Like `aulario allocations`, this command reads a log.
@@ -60,30 +61,54 @@ def today(
       aulario today --free --on 2026-10-14
       aulario today --faculty 1 -o csv > to-decide.csv
     """
-    overview = from_longest_log(cluster, RequestHistory(), lambda history: _read(history, cluster, term, on))
+    overviews = from_longest_log(cluster, RequestHistory(), lambda history: _read(history, cluster, term, on))
     say = texts_of("en")
+    if free:  # the first term's grid already accounts for the others
+        _print_free(overviews[0], output, say)
+    elif output != TABLE:
+        rows: list[Mapping[str, Any]] = []
+        for overview in overviews:
+            _print_heading(overview, output, say)
+            term_field = {"term": overview.term} if overviews[1:] else {}
+            rows += [{**row, **term_field} for row in _pending_rows(overview, faculty_id, say)]
+        print_rows(rows, (*COLUMNS, "term") if overviews[1:] else COLUMNS, output)
+    else:
+        for index, overview in enumerate(overviews):
+            if index:
+                click.echo()
+            _print_heading(overview, output, say)
+            _print_pending(list(_pending_rows(overview, faculty_id, say)), None if show_all else SHOWN, say)
+            if not overview.has_requests and not overview.is_closed:
+                click.echo("The term has no requests yet. Import them with: aulario request --file FILE")
+
+
+def _print_heading(overview: Overview, output: str, say: Translations) -> None:
     heading = f"{date_in_words(overview.today, say, weekday=True)}. {term_in_words(overview, say)}"
     click.echo(printable(heading), err=output != TABLE)
-    if output != TABLE:
-        rows = _free_rows(overview.day) if free else _pending_rows(overview, faculty_id, say)
-        print_rows(rows, FREE_COLUMNS if free else COLUMNS, output)
-    elif free:
+
+
+def _print_free(overview: Overview, output: str, say: Translations) -> None:
+    _print_heading(overview, output, say)
+    if output == TABLE:
         _print_grid(overview.day, say)
     else:
-        _print_pending(list(_pending_rows(overview, faculty_id, say)), None if show_all else SHOWN, say)
-        if not overview.has_requests and not overview.is_closed:
-            click.echo("The term has no requests yet. Import them with: aulario request --file FILE")
+        print_rows(_free_rows(overview.day), FREE_COLUMNS, output)
+    if other_terms := overview.availability.other_terms:
+        echo(printable(say("today.shared_with", terms=", ".join(other_terms))), err=output != TABLE)
 
 
-def _read(history: RequestHistory, cluster: ClusterOptions, term: str | None, on: datetime | None) -> Overview:
+def _read(history: RequestHistory, cluster: ClusterOptions, term: str | None, on: datetime | None) -> list[Overview]:
+    """Return the overview of `term`, or of each term in progress, or else of the default term."""
     config = config_of_log(cluster)  # first, because loading the configuration sets the time zone
-    day = (on or local(time.time_ns() // 1_000)).date()
-    term = term or current_term(history, day, default_term(cluster, history.terms))
+    day = on.date() if on else time_zone.today()
+    if term is None and (terms := terms_on(history, day, None if config is None else config.term)):
+        return [overview_of(history, name, day) for name in terms]
+    term = term or default_term(cluster, history.terms)
     if term not in history.terms and config is not None and term in (config.term, *(config.terms or ())):
         availability = Availability(configured_catalog(config), configured_calendars(config).get(term))
-        return empty_overview(term, availability, day)
+        return [empty_overview(term, availability, day)]
     require_term(term, history.terms)
-    return overview_of(history, term, day)
+    return [overview_of(history, term, day)]
 
 
 def _pending_rows(overview: Overview, faculty_id: int | None, say: Translations) -> Iterator[Mapping[str, Any]]:

@@ -12,8 +12,11 @@ from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.pending_decisions import names_of_row
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.request_schedules import ClosureUpdate, DatedMove, Schedule
+from projections.rooms.queries.room_uses import RoomUse
 
 
 def with_dates(text: str, when: DatedTimes, say: Translations) -> str:
@@ -67,6 +70,14 @@ def amendments_in_words(
             for requirements in (before, after)
         )
         yield say("placements.rescheduled", old=old, new=new)
+
+
+def room_use_in_words(history: RequestHistory, use: RoomUse, calendar: TermCalendar | None, say: Translations) -> str:
+    """Describe what another term does with a room: `Algebra (spring), Mon 8:00–10:00, April 5 to 12`."""
+    when = use.when(calendar)
+    if use.holder is None:
+        return with_dates(say("shortfall.closed_in", term=use.term), when, say)
+    return f"{names_of_row(history, use.holder.row)[0]} ({use.term}), {booked_in_words(when, say)}"
 
 
 def closure_in_words(closure: RoomClosure, say: Translations) -> str:

@@ -3,25 +3,32 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from datetime import date
 from functools import update_wrapper
 from typing import Any, NamedTuple
 
 import click
 
 from es.name_validation import plain
+from ops.log.log_point import LogPoint
 from ops.rooms.options.default_term import require_term
+from ops.rooms.options.viewed_day import viewed_day, whole_term_option
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import NAME, Command
 from projections.rooms.domain.limits import ID_MAX
+from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import CONFIRMED, Allocation, AllocationChange, AllocationHistory
+from projections.rooms.queries.requests import contains_text
 
 _OPTIONS = (
     click.option("--term", type=NAME, help="Only this term."),
     click.option("--faculty", "faculty_id", type=click.IntRange(0, ID_MAX), metavar="ID", help="Only this faculty."),
     click.option("--program", type=NAME, metavar="PROGRAM", help="Only programs with this id or name."),
     click.option("--room", type=NAME, metavar="ROOM", help="Only this room or its parts; with --all, its history."),
+    click.option("--search", metavar="TEXT", help="Only sections with this text in a name or a detail."),
     click.option("--all", "include_ended", is_flag=True, help="Also allocations that have ended."),
+    whole_term_option,
 )
 
 
@@ -31,6 +38,12 @@ class AllocationFilter(NamedTuple):
     program: str | None
     room: str | None
     include_ended: bool
+    search: str | None = None
+    whole_term: bool = False
+
+    def first_day(self, history: RequestHistory, at: LogPoint | None) -> date | None:
+        """Return the day from which to describe running terms, or None for the whole term."""
+        return None if self.whole_term else viewed_day(history, at)
 
     def check(self, history: RequestHistory) -> None:
         """Raise CommandExit if the log does not know the term, room or program, which is probably mistyped."""
@@ -43,28 +56,32 @@ class AllocationFilter(NamedTuple):
         if is_name and not any(map(self._has_program, AllocationHistory(history).all())):
             raise CommandExit(f"no program {self.program} has had rooms up to this point", USAGE)
 
-    def allocations(self, history: RequestHistory) -> Iterator[Allocation]:
-        query = AllocationHistory(history)
+    def allocations(self, history: RequestHistory, today: date | None = None) -> Iterator[Allocation]:
+        query = AllocationHistory(history, today)
         for term in self._terms(history):
             if self.include_ended and self.room is not None:
-                yield from filter(self._has_owner, query.room_history(term, self.room))
+                yield from filter(self._matches, query.room_history(term, self.room))
                 continue
             for allocation in query.of(term, self.room):
-                if (self.include_ended or allocation.state == CONFIRMED) and self._has_owner(allocation):
+                if (self.include_ended or allocation.state == CONFIRMED) and self._matches(allocation):
                     yield allocation
 
-    def changes(self, history: RequestHistory, since_seq: int) -> Iterator[AllocationChange]:
-        query = AllocationHistory(history)
+    def changes(self, history: RequestHistory, since_seq: int, today: date | None = None) -> Iterator[AllocationChange]:
+        query = AllocationHistory(history, today)
         for term in self._terms(history):
             for change in query.changes(term, since_seq, self.room, every_step=self.include_ended):
-                if self._has_owner(change.allocation):
+                if self._matches(change.allocation):
                     yield change
 
     def _terms(self, history: RequestHistory) -> list[str]:
         return list(history.terms) if self.term is None else [self.term]
 
-    def _has_owner(self, allocation: Allocation) -> bool:
-        return self.faculty_id in (None, allocation.faculty_id) and self._has_program(allocation)
+    def _matches(self, allocation: Allocation) -> bool:
+        is_owner = self.faculty_id in (None, allocation.faculty_id) and self._has_program(allocation)
+        if not is_owner or not self.search:
+            return is_owner
+        programs = filter(None, (allocation.program, allocation.asked_as))
+        return contains_text(plain(self.search), programs, allocation.requirements or ANY)
 
     def _has_program(self, allocation: Allocation) -> bool:
         """Return whether an allocation belongs to the selected program, by id or by name ignoring case and accents."""

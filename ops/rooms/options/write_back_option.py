@@ -39,8 +39,8 @@ class WriteBackOptions(NamedTuple):
         if self.path is None:
             if any(self):
                 raise click.UsageError("--columns, --sheet, --all-sheets and --from need --into")
-        elif selected.program or selected.room or selected.include_ended or output != TABLE:
-            raise click.UsageError("--into cannot be combined with --program, --room, --all or -o")
+        elif selected.program or selected.room or selected.search or selected.include_ended or output != TABLE:
+            raise click.UsageError("--into cannot be combined with --program, --room, --search, --all or -o")
 
 
 def into_options(command: Command) -> Command:
@@ -64,7 +64,11 @@ def into_options(command: Command) -> Command:
 
 
 def print_copy(
-    into: WriteBackOptions, history: RequestHistory, selected: AllocationFilter, cluster: ClusterOptions
+    into: WriteBackOptions,
+    history: RequestHistory,
+    selected: AllocationFilter,
+    cluster: ClusterOptions,
+    today: date | None,
 ) -> None:
     """Write the copy to stdout, and a summary to stderr. Raise CommandExit."""
     # Imported here, so that listing allocations does not load the importer.
@@ -77,7 +81,7 @@ def print_copy(
     require_term(term, history.terms)
     faculties = {**history.faculties, **{faculty.id: faculty.name for faculty in (config.faculties if config else ())}}
     options = ReadOptions(selected.faculty_id, into.columns, into.sheets, into.first_day)
-    requests = TermRequests(history, term)
+    requests = TermRequests(history, term, today)
     try:
         result = file_with_rooms(into.path.read_bytes(), requests, faculties, options, texts_of("en"))
     except InvalidImportFile as error:

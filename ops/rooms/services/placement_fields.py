@@ -28,3 +28,17 @@ def filled(**fields: Any) -> dict[str, Any]:
 def used_columns(rows: Sequence[Mapping[str, Any]], optional: Iterable[str]) -> list[str]:
     """Return those optional columns that have a value in any row."""
     return [name for name in optional if any(row.get(name) for row in rows)]
+
+
+def spread_details(rows: Iterable[dict[str, Any]]) -> list[str]:
+    """Replace the `details` of each row with a cell for each detail, and return the names of those columns.
+
+    The prefix keeps a detail such as "room" apart from the column of that name.
+    """
+    columns: set[str] = set()
+    for row in rows:
+        if "details" in row:
+            cells = {f"detail:{name}": text for name, text in row.pop("details").items()}
+            row.update(cells)
+            columns.update(cells)
+    return sorted(columns)

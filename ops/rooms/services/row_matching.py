@@ -7,12 +7,15 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
+from datetime import date
 from typing import Final, NamedTuple
 
 from nodes.imports.section_spelling import name_key
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import do_meet
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.history.store import RESULTS, RequestHistory
 from projections.rooms.planning.preview import ImportedRequest
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery
@@ -41,24 +44,27 @@ class RowMatches(NamedTuple):
 
 
 class TermRequests:
-    """A term's requests by section name."""
+    """A term's requests by section name. With `today`, their sections are described from that day on."""
 
-    def __init__(self, history: RequestHistory, term: str) -> None:
+    def __init__(self, history: RequestHistory, term: str, today: date | None = None) -> None:
         query = PlacementQuery(history, term)
         self.term, self.calendar, self.catalog = term, query.calendar, history.terms[term].catalog
         self._by_name = defaultdict[str, list[TermRequest]](list)
         for row in range(history.rows_until(history.seq)):
             if (original := history.wish_at(row, 0)).term == term:
-                asker, number, requirements = (
-                    history.asker_of(row),
-                    history.decided[row],
-                    history.wish_of(row).fit or ANY,
-                )
+                requester, requirements = history.asker_of(row), history.wish_of(row).fit or ANY
+                section = query.section(history.decided[row])
                 request = TermRequest(
-                    number, asker.faculty_id, (original.classrooms, original.labs), original.fit or ANY, requirements,
-                    RESULTS[history.result[row]], query.section(number),
-                )  # fmt: skip
-                names = (f"{program} {requirements.group}" for program in (asker.program, history.program_of(row)))
+                    number=history.decided[row],
+                    faculty_id=requester.faculty_id,
+                    counts=(original.classrooms, original.labs),
+                    original=original.fit or ANY,
+                    current=requirements,
+                    result=RESULTS[history.result[row]],
+                    section=section and section.from_day(today),
+                )
+                programs = requester.program, history.program_of(row)
+                names = (section_name(program, requirements.group) for program in programs)
                 for name in {*map(name_key, (*names, *requirements.also))}:
                     self._by_name[name].append(request)
 
@@ -67,8 +73,16 @@ class TermRequests:
         """Whether two faculties have a section of the same name."""
         return any(len({request.faculty_id for request in requests}) > 1 for requests in self._by_name.values())
 
+    def resolved(self, row: ImportedRequest) -> ImportedRequest:
+        """Return a row with its dates in the form in which they are stored, as if it were for the whole term."""
+        try:
+            return row._replace(fit=row.fit and resolve_dates(row.fit._replace(since=""), self.calendar))
+        except InvalidDates:  # such a row was never requested
+            return row
+
     def is_split(self, row: ImportedRequest) -> bool:
         """Return whether a row's meetings were requested separately, as with `--apart`."""
+        row = self.resolved(row)
         requirements = row.fit or ANY
         hours = {
             candidate.original.hours
@@ -85,7 +99,7 @@ class TermRequests:
         """
         matched: dict[str, TermRequest] = {}
         taken, ambiguous = set[tuple[str, int]](), set[str]()
-        pending = [(row, _name(row), self._candidates(row)) for row in rows]
+        pending = [(row, _name(row), self._candidates(row)) for row in map(self.resolved, rows)]
 
         def assign(matches: Callable[[ImportedRequest, TermRequest], bool], *, confirmed: bool) -> None:
             for row, name, candidates in pending:
@@ -131,24 +145,37 @@ class TermRequests:
 
 
 def _name(row: ImportedRequest) -> str:
-    return name_key(f"{row.program} {(row.fit or ANY).group}")
+    return name_key(section_name(row.program, (row.fit or ANY).group))
 
 
 def _is_identical(row: ImportedRequest, request: TermRequest) -> bool:
-    return (row.classrooms, row.labs) == request.counts and (row.fit or ANY) == request.current
+    return (row.classrooms, row.labs) == request.counts and (row.fit or ANY).identity == request.current.identity
 
 
 def _has_same_values(row: ImportedRequest, request: TermRequest) -> bool:
     requirements = row.fit or ANY
     return (row.classrooms, row.labs) == request.counts and any(
-        (requirements.seats, requirements.needs, requirements.times) == (version.seats, version.needs, version.times)
+        (requirements.seats, requirements.needs) == (version.seats, version.needs)
+        and _state_same_times(requirements, version)
         for version in (request.current, request.original)
     )
 
 
 def _has_same_times(row: ImportedRequest, request: TermRequest) -> bool:
     requirements = row.fit or ANY
-    return bool(requirements.hours) and requirements.times in (request.current.times, request.original.times)
+    return bool(requirements.hours) and any(
+        _state_same_times(requirements, version) for version in (request.current, request.original)
+    )
+
+
+def _state_same_times(first: Requirements, other: Requirements) -> bool:
+    """Compare the times as requested, without the day of the request or later exceptions.
+
+    Older releases rounded dates to weeks, so dates count only if both have them.
+    """
+    days = [(version.first, version.last, () if version.skips_breaks else version.dates) for version in (first, other)]
+    has_same_days = days[0] == days[1] or not all(map(any, days))
+    return (first.hours, first.weeks) == (other.hours, other.weeks) and has_same_days
 
 
 def _overlaps(row: ImportedRequest, request: TermRequest) -> bool:

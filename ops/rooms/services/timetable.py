@@ -13,12 +13,19 @@ from ops.text.dates import limits_in_words, range_in_words
 from ops.text.placements import closures_in_words, with_dates
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.meeting_times import DAYS, clock
 from projections.rooms.domain.name_matching import spelling
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.placements import PlacementQuery
+from projections.rooms.queries.placements import DatedMeeting, PlacementQuery
 from projections.rooms.queries.request_schedules import Booking, limited_closures
-from projections.rooms.queries.timetable import Meeting, further_names, is_listed_under, meeting_dates, programs_in
+from projections.rooms.queries.timetable import (
+    Meeting,
+    further_names,
+    is_listed_under,
+    meeting_dates,
+    programs_in,
+)
 
 APPENDED_COLUMNS = ("also", "dates")
 
@@ -70,6 +77,18 @@ def timetable_row(
     when = meeting_dates(history, meeting, seq)
     dates = limits_in_words(when, say) if when.calendar and meeting.weeks else ""
     return {**row_of(meeting), **filled(also="; ".join(further_names(history, meeting)), dates=dates)}
+
+
+def dated_row(history: RequestHistory, term: str, meeting: DatedMeeting, room: Room | None) -> dict[str, Any]:
+    """Return a meeting on one date as a table row, with the columns of a weekly one after `date` and `term`."""
+    section = meeting.section
+    return {
+        "date": str(meeting.day), "term": term, "day": DAYS[meeting.day.weekday()], "start": clock(meeting.start),
+        "end": clock(meeting.end), "room": meeting.room, "building": room and room.building, "program": section.program,
+        "group": section.fit.group or None, "seats": meeting.seats or None,
+        "faculty": history.faculties[section.faculty_id], "weeks": None,
+        **filled(also="; ".join(section.fit.also), details=section.details),
+    }  # fmt: skip
 
 
 def date_footnotes(

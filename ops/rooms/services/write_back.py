@@ -16,11 +16,11 @@ from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.imports.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
 from ops.rooms.services.row_matching import ANY_FACULTY, TermRequest, TermRequests
 from ops.terminal.output import csv_field, printable
-from ops.text.dates import dates_in_words
+from ops.text.dates import dates_in_words, meetings_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.meeting_times import meetings
+from projections.rooms.domain.meeting_times import is_scheduled, meetings
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.preview import ImportedRequest
 from projections.rooms.policies.best_fit import suited
@@ -69,7 +69,7 @@ def file_with_rooms(
         if row.transaction_id in matches.ambiguous:
             result = "", say("copy.ambiguous")
         else:
-            result = _result(row, matches.requests.get(row.transaction_id), requests, say)
+            result = _result(requests.resolved(row), matches.requests.get(row.transaction_id), requests, say)
         results.update(dict.fromkeys(imported.source_rows[row.transaction_id], result))
     text = printable if imported.sheets else _csv_text
     cells = {row: (text(room), text(note)) for row, (room, note) in results.items()}
@@ -139,7 +139,9 @@ def _result(
     if requirements.hours != section.fit.hours or (
         requirements.weeks and section.fit.weeks and requirements.weeks != section.fit.weeks
     ):
-        notes.insert(0, say("copy.other_times", times=hours_in_words(section.fit.times, say)))
+        when = section.when
+        times = meetings_in_words(when, say) if is_scheduled(when.hours) else hours_in_words(when.hours, say)
+        notes.insert(0, say("copy.other_times", times=times))
     seats = section.fit.seats if section.fit.also else max(section.fit.seats, requirements.seats)
     for room in (
         requests.catalog.rooms[requests.catalog.ids.index(placement.room)] for placement in section.placements

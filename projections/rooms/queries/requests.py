@@ -108,6 +108,13 @@ class RequestLifecycle(NamedTuple):
         return self.fit.times if self.fit else ()
 
 
+def contains_text(search_text: str, programs: Iterable[str], requirements: Requirements) -> bool:
+    """Return whether a `plain` text occurs in a section's names or details. `programs` are its program's spellings."""
+    names = (section_name(program, requirements.group) for program in programs)
+    texts = *names, *requirements.also, *dict(requirements.details).values()
+    return any(search_text in plain(text) for text in texts)
+
+
 class RequestQuery:
     """Look up and search request lifecycles in a `RequestHistory`."""
 
@@ -163,11 +170,8 @@ class RequestQuery:
         @cache
         def contains(requester: int, parameters: int) -> bool:
             faculty_id, program_id, asked_as = history.askers.values[requester]
-            requirements = history.wishes.values[parameters].fit or ANY
             programs = asked_as, history.programs[faculty_id, program_id]
-            names = (section_name(program, requirements.group) for program in programs)
-            texts = *names, *requirements.also, *dict(requirements.details).values()
-            return any(search_text in plain(text) for text in texts)
+            return contains_text(search_text, programs, history.wishes.values[parameters].fit or ANY)
 
         return lambda row: contains(history.asker[row], history.wish[row])
 

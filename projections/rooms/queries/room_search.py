@@ -15,13 +15,21 @@ _SLOT = timedelta(minutes=SLOT_MINUTES)
 
 
 def room_states(
-    history: RequestHistory, term: str, seq: int, hours: Hours = (), today: date | None = None
+    history: RequestHistory,
+    term: str,
+    seq: int,
+    hours: Hours = (),
+    today: date | None = None,
+    *,
+    with_past: bool = False,
 ) -> list[RoomState]:
     """Return the state of each room of a term that was opened by event `seq`, in catalog order.
 
     A joined room has the state of its first part that is not free, if any. See `RoomStatusQuery.rooms`.
     """
-    single_room_states = {state.room.id: state for state in RoomStatusQuery(history).rooms(term, seq, hours, today)}
+    single_room_states = {
+        state.room.id: state for state in RoomStatusQuery(history).rooms(term, seq, hours, today, with_past=with_past)
+    }
     states = []
     for room in history.terms[term].catalog_at(seq).offered:
         parts = [single_room_states[part] for part in room.parts or (room.id,)]

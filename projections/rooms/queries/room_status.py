@@ -115,8 +115,8 @@ class RoomStatusQuery:
         self._history = chronicle
         self._rooms = lru_cache(_CACHED_MAX)(self._compute_rooms)
         self.changes = RoomChanges(chronicle)
-        self._latest: tuple[tuple[str, Hours, date | None], int, Mapping[str, RoomState]] | None = None
-        """The term, hours and day, the event and the rooms of the last computation, which the next one can update."""
+        self._latest: tuple[tuple[str, Hours, date | None, bool], int, Mapping[str, RoomState]] | None = None
+        """The arguments, the event and the rooms of the last computation, which the next one can update."""
 
     def terms(self) -> Sequence[TermSpan]:
         """Return all terms, including closed ones, in opening order."""
@@ -125,23 +125,33 @@ class RoomStatusQuery:
         ]
 
     def rooms(
-        self, term: str, seq: int | None = None, hours: Hours = (), today: date | None = None
+        self,
+        term: str,
+        seq: int | None = None,
+        hours: Hours = (),
+        today: date | None = None,
+        *,
+        with_past: bool = False,
     ) -> Sequence[RoomState]:
         """Return the state of each individual room of a term, in natural order of building and id.
 
         The result is empty before the term was opened. Occupying a joined room occupies its parts. With `hours`, no
         room is SHARED: a room is taken or held if it is occupied at any of those hours, and otherwise closed if it is
-        closed at any of them. The occupant may then belong to an overlapping term or, if `hours` names weeks or dates,
-        have been released since. Raise KeyError for an unknown term.
+        closed at any of them. The occupant may then belong to an overlapping term. The past meetings of released
+        requests count with `with_past`, or if `hours` names weeks or dates. Raise KeyError for an unknown term.
         """
         # The state after an event never changes, but an event beyond the newest may still arrive.
         seq = self._history.seq if seq is None else min(seq, self._history.seq)
         calendar = self._history.terms[term].calendar_at(seq)
         if hours:
-            return list(self._rooms(term, seq, searched_hours(hours, calendar, today), None))
-        return list(self._rooms(term, seq, hours, running_day(calendar, today)))
+            return list(
+                self._rooms(term, seq, searched_hours(hours, calendar, today), None, with_past or bool(weeks_in(hours)))
+            )
+        return list(self._rooms(term, seq, hours, running_day(calendar, today), with_past))
 
-    def _compute_rooms(self, term: str, seq: int, hours: Hours, today: date | None) -> Sequence[RoomState]:
+    def _compute_rooms(
+        self, term: str, seq: int, hours: Hours, today: date | None, with_past: bool
+    ) -> Sequence[RoomState]:
         term_history = self._history.terms[term]
         if seq < term_history.opened_seq:
             return []
@@ -152,26 +162,26 @@ class RoomStatusQuery:
         for position, state in _closed_rooms(term_history, seq, hours, today):
             rooms[catalog.ids[position]] = RoomState(catalog.rooms[position], state)
         changed_rooms = None
-        if self._latest is not None and self._latest[0] == (term, hours, today):
+        if self._latest is not None and self._latest[0] == (term, hours, today, with_past):
             _, latest_seq, latest_rooms = self._latest
             if (changed_rooms := self.changes.since(min(seq, latest_seq), term)) is not None:
                 rooms = {**latest_rooms, **{room: rooms[room] for room in changed_rooms}}
         rooms.update(self._occupied_rooms(term_history, seq, hours, changed_rooms, today))
-        for state_elsewhere in self._otherwise_used_rooms(term_history, seq, hours, today):
+        for state_elsewhere in self._otherwise_used_rooms(term_history, seq, hours, today, with_past):
             if rooms[state_elsewhere.room.id].state == FREE:
                 rooms[state_elsewhere.room.id] = state_elsewhere
-        self._latest = (term, hours, today), seq, rooms
+        self._latest = (term, hours, today, with_past), seq, rooms
         return list(rooms.values())
 
     def _otherwise_used_rooms(
-        self, term: TermRoomHistory, seq: int, hours: Hours, today: date | None
+        self, term: TermRoomHistory, seq: int, hours: Hours, today: date | None, with_past: bool
     ) -> Iterator[RoomState]:
-        """Yield the state of each room that another term uses, or a released request did on the stated dates."""
+        """Yield the state of each room that another term uses, or with `with_past` that a released request used."""
         history, catalog, calendar = self._history, term.catalog_at(seq), term.calendar_at(seq)
         if calendar is None:
             return
         wanted = requested_times(calendar, searched_hours(hours, calendar, today))
-        past = past_uses(history, term, seq) if weeks_in(hours) else []
+        past = past_uses(history, term, seq) if with_past else []
         for _, holder, rooms, times in (*past, *uses_in_other_terms(history, term, seq)):
             for position in positions_in(rooms & catalog.every) if times.overlaps(wanted) else ():
                 room = catalog.rooms[position]
