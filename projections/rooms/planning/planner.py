@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import cache, cached_property, partial
 
 from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requested_dates import counting_calendar
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.planning.ejection_chains import add_by_moving
@@ -203,9 +204,11 @@ def _explain_unassigned(
         position = rooms.best_fit(shifted_section) if rooms.available(shifted_section) else None
         return None if position is None else term.catalog.ids[position]
 
-    other_times = cache(
-        lambda section: teaching_hours.other_times(section.fit, partial(free_room, section), term.calendar)
-    )
+    @cache
+    def other_times(section: Section) -> Sequence[OtherTime]:
+        calendar = counting_calendar(section.fit, term.calendar)
+        return teaching_hours.other_times(section.fit, partial(free_room, section), calendar)
+
     unassigned = {}
     for index, section in enumerate(problem.sections):
         if assignment.rooms[index] != NO_ROOM:

@@ -47,7 +47,7 @@ class TeachingHours:
     ) -> Sequence[OtherTime]:
         """Return the nearest times, no two of which overlap, for which `free_room` names a room.
 
-        A request with dates needs the term's `calendar`.
+        Without the term's `calendar`, only a request that has no `schedule` can be shifted.
         """
         suggestions: list[OtherTime] = []
         suggested_hours: list[Hours] = []
@@ -93,7 +93,7 @@ class TeachingHours:
 
 def _shifted(requirements: Requirements, hours: Hours, calendar: TermCalendar | None) -> Requirements:
     """Return a request with all its meetings shifted to `hours`. Raises InvalidDates."""
-    if not requirements.is_extended:
+    if not requirements.is_extended or (calendar is None and not requirements.schedule):
         return requirements._replace(hours=hours)
     days = hours[0] // SLOTS_A_DAY - requirements.hours[0] // SLOTS_A_DAY
     minutes = (hours[0] - requirements.hours[0] - days * SLOTS_A_DAY) * SLOT_MINUTES

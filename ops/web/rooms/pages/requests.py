@@ -28,7 +28,7 @@ from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
-from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.requirements import ANY, dated_span_text
 from projections.rooms.history.store import (
     CONFIRMED,
     DENIED,
@@ -187,10 +187,13 @@ def _prefilled_form_url(lifecycle: RequestLifecycle) -> str:
         "facultad": lifecycle.faculty_id, "programa": lifecycle.program, "salones": lifecycle.asked_classrooms,
         "laboratorios": lifecycle.asked_labs, "periodo": lifecycle.term, "menos": "1" if lifecycle.partial else "",
     }  # fmt: skip
-    seats, needs, wishes, hours, group, weeks, *_ = lifecycle.fit or ANY
+    requirements = lifecycle.fit or ANY
+    seats, needs, wishes, hours, group, weeks, *_ = requirements
     params |= {"puestos": seats or "", "necesita": ", ".join(needs), "prefiere": ", ".join(wishes)}
     params |= {"cuando": ", ".join(hour_texts(hours)), "semanas": ", ".join(week_texts(weeks)), "grupo": group}
-    params |= {"tambien": "\t".join((lifecycle.fit or ANY).also)}
+    params |= {"tambien": "\t".join(requirements.also), "desde": requirements.first, "hasta": requirements.last}
+    if requirements.dates:
+        params |= {"cuando": ", ".join(map(dated_span_text, requirements.dates)), "semanas": ""}
     return f"/pedir?{urlencode({name: value for name, value in params.items() if value != ''})}"
 
 
