@@ -43,9 +43,11 @@ def aulario(
     started_with: Sequence[str] = (),
     within_s: float = WITHIN_S,
 ) -> subprocess.CompletedProcess[str]:
-    """Run a command from this checkout, without inherited `AULARIO_*` variables."""
+    """Run a command from this checkout, without inherited `AULARIO_*` variables other than the date."""
     words = [*map(str, arguments)]
-    clean = {name: value for name, value in os.environ.items() if not name.startswith("AULARIO_")}
+    clean = {
+        name: value for name, value in os.environ.items() if name == "AULARIO_NOW" or not name.startswith("AULARIO_")
+    }
     variables = {**clean, "NO_COLOR": "1", "PYTHONPATH": str(REPOSITORY), **(environ or {})}
     if not started_with and not any(name.startswith(STARTUP_VARIABLES) for name in environ or {}):
         return _forked(words, variables, cwd, within_s)
@@ -63,7 +65,11 @@ def aulario(
 def aulario_in_terminal(*arguments: object, cwd: Path = REPOSITORY, exit_status: int = 0) -> list[str]:
     """Run the command in a terminal of 100 columns, and return the lines of its stdout and stderr."""
     with pseudo_terminal(100) as (descriptor, lines):
-        variables = {name: value for name, value in os.environ.items() if not name.startswith("AULARIO_")}
+        variables = {
+            name: value
+            for name, value in os.environ.items()
+            if name == "AULARIO_NOW" or not name.startswith("AULARIO_")
+        }
         streams = [Path(os.ttyname(descriptor))] * 2
         process = _forks.Process(target=_run, args=([*map(str, arguments)], variables, cwd, streams))
         process.start()
