@@ -1,4 +1,4 @@
-"""The cluster that benchmarks load, and the clients that load it, each a process of its own."""
+"""The cluster that benchmarks run against, and the client processes that load it."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ PER_TERM: Final = 190
 """Transactions of 7 + 2 that surely fit a term of 1 400 classrooms and 400 labs."""
 
 ENDED_WITHIN_S: Final = 120
-"""How much longer a client may take than it is to ask."""
+"""How long a client may run beyond its requested duration."""
 
 _RUN_BASELINE: Final = """
 import json, sys
@@ -46,7 +46,7 @@ with bench_cluster(**json.loads(sys.argv[1])) as cluster:
 
 
 class BenchCluster(NamedTuple):
-    """`config_file` tells of it, with paths below `root`."""
+    """A running cluster. The paths in `config_file` are relative to `root`."""
 
     config_file: str
     root: str
@@ -65,17 +65,19 @@ def bench_cluster(
     surroundings: Surround = plainly,
     one_round_trip: bool = True,
 ) -> Iterator[BenchCluster]:
-    """One with so many rooms that no term runs short. Faculties 1 to `clients` may speak to its servers; it has
-    `faculties` of its own, each with these `programs`."""
+    """Run a cluster with enough rooms for any benchmark term.
+
+    Faculties 1 to `clients` get keys for its servers. It also runs `faculties` faculties, each with these `programs`.
+    """
     numbers = range(1, 1 + faculties)
     names = {number: FacultyName("Ingeniería", programs) for number in numbers} if programs else None
     with TemporaryDirectory(prefix="aulario-bench-") as root:
         directory = Path(root)
-        here = one_host(
+        base_config = one_host(
             directory, cluster_id="bench", faculties=faculties, base_port=free_base_port(), pattern=pattern,
             timing=PROFILES["slow"], names=names, servers=servers, one_round_trip=one_round_trip,
         )  # fmt: skip
-        config = replace(here, catalog=directory / "rooms.csv", security=security)
+        config = replace(base_config, catalog=directory / "rooms.csv", security=security)
         _write_catalog(directory / "rooms.csv")
         ensure_keys(config, (principals.faculty(1 + number) for number in range(clients)))
         ensure_keys(config, (principals.program(number, program) for number in numbers for program in programs or ()))
@@ -114,8 +116,10 @@ def _write_catalog(path: Path) -> None:
 def run_load(
     cluster: BenchCluster, in_flight: int, seconds: float, connections: int, *, lone: bool = False, first: int = 0
 ) -> dict[str, Any]:
-    """The figures of so many transactions at a time: on the cluster's first server, or on its faculties if it has any.
-    Raises click's ClickException."""
+    """Run a load of `in_flight` concurrent transactions, and return its figures.
+
+    The load goes to the faculties if there are any, or else to the first server. Raises ClickException on failure.
+    """
     return run_client(load.Settings(
         cluster.config_file, cluster.root, "a", in_flight, seconds, min(connections, in_flight), PER_TERM, lone, first,
         through_faculties=bool(cluster.running.config.faculties),
@@ -123,8 +127,8 @@ def run_load(
 
 
 def run_client(settings: load.Settings | paced_load.Settings) -> dict[str, Any]:
-    """The figures of a load, which is a process of its own. Raises click's ClickException."""
-    done = subprocess.run(
+    """Run a load in its own process, and return its figures. Raises ClickException on failure."""
+    process = subprocess.run(
         [sys.executable, "-m", type(settings).__module__],
         input=json.dumps(asdict(settings)),
         capture_output=True,
@@ -132,15 +136,15 @@ def run_client(settings: load.Settings | paced_load.Settings) -> dict[str, Any]:
         timeout=settings.seconds + ENDED_WITHIN_S,
         check=False,
     )
-    if done.returncode != 0:
-        raise click.ClickException(f"the load failed: {done.stderr.strip().splitlines()[-1]}")
-    figures: dict[str, Any] = json.loads(done.stdout)
+    if process.returncode != 0:
+        raise click.ClickException(f"the load failed: {process.stderr.strip().splitlines()[-1]}")
+    figures: dict[str, Any] = json.loads(process.stdout)
     return figures
 
 
 @contextmanager
 def up(directory: Path, *options: str) -> Iterator[ClusterConfig]:
-    """A process of its own that runs `aulario up` there, as users do. Raises click's ClickException."""
+    """Run `aulario up` in a directory. Raises ClickException if it does not start."""
     command = (sys.executable, "-m", "ops.cli", "up", "--dir", str(directory), "-o", "json", *options)
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as process:
         assert process.stdout is not None

@@ -87,13 +87,15 @@ class Browser:
     def close(self) -> None:
         self._connection.close()
 
-    def _send(self, method: str, path: str, body: bytes | None, more: Mapping[str, str], status: int) -> HTTPResponse:
+    def _send(
+        self, method: str, path: str, body: bytes | None, extra_headers: Mapping[str, str], status: int
+    ) -> HTTPResponse:
         try:
-            self._connection.request(method, path, body, {**self._headers, **more})
+            self._connection.request(method, path, body, {**self._headers, **extra_headers})
             response = self._connection.getresponse()
         except ConnectionError:  # the server closes idle connections
             self._connection.close()
-            self._connection.request(method, path, body, {**self._headers, **more})
+            self._connection.request(method, path, body, {**self._headers, **extra_headers})
             response = self._connection.getresponse()
         self.text = response.read().decode(errors="replace")
         if response.status != status:
@@ -116,14 +118,16 @@ def busy_pages(against: Path | None, sections: int, imported: int, pages: int, s
         original = Path(root) / "original"
         events = _create(original, checkouts[0], sections)
         for number in range(rounds):
-            for checkout, found in list(zip(checkouts, results, strict=True))[:: -1 if number % 2 else 1]:
+            for checkout, rounds_so_far in list(zip(checkouts, results, strict=True))[:: -1 if number % 2 else 1]:
                 with _cluster(original, checkout, events) as (directory, config):
                     site = _explore(directory, config)
                     during_export = _during_exports(directory, config, site)
                     settings = _open_pages(directory, config, site, sections, pages)
                     file = sections_csv(config, range(imported), prefix="N")
-                    found.append(Round(*during_export, *_during_import(directory, config, file, settings, seconds)))
-                click.echo(f"round {number + 1}, {checkout}: {_summary(found[-1])}", err=True)
+                    rounds_so_far.append(
+                        Round(*during_export, *_during_import(directory, config, file, settings, seconds))
+                    )
+                click.echo(f"round {number + 1}, {checkout}: {_summary(rounds_so_far[-1])}", err=True)
     _print(results, sections, pages)
 
 
@@ -198,7 +202,9 @@ def _open_pages(directory: Path, config: ClusterConfig, site: _Site, sections: i
             yield f"/solicitudes/{(number := next(requests))}", f"request/{number}"
 
     principals = ["", *(f"faculty:{faculty.id}" for faculty in config.faculties)]
-    return Settings([new_link(directory, config, one) for one in principals], pages, list(islice(mix(), pages)))
+    return Settings(
+        [new_link(directory, config, principal) for principal in principals], pages, list(islice(mix(), pages))
+    )
 
 
 def _during_import(
@@ -243,31 +249,33 @@ def _slow_percent(figures: Figures) -> float:
     return 100 * sum(wait_s > SLOW_S for wait_s in figures.waits_s) / len(figures.waits_s)
 
 
-def _summary(one: Round) -> str:
-    figures = one.refetches
+def _summary(result: Round) -> str:
+    figures = result.refetches
     return (
-        f"{one.slowest_path} took {one.slowest_s:.2f} s; {_slow_percent(figures):.1f} % of {len(figures.waits_s)} "
-        f"responses were slow, {figures.failed} failed, {figures.ended} pages were disconnected"
+        f"{result.slowest_path} took {result.slowest_s:.2f} s; {_slow_percent(figures):.1f} % of "
+        f"{len(figures.waits_s)} responses were slow, {figures.failed} failed, {figures.ended} pages were disconnected"
     )
 
 
 def _print(results: Sequence[Sequence[Round]], sections: int, pages: int) -> None:
     rows: Mapping[str, Callable[[Round], float]] = {
-        f"Slowest everyday page with {sections:,} sections, during an export (s)": lambda one: one.slowest_s,
-        "  the exports themselves (s)": lambda one: one.export_s,
-        f"{pages} open pages during an import: responses over a second (%)": lambda one: _slow_percent(one.refetches),
-        "  median response (s)": lambda one: median(one.refetches.waits_s),
-        "  median time from a change to the updated page (s)": lambda one: median(one.refetches.lags_s),
-        "  web server's processor time per response (ms)": lambda one: (
-            1_000 * one.processor_s / len(one.refetches.waits_s)
+        f"Slowest everyday page with {sections:,} sections, during an export (s)": lambda result: result.slowest_s,
+        "  the exports themselves (s)": lambda result: result.export_s,
+        f"{pages} open pages during an import: responses over a second (%)": lambda result: _slow_percent(
+            result.refetches
         ),
-        "  responses": lambda one: len(one.refetches.waits_s),
-        "  events meanwhile": lambda one: one.events,
+        "  median response (s)": lambda result: median(result.refetches.waits_s),
+        "  median time from a change to the updated page (s)": lambda result: median(result.refetches.lags_s),
+        "  web server's processor time per response (ms)": lambda result: (
+            1_000 * result.processor_s / len(result.refetches.waits_s)
+        ),
+        "  responses": lambda result: len(result.refetches.waits_s),
+        "  events meanwhile": lambda result: result.events,
     }
     line = "{:<66}" + " {:>9}" * len(results)
     click.echo(line.format("", *("other", "this")[-len(results) :]))
     for title, figure in rows.items():
-        click.echo(line.format(title, *(f"{round(median(map(figure, found)), 2):g}" for found in results)))
+        click.echo(line.format(title, *(f"{round(median(map(figure, rounds)), 2):g}" for rounds in results)))
 
 
 if __name__ == "__main__":

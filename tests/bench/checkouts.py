@@ -37,13 +37,15 @@ class Checkout(NamedTuple):
 
     def python(self, *arguments: str | Path) -> str:
         """Run Python in this tree and return its output. Exit status 1 with output is a refusal, not a failure."""
-        done = subprocess.run(
+        process = subprocess.run(
             [sys.executable, *arguments], cwd=self.root, env=self._environment, stdin=subprocess.DEVNULL,
             capture_output=True, text=True, timeout=RUN_WITHIN_S, check=False,
         )  # fmt: skip
-        if done.returncode not in (0, 1) or not done.stdout:
-            raise click.ClickException(f"{self.name} exited with status {done.returncode}: {done.stderr[-1_000:]}")
-        return done.stdout
+        if process.returncode not in (0, 1) or not process.stdout:
+            raise click.ClickException(
+                f"{self.name} exited with status {process.returncode}: {process.stderr[-1_000:]}"
+            )
+        return process.stdout
 
     def aulario(self, *arguments: str | Path) -> str:
         return self.python("-m", "ops.cli", *arguments)

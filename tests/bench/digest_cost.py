@@ -109,14 +109,14 @@ def digest_cost(in_flight: str, seconds: float, runs: int, output: str) -> None:
 
 
 def _run(load: int, seconds: float, samples: Samples) -> None:
-    with TemporaryDirectory(prefix="aulario-digests-") as place:
+    with TemporaryDirectory(prefix="aulario-digests-") as report_directory:
 
         def surroundings(name: str) -> LaunchOptions:
-            prefix = sys.executable, "-P", "-m", "tests.bench.digest_switch", f"{place}/{name}"
+            prefix = sys.executable, "-P", "-m", "tests.bench.digest_switch", f"{report_directory}/{name}"
             return LaunchOptions(prefix) if name.startswith("server-") else PLAIN
 
         def reports() -> list[dict[str, float]]:
-            path = Path(place, "server-a")
+            path = Path(report_directory, "server-a")
             return [json.loads(line) for line in path.read_text().splitlines()] if path.exists() else []
 
         with bench_cluster(DEFAULT_SECURITY, CONNECTIONS, surroundings=surroundings) as cluster:

@@ -1,8 +1,8 @@
-"""`python -m tests.bench.endurance`: whether memory, lag or latency grow while servers work near their limit.
+"""`python -m tests.bench.endurance`: check whether memory, lag or latency grow under sustained load.
 
-It measures a few times how many transactions a second one client gets through, because a shared machine is not always
-equally fast. Then it asks for a share of the least of these, and prints a line for each minute. After each minute its
-terms are closed, because a server remembers the transactions of open ones.
+It first measures the maximum rate several times, because a shared machine's speed varies. Then it runs at a share of
+the lowest result, and prints one line per minute. Each minute's terms are closed afterwards, because a server keeps
+the transactions of open terms in memory.
 """
 
 from __future__ import annotations
@@ -44,11 +44,11 @@ def bench(minutes: int, share: float) -> None:
     """Measure minute by minute, on a scratch cluster."""
     with bench_cluster(DEFAULT_SECURITY, 1) as cluster:
         measured = list(_measured(cluster))
-        most = min(measured)
-        click.echo(f"{most} to {max(measured)} transactions a second; from now on {most * share:.0f}")
+        max_rate = min(measured)
+        click.echo(f"{max_rate} to {max(measured)} transactions a second; from now on {max_rate * share:.0f}")
         click.echo(" ".join(f"{name:>12}" for name in HEAD))
         for minute in range(1, 1 + minutes):
-            click.echo(" ".join(f"{value:>12}" for value in _minute(cluster, str(minute), most * share)))
+            click.echo(" ".join(f"{value:>12}" for value in _minute(cluster, str(minute), max_rate * share)))
 
 
 def _measured(cluster: BenchCluster) -> Iterator[float]:
@@ -66,14 +66,14 @@ def _minute(cluster: BenchCluster, name: str, per_second: float) -> Iterator[obj
     """The values of HEAD."""
     config, pids = cluster.running.config, cluster.running.supervisor.pids()
     target = Target(cluster.config_file, cluster.root, REQUESTS, config.preferred, str(principals.faculty(1)))
-    asked = Settings(target, "async", name, per_second, MINUTE_S, PER_TERM)
+    settings = Settings(target, "async", name, per_second, MINUTE_S, PER_TERM)
     lags, before_s, began_s = [0], processor_s(pids["server-a"]), time.monotonic()
     with ThreadPoolExecutor(1) as pool:
-        load = pool.submit(run_client, asked)
+        load = pool.submit(run_client, settings)
         while not load.done():
             time.sleep(LOOK_S)
-            one, other = (server["seq"] or 0 for server in observe(config)["servers"])
-            lags.append(abs(one - other))
+            first_seq, second_seq = (server["seq"] or 0 for server in observe(config)["servers"])
+            lags.append(abs(first_seq - second_seq))
     core = (processor_s(pids["server-a"]) - before_s) / (time.monotonic() - began_s)
     latencies = sorted(load.result()["latencies_ms"])
     _close_terms(cluster, [f"{name}-{number}" for number in range(-(-len(latencies) // PER_TERM))])

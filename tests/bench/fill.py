@@ -1,8 +1,8 @@
-"""`python -m tests.bench.fill DIR --transactions N`: fill the logs of a new cluster, as if it had run for long.
+"""`python -m tests.bench.fill DIR --transactions N`: fill the logs of a new cluster with generated transactions.
 
-DIR is a directory that `aulario init` made and where no server ran yet. The rooms application decides on each request
-at its time in the log, and the same batches are stored on every server. They are as large as those of a busy server,
-and end now. The servers can be started there afterwards.
+DIR must come from `aulario init`, and no server may have run in it. The rooms application decides each request at
+its log time, and every server gets the same batches. They are as large as those of a busy server, and end at the
+current time. The servers can be started afterwards.
 """
 
 from __future__ import annotations
@@ -34,8 +34,8 @@ PER_TERM: Final = 179
 """Transactions of a term. They take most of its 380 classrooms and 60 labs. The number shares no factor with that of
 the faculties, so that each opens some terms: none may open them all."""
 
-GIVEN_BACK_EVERY: Final = 10
-"""One in so many allocations is given back."""
+RELEASED_EVERY: Final = 10
+"""Every n-th allocation is released."""
 
 OPEN_TERMS: Final = 2_000
 """A term is closed once so many newer ones are open."""
@@ -86,7 +86,7 @@ def write_logs(
 
 
 class _History:
-    """What a primary decides, batch by batch."""
+    """Builds the batches that a primary would write."""
 
     def __init__(self, rooms: RoomsMachine, first_us: int) -> None:
         self._rooms = rooms
@@ -103,11 +103,13 @@ class _History:
         proposed: list[Reserve] = []
         for first in range(0, transactions + PER_BATCH, PER_BATCH):
             numbers = range(first, min(first + PER_BATCH, transactions))
-            answers = [Answer(one.transaction_id, one.faculty_id, accept=True) for one in proposed]
+            answers = [Answer(reserve.transaction_id, reserve.faculty_id, accept=True) for reserve in proposed]
             builder = self._next()
             for command in (*answers, *before(numbers)):
                 self._do(builder, command)
-            proposed = [one for one in map(request, numbers) if isinstance(self._do(builder, one), Proposal)]
+            proposed = [
+                reserve for reserve in map(request, numbers) if isinstance(self._do(builder, reserve), Proposal)
+            ]
             if answers or numbers:
                 yield self._sealed(builder)
 
@@ -143,10 +145,10 @@ class _Load:
         )  # fmt: skip
 
     def ended(self, numbers: Sequence[int]) -> Iterator[Command]:
-        """What is given back, and the term that is closed, before these requests."""
+        """Yield the releases and the term closing that precede these requests."""
         for number in numbers:
-            if number % GIVEN_BACK_EVERY == 0 and number >= GIVEN_BACK_EVERY:
-                old = self.request(number - GIVEN_BACK_EVERY)
+            if number % RELEASED_EVERY == 0 and number >= RELEASED_EVERY:
+                old = self.request(number - RELEASED_EVERY)
                 yield Release(old.transaction_id, old.faculty_id, faculty_actor(old.faculty_id), "")
             if number % PER_TERM == 0 and number >= OPEN_TERMS * PER_TERM:
                 yield CloseTerm(_term(number // PER_TERM - OPEN_TERMS), OPERATOR_ACTOR)

@@ -1,12 +1,14 @@
-"""`python -m tests.bench.flood`: what a polite client notices of others who flood a server or a faculty.
+"""`python -m tests.bench.flood`: the latency of a well-behaved client while others flood a server or a faculty.
 
-It prints figures and asserts none. One polite client, some transactions a second, each timed from when it was due:
-alone, beside others who burn processor time and send nothing, beside others who flood; in turn, several times. All are
-processes of this machine, and those beside it get what processor time nobody else wants (tests.bench.idle_group): on
-a real network their processors would be their own. That takes root; without, their use of the machine is in the
-figures. Look at `flood_frames`, too, for who gets no time floods nobody. `ratio` is to the p99 alone, `worst_ratio`
-that of the worst round; `to_burn` is to the p99 beside the burning ones: what a flood costs shows in it, what a busy
-machine costs does not.
+The client sends transactions at a fixed rate, and times each from when it was due. It runs alone, beside processes
+that only use processor time, and beside flooders, in several rounds. The command prints figures and asserts none.
+
+The competing processes run at idle priority (tests.bench.idle_group), because on a real network they would have
+their own processors. That needs root; otherwise their processor use is included in the figures. Check
+`flood_frames` too, because a flooder that gets no processor time sends nothing.
+
+`ratio` compares the p99 with that of the client alone, and `worst_ratio` does so for the worst round. `to_burn`
+compares it with the p99 beside the busy processes, which separates the cost of a flood from that of a busy machine.
 """
 
 from __future__ import annotations
@@ -47,8 +49,10 @@ COLUMNS: Final = ("beside", "transactions", "accepted", "p50_ms", "p99_ms", "rat
 
 @dataclass(slots=True)
 class FloodWindow:
-    """All windows of one kind, each with its latencies. `resident_mb` is what the flooded process has at the end of the
-    last one, `peak_mb` the most it ever had."""
+    """The totals of all windows of one kind, with each window's latencies.
+
+    `resident_mb` is the flooded process's memory after the last window, and `peak_mb` its maximum.
+    """
 
     latencies_ms: list[list[float]] = field(default_factory=list)
     statuses: Counter[str] = field(default_factory=Counter)
@@ -88,7 +92,7 @@ def flood(
       python -m tests.bench.flood --flooders 10 --rounds 5
       python -m tests.bench.flood --at faculty --pattern lbb
     """
-    found = {kind: FloodWindow() for kind in (ALONE, *(kind for kind in beside if kind != ALONE))}
+    windows = {kind: FloodWindow() for kind in (ALONE, *(kind for kind in beside if kind != ALONE))}
     programs = {number: f"Programa {number}" for number in range(1, 2 + flooders)}
     with (
         idle_group() as (enter, is_idle),
@@ -100,36 +104,40 @@ def flood(
             click.echo("without root, what the flooders themselves compute is in the figures", err=True)
         config = cluster.running.config
         http = config.server(config.preferred).http if where == SERVER else config.faculty(1).http
-        polite, *others = _targets(cluster, where, programs)
-        spoken = pattern if where == SERVER else "async"  # a program's socket would wait, a flood does not
+        polite, *flood_targets = _targets(cluster, where, programs)
+        client_pattern = pattern if where == SERVER else "async"  # a program's socket would wait, a flood does not
         for round_number in range(rounds):
-            for kind, window in found.items():
+            for kind, window in windows.items():
                 run = f"{kind}-{round_number}"
-                with flooding([Flooder(one, kind, spoken, run) for one in others if kind != ALONE], enter) as said:
-                    figures = run_client(Paced(polite, spoken, run, per_second, seconds))
+                with flooding(
+                    [Flooder(target, kind, client_pattern, run) for target in flood_targets if kind != ALONE], enter
+                ) as reports:
+                    figures = run_client(Paced(polite, client_pattern, run, per_second, seconds))
                     window.latencies_ms.append(figures["latencies_ms"])
                     window.statuses.update(figures["statuses"], unanswered=figures["unanswered"])
-                    _weigh(window, http)
-                for flooder in said:
+                    _record_memory(window, http)
+                for flooder in reports:
                     window.frames += flooder["frames"]
                     window.bytes += flooder["bytes"]
                     window.answers.update(flooder["answers"])
                 _settle(config)
-    _print(found, output)
+    _print(windows, output)
 
 
 def _targets(cluster: BenchCluster, where: str, numbers: Iterable[int]) -> list[Target]:
     """The first server for faculties of those numbers, or the faculty for its programs."""
-    place = cluster.config_file, cluster.root
+    cluster_paths = cluster.config_file, cluster.root
     if where == SERVER:
         server = cluster.running.config.preferred
-        return [Target(*place, authorization.REQUESTS, server, str(principals.faculty(number))) for number in numbers]
-    return [Target(*place, PROGRAMS, "1", str(principals.program(1, number))) for number in numbers]
+        return [
+            Target(*cluster_paths, authorization.REQUESTS, server, str(principals.faculty(number)))
+            for number in numbers
+        ]
+    return [Target(*cluster_paths, PROGRAMS, "1", str(principals.program(1, number))) for number in numbers]
 
 
 def _settle(config: ClusterConfig) -> None:
-    """Wait until nothing has happened for longer than a hold lives, so that no window has the expiries of the one
-    before."""
+    """Wait until the log has been idle for longer than a hold lasts, so that expiries do not affect the next window."""
     http = config.server(config.preferred).http
     limit_s, quiet_s = time.monotonic() + SETTLED_WITHIN_S, config.timing.ack_timeout_ms / 1_000 + 1
     seq, since_s = _status(http)["seq"], time.monotonic()
@@ -141,7 +149,7 @@ def _settle(config: ClusterConfig) -> None:
             seq, since_s = now_seq, time.monotonic()
 
 
-def _weigh(window: FloodWindow, http: str) -> None:
+def _record_memory(window: FloodWindow, http: str) -> None:
     """The memory of the process that is flooded, from proc(5)."""
     lines = Path(f"/proc/{_status(http)['pid']}/status").read_text(encoding="utf-8").splitlines()
     sizes = dict(line.split(":", 1) for line in lines)
@@ -151,16 +159,16 @@ def _weigh(window: FloodWindow, http: str) -> None:
 def _status(http: str) -> dict[str, Any]:
     status = fetch_status(http)
     if status is None:
-        raise click.ClickException("what is flooded does not answer")
+        raise click.ClickException("the flooded process does not answer")
     return status
 
 
-def _print(found: dict[str, FloodWindow], output: str) -> None:
-    p99_of = {kind: _p99(chain.from_iterable(window.latencies_ms)) for kind, window in found.items()}
+def _print(windows: dict[str, FloodWindow], output: str) -> None:
+    p99_of = {kind: _p99(chain.from_iterable(window.latencies_ms)) for kind, window in windows.items()}
     rows = []
-    for kind, window in found.items():
+    for kind, window in windows.items():
         ordered = sorted(chain.from_iterable(window.latencies_ms))
-        rounds = zip(window.latencies_ms, found[ALONE].latencies_ms, strict=True)
+        rounds = zip(window.latencies_ms, windows[ALONE].latencies_ms, strict=True)
         rows.append({
             "beside": kind,
             "transactions": window.statuses.total(),
@@ -179,7 +187,7 @@ def _print(found: dict[str, FloodWindow], output: str) -> None:
             "peak_mb": window.peak_mb,
         })  # fmt: skip
     if output == JSON:
-        print_json({"windows": rows, "answers": {kind: window.answers for kind, window in found.items()}})
+        print_json({"windows": rows, "answers": {kind: window.answers for kind, window in windows.items()}})
     else:
         print_rows(rows, COLUMNS, output)
 

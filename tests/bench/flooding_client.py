@@ -34,7 +34,7 @@ from tests.bench.target import Caller, Target
 REQUESTS, GARBAGE, BURN = "requests", "garbage", "burn"
 KINDS: Final = (REQUESTS, GARBAGE, BURN)
 FLOODING: Final = "flooding"
-"""It has been answered; where it does not read, it has sent something."""
+"""Printed after the first reply, or after the first frame if the flooder reads no replies."""
 
 ENDED_WITHIN_S: Final = 30
 FRAMES_AHEAD_MAX: Final = 4
@@ -48,7 +48,7 @@ FRESH_LIMIT_S: Final = 1.0
 
 POLL_MS: Final = 50
 _ROUND: Final = b"RRRRRRRR"
-"""Stands in every transaction id for the number of the frame."""
+"""The placeholder for the frame number in every transaction id."""
 
 
 @dataclass(slots=True)
@@ -71,14 +71,14 @@ class Flood:
         self._payloads = _of_kind(settings, self._caller)
         self._poller = zmq.Poller()
         self._since_s: dict[Socket, float] = {}
-        self._is_at_work = False
+        self._has_announced = False
         self.frames = self.bytes = 0
         self.answers: Counter[str] = Counter()
 
     def run(self, stop: Event) -> None:
         """Flood until then."""
         if self._settings.kind == BURN:
-            self._say_at_work()
+            self._announce_flooding()
             while not stop.is_set():
                 sum(range(10_000))
         elif self._settings.pattern == "async":
@@ -103,7 +103,7 @@ class Flood:
         """Wait for an answer, many times at once."""
         while not stop.is_set():
             now_s = time.perf_counter()
-            for late in [one for one, since_s in self._since_s.items() if now_s - since_s > FRESH_LIMIT_S]:
+            for late in [socket for socket, since_s in self._since_s.items() if now_s - since_s > FRESH_LIMIT_S]:
                 self._give_up(late)
             while len(self._since_s) < FRESH:
                 fresh = self._caller.fresh()
@@ -120,7 +120,7 @@ class Flood:
         self.frames += 1
         self.bytes += len(payload)
         if self._settings.kind == GARBAGE:
-            self._say_at_work()
+            self._announce_flooding()
 
     def _give_up(self, socket: Socket) -> None:
         del self._since_s[socket]
@@ -131,11 +131,11 @@ class Flood:
         answers = msgpack.unpackb(payload)
         for answer in answers if isinstance(answers, list) else [answers]:
             self.answers[answer.get("code") or answer.get("status") or answer["tipo"]] += 1
-        self._say_at_work()
+        self._announce_flooding()
 
-    def _say_at_work(self) -> None:
-        if not self._is_at_work:
-            self._is_at_work = True
+    def _announce_flooding(self) -> None:
+        if not self._has_announced:
+            self._has_announced = True
             sys.stdout.write(f"{FLOODING}\n")
             sys.stdout.flush()
 
@@ -148,10 +148,10 @@ class Flood:
 
 def _of_kind(settings: Settings, caller: Caller) -> Iterator[bytes]:
     if settings.kind != REQUESTS:
-        return _garbage(settings.target.own)
-    own = settings.target.own
+        return _garbage(settings.target.principal)
+    principal = settings.target.principal
     requests = [
-        caller.request(f"{settings.run}-{own}-{_ROUND.decode()}-{number}", f"flood-{own}", 1, 0)
+        caller.request(f"{settings.run}-{principal}-{_ROUND.decode()}-{number}", f"flood-{principal}", 1, 0)
         for number in range(1 if caller.is_program else ARRAY_MESSAGES_MAX)
     ]
     return _numbered(whole(requests, Encoding.MSGPACK))
@@ -165,11 +165,11 @@ def _numbered(payload: bytes) -> Iterator[bytes]:
 
 def _garbage(seed: str) -> Iterator[bytes]:
     """Bytes of all sizes, and messages that are broken but have an id, so that there are answers to be ignored."""
-    drawn = random.Random(seed)
-    frames = [drawn.randbytes(drawn.choice((20, 200, 2_000, 20_000))) for _ in range(50)]
+    rng = random.Random(seed)
+    frames = [rng.randbytes(rng.choice((20, 200, 2_000, 20_000))) for _ in range(50)]
     frames += [json.dumps({"tipo": "SOL", "transaction_id": f"garbage-{number}"}).encode() for number in range(50)]
     while True:
-        yield drawn.choice(frames)
+        yield rng.choice(frames)
 
 
 def _await_end(stop: Event) -> None:
@@ -179,8 +179,8 @@ def _await_end(stop: Event) -> None:
 
 @contextmanager
 def flooding(clients: Sequence[Settings], enter: Callable[[], object]) -> Iterator[list[dict[str, Any]]]:
-    """Flooders at work in the block, each of which calls `enter` first; then what they sent and got is in the list."""
-    said: list[dict[str, Any]] = []
+    """Run flooders during the block, each of which first calls `enter`. Afterwards the list has their reports."""
+    reports: list[dict[str, Any]] = []
     command = (sys.executable, "-m", "tests.bench.flooding_client")
     processes = [
         subprocess.Popen(
@@ -197,8 +197,8 @@ def flooding(clients: Sequence[Settings], enter: Callable[[], object]) -> Iterat
             assert process.stdout is not None
             if process.stdout.readline().strip() != FLOODING:
                 raise click.ClickException("a flooder ended before it flooded")
-        yield said
-        said += [json.loads(process.communicate(timeout=ENDED_WITHIN_S)[0]) for process in processes]
+        yield reports
+        reports += [json.loads(process.communicate(timeout=ENDED_WITHIN_S)[0]) for process in processes]
     finally:
         for process in processes:
             process.kill()

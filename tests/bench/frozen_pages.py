@@ -1,4 +1,4 @@
-"""Whether pages of the messages that are frozen in turn miss anything in silence, or show or send anything twice.
+"""Check that chat pages which are frozen in turn neither miss messages silently nor show or send any twice.
 
 python -m tests.bench.frozen_pages --pages 20
 """
@@ -33,7 +33,7 @@ FROZEN: Final = 4
 FROZEN_MS: Final = 2_000
 """Between two that are frozen: each is for longer than a page takes to notice that the server does not answer."""
 
-SAID: Final = "[...document.querySelectorAll('#messages .said')].map(one => one.textContent)"
+MESSAGE_TEXTS: Final = "[...document.querySelectorAll('#messages .said')].map(one => one.textContent)"
 CLICK: Final = "name => { const found = [...document.querySelectorAll('#messages button')].filter(one => \
 one.textContent === name); found.forEach(one => one.click()); return found.length; }"
 
@@ -89,19 +89,23 @@ def measure(running: RunningCluster, pages: Sequence[FrozenPage], rounds: int) -
         page.thaw()
     for page in pages:
         expect(page.page.locator("#state")).to_have_text("Connected")
-    again = sum(page.page.evaluate(CLICK, "Send again") for page in pages)
+    resent = sum(page.page.evaluate(CLICK, "Send again") for page in pages)
     for page in pages:
         expect(page.page.locator("#messages .sending")).to_have_count(0)
-    until(lambda: all(set(texts) <= set(page.page.evaluate(SAID)) for page in pages), WITHIN_S)
-    shown = [Counter(page.page.evaluate(SAID)) for page in pages]
+    until(lambda: all(set(texts) <= set(page.page.evaluate(MESSAGE_TEXTS)) for page in pages), WITHIN_S)
+    shown_counts = [Counter(page.page.evaluate(MESSAGE_TEXTS)) for page in pages]
     traced = aulario("chat", "trace", GROUP, "-o", "csv", "--dir", running.directory).stdout.splitlines()
-    sent = Counter(line.rpartition(",")[2] for line in traced)
+    stored_counts = Counter(line.rpartition(",")[2] for line in traced)
     return {
-        "pages": count, "frozen": count * rounds, "messages": len(texts), "sent_again": again,
-        "not_shown": sum(page[text] == 0 for page in shown for text in texts),
-        "shown_twice": sum(page[text] > 1 for page in shown for text in texts),
-        "not_sent": sum(sent[text] == 0 for text in texts), "sent_twice": sum(sent[text] > 1 for text in texts),
-    }  # fmt: skip
+        "pages": count,
+        "frozen": count * rounds,
+        "messages": len(texts),
+        "sent_again": resent,
+        "not_shown": sum(page[text] == 0 for page in shown_counts for text in texts),
+        "shown_twice": sum(page[text] > 1 for page in shown_counts for text in texts),
+        "not_sent": sum(stored_counts[text] == 0 for text in texts),
+        "sent_twice": sum(stored_counts[text] > 1 for text in texts),
+    }
 
 
 @click.command()
@@ -114,11 +118,11 @@ def main(pages: int, rounds: int, output: str) -> None:
     names = [f"page {number}" for number in range(pages)]
     with scratch_directory("frozen-pages") as scratch, cluster(scratch.path / "c", *options, pages=True) as running:
         wait_for(lambda: fetch_status(page_url(running.config)), "pages that answer")
-        place = place_of(running.directory)
-        add_people(place, USER, dict.fromkeys(names, (GROUP,)))
+        location = place_of(running.directory)
+        add_people(location, USER, dict.fromkeys(names, (GROUP,)))
         with chromium() as browser:
-            opened = [FrozenPage(browser, link_of(place, Principal(USER, name))) for name in names]
-            row = measure(running, opened, rounds)
+            frozen_pages = [FrozenPage(browser, link_of(location, Principal(USER, name))) for name in names]
+            row = measure(running, frozen_pages, rounds)
     print_rows([row], tuple(row), output)
 
 

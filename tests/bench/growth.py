@@ -53,12 +53,12 @@ def bench(transactions: str, picture: Path | None) -> None:
     lines = [["transactions", *FIGURES.values()]]
     click.echo("  ".join(lines[0]))
     for size in transactions.split(","):
-        found = _figures(size)
-        lines.append([size, *(f"{found[name]:.2f}" for name in FIGURES)])
+        figures = _figures(size)
+        lines.append([size, *(f"{figures[name]:.2f}" for name in FIGURES)])
         click.echo("  ".join(f"{value:>{len(head)}}" for head, value in zip(lines[0], lines[-1], strict=True)))
     if picture is not None:
-        with TemporaryDirectory(prefix="aulario-bench-") as place:
-            data = Path(place, "figures")
+        with TemporaryDirectory(prefix="aulario-bench-") as scratch:
+            data = Path(scratch, "figures")
             data.write_text("\n".join("\t".join(line) for line in lines).replace("`", ""))
             subprocess.run(["gnuplot"], input=PLOT.format(picture=picture, data=data), text=True, check=True)
 
@@ -66,19 +66,19 @@ def bench(transactions: str, picture: Path | None) -> None:
 def _figures(transactions: str) -> dict[str, float]:
     """By the keys of FIGURES."""
     with TemporaryDirectory(prefix="aulario-bench-") as root:
-        place = "--dir", root
-        _run("ops.cli", "init", *place, "--base-port", str(free_base_port()))
+        dir_option = "--dir", root
+        _run("ops.cli", "init", *dir_option, "--base-port", str(free_base_port()))
         _run("tests.bench.fill", root, "--transactions", transactions)
         with up(Path(root)) as config:  # the first start reads the whole log, and then snapshots are written
             while not all((server.data / "snapshots/history").exists() for server in config.servers):
                 time.sleep(1)
         began_s = time.monotonic()
         with up(Path(root)):
-            found = {"up": time.monotonic() - began_s}
+            figures = {"up": time.monotonic() - began_s}
             pids = read_processes(Path(root))
-            found["list"] = _run("ops.cli", "room", "list", *place)
-            found |= {"server": own_mb(pids["server-a"]), "pages": own_mb(pids["web"])}
-        return found | {
+            figures["list"] = _run("ops.cli", "room", "list", *dir_option)
+            figures |= {"server": own_mb(pids["server-a"]), "pages": own_mb(pids["web"])}
+        return figures | {
             "export": _run("ops.cli", "log", "export", f"{root}/server-a"),
             "audit": _run("ops.cli", "audit", "check", f"{root}/server-a", f"{root}/server-b"),
         }

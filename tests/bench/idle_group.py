@@ -22,11 +22,13 @@ Enter = Callable[[], None]
 
 @contextmanager
 def idle_group() -> Iterator[tuple[Enter, bool]]:
-    """How a process enters the group, and whether there is one: it takes the rights of root, and else a process can
-    only be made to give way. All that entered must have ended by the end."""
-    group = _made()
+    """Yield a function that moves its process into the group, and whether the group could be created.
+
+    Creating it needs root; otherwise the function only lowers the priority. All members must have exited at the end.
+    """
+    group = _create_group()
     if group is None:
-        yield _give_way, False
+        yield _lower_priority, False
         return
     try:
         yield lambda: _write(group / "cgroup.procs", "0"), True
@@ -35,7 +37,7 @@ def idle_group() -> Iterator[tuple[Enter, bool]]:
             group.rmdir()
 
 
-def _made() -> Path | None:
+def _create_group() -> Path | None:
     for controller in CPU_CONTROLLERS:
         group = controller / f"aulario-idle-{uuid4()}"
         try:
@@ -51,7 +53,7 @@ def _made() -> Path | None:
     return None
 
 
-def _give_way() -> None:
+def _lower_priority() -> None:
     os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
     with suppress(FileNotFoundError):  # a kernel without autogroups
         _write(Path("/proc/self/autogroup"), "19")

@@ -53,9 +53,11 @@ def main(
         with checkout.cluster(pattern) as directory:
             write_list(file := directory.with_name("sections.csv"), sections, faculties)
             with busy_processes(busy):
-                sent = checkout.aulario("request", "--dir", directory, "--file", file, "--yes", "-o", "json", *options)
+                output = checkout.aulario(
+                    "request", "--dir", directory, "--file", file, "--yes", "-o", "json", *options
+                )
             log = checkout.aulario("log", "export", directory / "server-a", "-o", "json")
-        results, events = (list(map(json.loads, text.splitlines())) for text in (sent, log))
+        results, events = (list(map(json.loads, text.splitlines())) for text in (output, log))
         times_us = [event["ts"] for event in events if event["type"] in ("Reserved", "Confirmed", "Denied")]
         seconds[checkout.name].append((times_us[-1] - times_us[0]) / 1e6)
         assignments.add(tuple((result["line"], *result.get("aulas", ())) for result in results))

@@ -83,8 +83,8 @@ def _killed_in_a_row(cluster: RunningCluster, load: SustainedLoad) -> Iterator[f
     await_ready(cluster)
     rush([load], FULL_LOAD)
     killed = []
-    for left in range(len(cluster.config.servers), 1, -1):
-        primary = _primary(cluster, load, left)
+    for remaining in range(len(cluster.config.servers), 1, -1):
+        primary = _primary(cluster, load, remaining)
         load.journal.await_epoch_after(primary["epoch"])
         began_us = read_clock().boot_us
         os.kill(primary["pid"], signal.SIGKILL)
@@ -101,12 +101,12 @@ def _primary(cluster: RunningCluster, load: SustainedLoad, in_sync: int) -> dict
     """The status of the server that leads, once so many are in sync."""
     leading: list[dict[str, Any]] = []
 
-    def is_there() -> bool:
+    def has_primary() -> bool:
         servers = observe(cluster.config)["servers"]
         leading[:] = [server for server in servers if server["active"] and len(server["in_sync"]) == in_sync]
         return len(leading) == 1
 
-    assert until(is_there, WITHIN_S, [load]), f"no server leads with {in_sync} in sync"
+    assert until(has_primary, WITHIN_S, [load]), f"no server leads with {in_sync} in sync"
     return leading[0]
 
 

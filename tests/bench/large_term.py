@@ -49,8 +49,9 @@ def rooms_csv(sections: int) -> str:
 def sections_csv(config: ClusterConfig, numbers: Iterable[int], prefix: str = "") -> str:
     """Return an import file with these sections. `prefix` distinguishes their names from those in the log."""
     rows = (
-        f"{one.faculty.name},{one.course},{prefix}{one.group},{one.enrollment},{' '.join(one.days)},{one.time}\n"
-        for one in (_section(config, number) for number in numbers)
+        f"{section.faculty.name},{section.course},{prefix}{section.group},{section.enrollment},"
+        f"{' '.join(section.days)},{section.time}\n"
+        for section in (_section(config, number) for number in numbers)
     )
     return "Faculty,Course,Section,Enrollment,Days,Time\n" + "".join(rows)
 
@@ -59,11 +60,13 @@ def fill_term(config: ClusterConfig, sections: int) -> int:
     """Request rooms for the first sections in the empty logs of a new cluster. Return the number of events."""
 
     def request(number: int) -> Reserve:
-        one, course = _section(config, number), number // SECTIONS_PER_COURSE
-        fit = Requirements(one.enrollment, hours=hours_of(f"{day} {one.time}" for day in one.days), group=one.group)
+        section, course = _section(config, number), number // SECTIONS_PER_COURSE
+        requirements = Requirements(
+            section.enrollment, hours=hours_of(f"{day} {section.time}" for day in section.days), group=section.group
+        )
         return Reserve(
-            f"{number:08x}-0000-4000-8000-{one.faculty.id:012x}", one.faculty.id, one.faculty.name,
-            1_000 + course // len(config.faculties), one.course, config.term, 1, 0, fit=fit,
+            f"{number:08x}-0000-4000-8000-{section.faculty.id:012x}", section.faculty.id, section.faculty.name,
+            1_000 + course // len(config.faculties), section.course, config.term, 1, 0, fit=requirements,
         )  # fmt: skip
 
     return write_logs(config, sections, request)

@@ -42,10 +42,12 @@ _decode = msgspec.msgpack.Decoder(Reply | list[Reply]).decode
 
 @dataclass(slots=True)
 class Settings:
-    """`in_flight` transactions over `connections`, as faculties 1 and up, with one server of the cluster that
-    `config_file` tells of (its paths are below `root`); a new term every `per_term` transactions, so that rooms never
-    run out. `lone`: every message in a frame of its own. `first` keeps the ids of several runs apart. With
-    `through_faculties` the connections are programs', spread over the faculties, and `server` means nothing."""
+    """The settings of a load of `in_flight` transactions over `connections`, sent as faculties 1 and up to `server`.
+
+    The paths in `config_file` are relative to `root`. A new term starts every `per_term` transactions, so that rooms
+    never run out. With `lone`, each message has its own frame. `first` keeps the ids of several runs apart. With
+    `through_faculties`, the connections are those of programs, spread over the faculties, and `server` is ignored.
+    """
 
     config_file: str
     root: str
@@ -111,7 +113,7 @@ class Generator:
         return figures
 
     def _await_connections(self) -> None:
-        """A DEALER that sends at once takes nothing before it stands."""
+        """Wait for each connection, because these DEALER sockets accept no message before they are connected."""
         waiting = set(self._dealers)
         while waiting:
             waiting -= {socket for socket, events in self._poller.poll(1_000) if events & zmq.POLLOUT}
@@ -174,13 +176,15 @@ class Generator:
 
 def _targets(settings: Settings) -> list[Target]:
     """One for each connection."""
-    place, numbers = (settings.config_file, settings.root), range(settings.connections)
+    cluster_paths, numbers = (settings.config_file, settings.root), range(settings.connections)
     if not settings.through_faculties:
-        own = [str(principals.faculty(1 + number)) for number in numbers]
-        return [Target(*place, REQUESTS, settings.server, one) for one in own]
+        faculty_principals = [str(principals.faculty(1 + number)) for number in numbers]
+        return [Target(*cluster_paths, REQUESTS, settings.server, principal) for principal in faculty_principals]
     faculties = load(Path(settings.config_file), {}, {}, root=Path(settings.root)).faculties
     ids = [faculties[number % len(faculties)].id for number in numbers]
-    return [Target(*place, PROGRAMS, str(one), str(principals.program(one))) for one in ids]
+    return [
+        Target(*cluster_paths, PROGRAMS, str(faculty_id), str(principals.program(faculty_id))) for faculty_id in ids
+    ]
 
 
 def percentile(ordered: list[float], share: float) -> float:

@@ -1,5 +1,7 @@
-"""What people notice of a messenger whose processes are killed while they write: how long until the next message is
-through, what is lost, what comes twice, what a screen misses and does not say, and who is said to have left.
+"""Kill processes of a messenger while users write, and measure the effects.
+
+The figures are the time until the next message is delivered, lost and duplicate messages, messages that a client
+misses without notice, and false presence notices.
 
 python -m tests.bench.message_kills leader --kills 20
 """
@@ -44,7 +46,7 @@ PEOPLE: Final = 10
 WITHIN_S: Final = 60.0
 VICTIMS: Final[Mapping[str, Callable[[Mapping[str, Any], int], int]]] = {
     "leader": lambda status, _: next(server["pid"] for server in status["servers"] if server["active"]),
-    "locks": lambda status, _: next(one["pid"] for one in _parts(status, "lock-") if one["alive"]),
+    "locks": lambda status, _: next(part["pid"] for part in _parts(status, "lock-") if part["alive"]),
     "store": lambda status, kill: _parts(status, "store-")[kill % len(STORES)]["pid"],
 }
 """What is killed -> its process id, in a status."""
@@ -78,7 +80,7 @@ def _chat(directory: Path) -> Iterator[ClusterConfig]:
 async def _measure(config: ClusterConfig, victim: str, kills: int) -> dict[str, Any]:
     """All users write one message after the other all the time."""
     people = {f"user-{number}": Counter[str]() for number in range(PEOPLE)}
-    through: dict[str, float] = {}
+    delivered: dict[str, float] = {}
     back, notices, missed = Counter[str](), Counter[str](), Counter[str]()
 
     def screen(name: str) -> Callable[[ChatEvent], None]:
@@ -96,12 +98,12 @@ async def _measure(config: ClusterConfig, victim: str, kills: int) -> dict[str, 
             began_s = time.monotonic()
             try:
                 await user.send(GROUP, f"{name} {number}")
-            except DeliveryUnknown as failed:
+            except DeliveryUnknown as error:
                 notices["NOT_KNOWN"] += 1
-                await _send_again(user, failed)
+                await _send_again(user, error)
             except RequestFailed:
                 continue
-            through[f"{name} {number}"] = began_s
+            delivered[f"{name} {number}"] = began_s
 
     async with calling(config, OPERATOR) as operator:
         await operator.ask(MANAGER, CreateGroup(GROUP), WITHIN_S)
@@ -118,7 +120,7 @@ async def _measure(config: ClusterConfig, victim: str, kills: int) -> dict[str, 
                 await _until(lambda: unreadiness(observe(config)) is None)
                 os.kill(VICTIMS[victim](await asyncio.to_thread(observe, config), kill), signal.SIGKILL)
                 began_s, before = time.monotonic(), Counter(back)
-                await _until(partial(_is_any_after, through, began_s))
+                await _until(partial(_is_any_after, delivered, began_s))
                 silences.append(time.monotonic() - began_s)
                 if victim == "leader":
                     await _until(partial(_are_all_more, back, before, people))
@@ -127,22 +129,22 @@ async def _measure(config: ClusterConfig, victim: str, kills: int) -> dict[str, 
             for task in writing:
                 task.cancel()
             await asyncio.gather(*writing, return_exceptions=True)
-            ended_s, kept = time.monotonic(), await _kept(operator)
-            while any(one != kept[0] for one in kept) and time.monotonic() < ended_s + WITHIN_S:
-                kept = await _kept(operator)
+            ended_s, stored = time.monotonic(), await _stored_texts(operator)
+            while any(texts != stored[0] for texts in stored) and time.monotonic() < ended_s + WITHIN_S:
+                stored = await _stored_texts(operator)
             equal_s = time.monotonic() - ended_s
             for user in users.values():
                 await user.close()
     return {
         "killed": victim,
         "kills": kills,
-        "messages": len(through),
-        "lost": len(through.keys() - kept[0]),
+        "messages": len(delivered),
+        "lost": len(delivered.keys() - stored[0]),
         "twice": sum(times > 1 for seen in people.values() for times in seen.values()),
         "sent_again": notices["NOT_KNOWN"],
         "missed": missed.total(),
         "missed_in_silence": sum(
-            max(0, len(through.keys() - seen.keys()) - missed[name]) for name, seen in people.items()
+            max(0, len(delivered.keys() - seen.keys()) - missed[name]) for name, seen in people.items()
         ),
         "notices": notices["HERE"] + notices["GONE"] - PEOPLE * (PEOPLE + 1) // 2,
         "next_message_max_s": round(max(silences), 1),
@@ -151,40 +153,40 @@ async def _measure(config: ClusterConfig, victim: str, kills: int) -> dict[str, 
     }
 
 
-async def _send_again(user: User, failed: DeliveryUnknown) -> None:
+async def _send_again(user: User, error: DeliveryUnknown) -> None:
     """Until it is known that the message was sent."""
     while True:
         try:
-            await user.send_again(failed.message)
+            await user.send_again(error.message)
             return
         except DeliveryUnknown:
             pass
 
 
-async def _kept(operator: RpcClient) -> list[set[str]]:
+async def _stored_texts(operator: RpcClient) -> list[set[str]]:
     """The texts that each store has."""
-    return [{one.text for one in await _all_of(operator, store)} for store in STORES]
+    return [{record.text for record in await _all_of(operator, store)} for store in STORES]
 
 
 async def _all_of(operator: RpcClient, store: str) -> list[MessageRecord]:
-    found: list[MessageRecord] = []
+    records: list[MessageRecord] = []
     while True:
-        answer = await operator.ask(store, Read(GROUP, found[-1].number if found else 0), WITHIN_S)
+        answer = await operator.ask(store, Read(GROUP, records[-1].number if records else 0), WITHIN_S)
         if not answer["records"]:
-            return found
-        found += [MessageRecord(*one) for one in answer["records"]]
+            return records
+        records += [MessageRecord(*fields) for fields in answer["records"]]
 
 
-def _is_any_after(through: Mapping[str, float], began_s: float) -> bool:
-    return any(at_s > began_s for at_s in list(through.values()))
+def _is_any_after(delivered: Mapping[str, float], began_s: float) -> bool:
+    return any(at_s > began_s for at_s in list(delivered.values()))
 
 
 def _are_all_more(now: Counter[str], before: Counter[str], names: Iterable[str]) -> bool:
     return all(now[name] > before[name] for name in names)
 
 
-async def _until(fact: Callable[[], bool]) -> None:
-    if not await asyncio.to_thread(until, fact, WITHIN_S):
+async def _until(condition: Callable[[], bool]) -> None:
+    if not await asyncio.to_thread(until, condition, WITHIN_S):
         raise click.ClickException(f"people or processes were not back within {WITHIN_S:g} s")
 
 

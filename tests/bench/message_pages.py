@@ -42,9 +42,9 @@ class OpenPage:
         self._socket = socket
         self.missed = 0
 
-    async def ask(self, what: str, **fields: object) -> None:
+    async def ask(self, action: str, **fields: object) -> None:
         """Ask for something, and wait until it is done."""
-        await self._socket.send(json.dumps({"id": 1, "do": what, **fields}))
+        await self._socket.send(json.dumps({"id": 1, "do": action, **fields}))
         answer = await self._next("DONE", "FAILED", "NOT_KNOWN")
         assert answer["tipo"] == "DONE", answer
 
@@ -65,19 +65,22 @@ class OpenPage:
 
 async def measure(running: RunningCluster, pages: int) -> dict[str, object]:
     """Open the pages, wait, and send some messages from one page more."""
-    place, url = place_of(running.directory), page_url(running.config)
+    location, url = place_of(running.directory), page_url(running.config)
     names = [f"page {number}" for number in range(pages + 1)]
-    await asyncio.to_thread(add_people, place, USER, dict.fromkeys(names, (GROUP,)))
-    people, gate, pid = ChatUserSessions(place), asyncio.Semaphore(AT_ONCE), (fetch_status(url) or {})["pid"]
+    await asyncio.to_thread(add_people, location, USER, dict.fromkeys(names, (GROUP,)))
+    people, gate, pid = ChatUserSessions(location), asyncio.Semaphore(AT_ONCE), (fetch_status(url) or {})["pid"]
 
     async def opened(name: str) -> OpenPage:
         cookie = people.sign_in(name, people.new_code(Principal(USER, name)))
         port = running.config.base_port + 198  # type: ignore[operator]
         async with gate:
             socket = await connect(
-                f"{url.replace('http', 'ws')}/chat/{quote(name)}/vivo", origin=url, compression=None,  # type: ignore[arg-type]
-                additional_headers={"Cookie": f"aulario-{port}-{quote(name)}={cookie}"}, open_timeout=60,
-            )  # fmt: skip
+                f"{url.replace('http', 'ws')}/chat/{quote(name)}/vivo",
+                origin=url,
+                compression=None,  # type: ignore[arg-type]
+                additional_headers={"Cookie": f"aulario-{port}-{quote(name)}={cookie}"},
+                open_timeout=60,
+            )
             page = OpenPage(socket)
             await page.ask("enter", shown={})
             return page
@@ -98,10 +101,10 @@ async def measure(running: RunningCluster, pages: int) -> dict[str, object]:
 
 async def _send(writer: OpenPage, readers: Sequence[OpenPage], text: str) -> float:
     """How long it takes until the last page shows a message, in ms."""
-    shown = [asyncio.create_task(page.shows(text)) for page in readers]
+    displays = [asyncio.create_task(page.shows(text)) for page in readers]
     began_s = time.monotonic()
     await writer.ask("send", group=GROUP, text=text, name=text)
-    return (max(await asyncio.gather(*shown)) - began_s) * 1_000
+    return (max(await asyncio.gather(*displays)) - began_s) * 1_000
 
 
 @click.command()

@@ -1,5 +1,6 @@
-"""How quick the messenger is: from a message to the screens, with a few people and with many; and beside a broker of
-topics that keeps nothing and encrypts nothing.
+"""Measure the messenger's delivery latency and throughput.
+
+Optionally compare it with an MQTT broker that neither stores nor encrypts messages.
 
 python -m tests.bench.messages --screens 50 --beside mosquitto
 """
@@ -69,27 +70,27 @@ def messages(screens: int, senders: int, seconds: float, beside: str | None, out
 async def _measure(name: str, room: Room, seconds: float) -> list[dict[str, Any]]:
     """One message after the other from one sender, then all senders at a time."""
 
-    async def write(place: int, count: int, until_s: float) -> list[tuple[str, float, float]]:
+    async def write(index: int, count: int, until_s: float) -> list[tuple[str, float, float]]:
         sent = []
         number = 0
         while number < count and time.perf_counter() < until_s:
             number += 1
-            text, began_s = f"{place}/{number}/{until_s}", time.perf_counter()
-            await room.senders[place](text)
+            text, began_s = f"{index}/{number}/{until_s}", time.perf_counter()
+            await room.senders[index](text)
             sent.append((text, began_s, time.perf_counter()))
         return sent
 
-    async def run(what: str, senders: int, count: int) -> dict[str, Any]:
+    async def run(label: str, senders: int, count: int) -> dict[str, Any]:
         began_s = time.perf_counter()
-        written = await asyncio.gather(*(write(place, count, began_s + seconds) for place in range(senders)))
+        written = await asyncio.gather(*(write(index, count, began_s + seconds) for index in range(senders)))
         took_s = time.perf_counter() - began_s
-        sent = [one for own in written for one in own]
+        sent = [message for sender_messages in written for message in sender_messages]
         async with asyncio.timeout(seconds):
             while any(len(room.seen.get(text, ())) < room.screens for text, _, _ in sent):
                 await asyncio.sleep(0.01)
         last_ms = sorted(1_000 * (max(room.seen[text]) - at_s) for text, at_s, _ in sent)
         return {
-            "what": f"{name}, {what}",
+            "what": f"{name}, {label}",
             "messages_per_s": round(len(sent) / took_s),
             "deliveries_per_s": round(room.screens * len(sent) / took_s),
             "sent_ms": round(percentile(sorted(1_000 * (done_s - at_s) for _, at_s, done_s in sent), 0.5), 1),
@@ -171,25 +172,25 @@ def _broker(directory: Path, screens: int, senders: int, seconds: float) -> list
 async def _measure_broker(port: int, screens: int, senders: int, seconds: float) -> list[dict[str, Any]]:
     """Sending is over when the sender's own screen has the message: the broker says nothing of it."""
     seen: dict[str, list[float]] = {}
-    own: dict[str, asyncio.Future[None]] = {}
+    pending: dict[str, asyncio.Future[None]] = {}
 
-    def see(place: int, text: str) -> None:
+    def see(index: int, text: str) -> None:
         seen.setdefault(text, []).append(time.perf_counter())
-        if place == int(text.partition("/")[0]):
-            own[text].set_result(None)
+        if index == int(text.partition("/")[0]):
+            pending[text].set_result(None)
 
     async with _subscribers(port, screens, see) as writers:
 
-        def sender(place: int) -> Callable[[str], Awaitable[object]]:
+        def sender(index: int) -> Callable[[str], Awaitable[object]]:
             async def send(text: str) -> None:
-                own[text] = asyncio.get_running_loop().create_future()
-                topic = f"group/{place}".encode()
-                writers[place].write(_packet(0x30, _text(topic) + text.encode()))
-                await own[text]
+                pending[text] = asyncio.get_running_loop().create_future()
+                topic = f"group/{index}".encode()
+                writers[index].write(_packet(0x30, _text(topic) + text.encode()))
+                await pending[text]
 
             return send
 
-        return await _measure("mosquitto", Room([sender(place) for place in range(senders)], seen, screens), seconds)
+        return await _measure("mosquitto", Room([sender(index) for index in range(senders)], seen, screens), seconds)
 
 
 @asynccontextmanager
@@ -197,14 +198,14 @@ async def _subscribers(
     port: int, screens: int, see: Callable[[int, str], None]
 ) -> AsyncIterator[Sequence[asyncio.StreamWriter]]:
     writers, reading = [], []
-    for place in range(screens):
+    for index in range(screens):
         reader, writer = await _connected(port)
-        writer.write(_packet(0x10, _text(b"MQTT") + b"\x04\x02\x00\x00" + _text(f"screen-{place}".encode())))
+        writer.write(_packet(0x10, _text(b"MQTT") + b"\x04\x02\x00\x00" + _text(f"screen-{index}".encode())))
         await _read_packet(reader)
         writer.write(_packet(0x82, b"\x00\x01" + _text(b"group/#") + b"\x00"))
         await _read_packet(reader)
         writers.append(writer)
-        reading.append(asyncio.create_task(_read(reader, place, see)))
+        reading.append(asyncio.create_task(_read(reader, index, see)))
     yield writers
     for task in reading:
         task.cancel()
@@ -221,10 +222,10 @@ async def _connected(port: int) -> tuple[asyncio.StreamReader, asyncio.StreamWri
                 await asyncio.sleep(0.05)
 
 
-async def _read(reader: asyncio.StreamReader, place: int, see: Callable[[int, str], None]) -> None:
+async def _read(reader: asyncio.StreamReader, index: int, see: Callable[[int, str], None]) -> None:
     while True:
         payload = await _read_packet(reader)
-        see(place, payload[2 + int.from_bytes(payload[:2]) :].decode())
+        see(index, payload[2 + int.from_bytes(payload[:2]) :].decode())
 
 
 async def _read_packet(reader: asyncio.StreamReader) -> bytes:

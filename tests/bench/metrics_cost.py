@@ -47,12 +47,12 @@ def metrics_cost(in_flight: str, seconds: float, runs: int, connections: int, se
     """
     rows = []
     for load in map(int, in_flight.split(",")):
-        found: list[tuple[Slice, Slice]] = []
+        slice_pairs: list[tuple[Slice, Slice]] = []
         for _ in range(runs):
-            found += pairs(_run(load, seconds, connections, security))
-        if len(found) < 2:
+            slice_pairs += pairs(_run(load, seconds, connections, security))
+        if len(slice_pairs) < 2:
             raise click.UsageError("--seconds is too short to compare anything")
-        rows.append({"in_flight": load, **compared(found)})
+        rows.append({"in_flight": load, **compared(slice_pairs)})
     print_rows(rows, COLUMNS, output)
 
 
@@ -70,32 +70,32 @@ def _run(load: int, seconds: float, connections: int, security: str) -> list[Sli
 
 def pairs(slices: Iterable[Slice]) -> Iterator[tuple[Slice, Slice]]:
     """Neighbours under load, each as (measured, unmeasured)."""
-    for one, next_one in pairwise(slices):
-        if min(one.answers, next_one.answers) >= ANSWERS_MIN:
-            yield (one, next_one) if one.is_measured else (next_one, one)
+    for current, following in pairwise(slices):
+        if min(current.answers, following.answers) >= ANSWERS_MIN:
+            yield (current, following) if current.is_measured else (following, current)
 
 
-def compared(found: Sequence[tuple[Slice, Slice]]) -> dict[str, Any]:
+def compared(slice_pairs: Sequence[tuple[Slice, Slice]]) -> dict[str, Any]:
     """The row of one load: a transaction is two answers."""
-    cpu = [_cpu_us(measured) / _cpu_us(unmeasured) - 1 for measured, unmeasured in found]
-    rate = [1 - _rate(measured) / _rate(unmeasured) for measured, unmeasured in found]
+    cpu = [_cpu_us(measured) / _cpu_us(unmeasured) - 1 for measured, unmeasured in slice_pairs]
+    rate = [1 - _rate(measured) / _rate(unmeasured) for measured, unmeasured in slice_pairs]
     lower, _, upper = quantiles(cpu, n=4)
     return {
-        "pairs": len(found),
-        "cpu_us": round(median(_cpu_us(measured) for measured, _ in found), 1),
-        "unmeasured_us": round(median(_cpu_us(unmeasured) for _, unmeasured in found), 1),
+        "pairs": len(slice_pairs),
+        "cpu_us": round(median(_cpu_us(measured) for measured, _ in slice_pairs), 1),
+        "unmeasured_us": round(median(_cpu_us(unmeasured) for _, unmeasured in slice_pairs), 1),
         "cpu_cost": f"{median(cpu):.1%}",
         "quartiles": f"{lower:.1%} to {upper:.1%}",
         "rate_cost": f"{median(rate):.1%}",
     }
 
 
-def _cpu_us(one: Slice) -> float:
-    return one.cpu_ns / 1_000 / one.answers * 2
+def _cpu_us(time_slice: Slice) -> float:
+    return time_slice.cpu_ns / 1_000 / time_slice.answers * 2
 
 
-def _rate(one: Slice) -> float:
-    return one.answers / one.ns
+def _rate(time_slice: Slice) -> float:
+    return time_slice.answers / time_slice.ns
 
 
 if __name__ == "__main__":

@@ -54,16 +54,16 @@ class Switch:
 
     def install(self) -> None:
         """Before anything is made that could hold on to a method."""
-        for part, names in WHAT_IS_MEASURED.items():
+        for measured_class, names in WHAT_IS_MEASURED.items():
             for name in names:
-                setattr(part, name, self._switched(vars(part)[name]))
+                setattr(measured_class, name, self._switched(vars(measured_class)[name]))
         FrontendCore.on_answers = self._counted(FrontendCore.on_answers)  # type: ignore[method-assign, assignment]
 
     def _switched(self, measure: Callable[..., None]) -> Callable[..., None]:
         @wraps(measure)
-        def switched(*args: Any, **named: Any) -> None:
+        def switched(*args: Any, **kwargs: Any) -> None:
             if self.is_on:
-                measure(*args, **named)
+                measure(*args, **kwargs)
 
         return switched
 

@@ -68,7 +68,7 @@ def open_pages(pages: int, seconds: float, pairs: int, per_second: float | None,
     `cpu` is the share of a core that this process takes, `followers_cpu` that of the two that read the logs for it.
     `memory_mb` is what it needs more once the pages are open.
     """
-    found = {0: WindowFigures(), pages: WindowFigures()}
+    windows = {0: WindowFigures(), pages: WindowFigures()}
     with idle_group() as (enter, is_idle), bench_cluster(DEFAULT_SECURITY, IN_FLIGHT) as cluster:
         if not is_idle:
             click.echo("without root, what the readers themselves compute is in the figures", err=True)
@@ -78,47 +78,47 @@ def open_pages(pages: int, seconds: float, pairs: int, per_second: float | None,
         with _site(cluster) as pid:
             first_mb = own_mb(pid)
             for number in range(pairs):
-                for open_now in sorted(found, reverse=bool(number % 2)):
+                for open_now in sorted(windows, reverse=bool(number % 2)):
                     _measure(
-                        found[open_now], cluster, pid, open_now, enter, f"{number}-{open_now}", per_second, seconds
+                        windows[open_now], cluster, pid, open_now, enter, f"{number}-{open_now}", per_second, seconds
                     )
-    rows = [_row(number, one) for number, one in found.items()]
-    ratios = [with_ms / alone_ms for alone_ms, with_ms in zip(found[0].p50_ms, found[pages].p50_ms, strict=True)]
+    rows = [_row(number, window) for number, window in windows.items()]
+    ratios = [with_ms / alone_ms for alone_ms, with_ms in zip(windows[0].p50_ms, windows[pages].p50_ms, strict=True)]
     print_rows(rows, COLUMNS, output)
-    told = f"{per_second:.0f} transactions a second; latency with pages: {median(ratios):.2f} times"
-    click.echo(f"{told}; the process itself took {first_mb:.0f} MB at first", err=True)
+    summary = f"{per_second:.0f} transactions a second; latency with pages: {median(ratios):.2f} times"
+    click.echo(f"{summary}; the process itself took {first_mb:.0f} MB at first", err=True)
 
 
 def _measure(
-    found: WindowFigures, cluster: BenchCluster, pid: int, pages: int, enter: Enter, run: str, per_second: float,
+    window: WindowFigures, cluster: BenchCluster, pid: int, pages: int, enter: Enter, run: str, per_second: float,
     seconds: float,
 ) -> None:  # fmt: skip
     config = cluster.running.config
-    door = Target(cluster.config_file, cluster.root, REQUESTS, config.preferred, str(principals.faculty(1)))
+    target = Target(cluster.config_file, cluster.root, REQUESTS, config.preferred, str(principals.faculty(1)))
     alone_mb = own_mb(pid)
     link = new_link(Path(cluster.root), config)
     with pages_open(Pages([link], pages), enter) if pages else nullcontext(Figures()) as counts:
-        found.memory_mb.append(own_mb(pid) - alone_mb)
+        window.memory_mb.append(own_mb(pid) - alone_mb)
         before, began_s = _processor_s(pid), time.monotonic()
-        figures = run_client(Paced(door, "async", run, per_second, seconds))
+        figures = run_client(Paced(target, "async", run, per_second, seconds))
         took_s = time.monotonic() - began_s
-        own, followers = ((after - start) / took_s for start, after in zip(before, _processor_s(pid), strict=True))
-    found.p50_ms.append(median(figures["latencies_ms"]))
-    found.cpu.append(own)
-    found.followers_cpu.append(followers)
-    found.frames += counts.frames
-    found.ended += counts.ended
+        own_cpu, followers = ((after - start) / took_s for start, after in zip(before, _processor_s(pid), strict=True))
+    window.p50_ms.append(median(figures["latencies_ms"]))
+    window.cpu.append(own_cpu)
+    window.followers_cpu.append(followers)
+    window.frames += counts.frames
+    window.ended += counts.ended
 
 
-def _row(pages: int, found: WindowFigures) -> Mapping[str, Any]:
+def _row(pages: int, window: WindowFigures) -> Mapping[str, Any]:
     return {
         "pages": pages,
-        "p50_ms": round(median(found.p50_ms), 2),
-        "cpu": f"{median(found.cpu):.1%}",
-        "followers_cpu": f"{median(found.followers_cpu):.1%}",
-        "memory_mb": round(max(found.memory_mb), 1),
-        "frames": found.frames,
-        "ended": found.ended,
+        "p50_ms": round(median(window.p50_ms), 2),
+        "cpu": f"{median(window.cpu):.1%}",
+        "followers_cpu": f"{median(window.followers_cpu):.1%}",
+        "memory_mb": round(max(window.memory_mb), 1),
+        "frames": window.frames,
+        "ended": window.ended,
     }
 
 
@@ -143,9 +143,9 @@ def _processor_s(pid: int) -> tuple[float, float]:
 
 def own_mb(pid: int) -> float:
     """The memory of a process, where pages of several count for each in part (proc(5), `Pss`)."""
-    found = re.search(r"^Pss:\s+(\d+) kB$", Path(f"/proc/{pid}/smaps_rollup").read_text(), re.MULTILINE)
-    assert found is not None
-    return int(found[1]) / 1_024
+    match = re.search(r"^Pss:\s+(\d+) kB$", Path(f"/proc/{pid}/smaps_rollup").read_text(), re.MULTILINE)
+    assert match is not None
+    return int(match[1]) / 1_024
 
 
 if __name__ == "__main__":

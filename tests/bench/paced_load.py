@@ -45,9 +45,9 @@ class PacedLoad:
         self._settings = settings
         self._caller = Caller(settings.target)
         self._poller = zmq.Poller()
-        self._lasting: Socket | None = None
+        self._dealer: Socket | None = None
         if settings.pattern == "async" and not self._caller.is_program:
-            self._lasting = self._caller.lasting()
+            self._dealer = self._caller.lasting()
         self._due_s: dict[str, float] = {}
         self.latencies_ms: list[float] = []
         self.statuses: Counter[str] = Counter()
@@ -55,10 +55,10 @@ class PacedLoad:
     def run(self) -> None:
         """Send what is due, answer what is proposed, until the last is answered."""
         settings = self._settings
-        if self._lasting is not None:
-            if not self._lasting.poll(int(ANSWER_LIMIT_S * 1_000), zmq.POLLOUT):
+        if self._dealer is not None:
+            if not self._dealer.poll(int(ANSWER_LIMIT_S * 1_000), zmq.POLLOUT):
                 raise TimeoutError("the server does not let this client in")
-            self._poller.register(self._lasting, zmq.POLLIN)
+            self._poller.register(self._dealer, zmq.POLLIN)
         began_s, number = time.perf_counter(), 0
         total = int(settings.seconds * settings.per_second)
         while number < total or self._due_s:
@@ -83,7 +83,7 @@ class PacedLoad:
         transaction_id = f"{settings.run}-{number}"
         term = f"{settings.run}-{number // settings.per_term}"
         self._due_s[transaction_id] = due_s
-        source = self._lasting
+        source = self._dealer
         if source is None:
             source = self._caller.fresh()
             self._poller.register(source, zmq.POLLIN)
@@ -99,12 +99,12 @@ class PacedLoad:
         if due_s is not None:  # a hold that expired is ended twice: by the expiry, and by the answer that came too late
             self.latencies_ms.append((time.perf_counter() - due_s) * 1_000)
             self.statuses[answer["status"]] += 1
-        if source is not self._lasting:
+        if source is not self._dealer:
             self._poller.unregister(source)
             source.close()
 
     def _send(self, source: Socket, payload: bytes) -> None:
-        source.send_multipart((b"", payload) if source is self._lasting else (payload,))
+        source.send_multipart((b"", payload) if source is self._dealer else (payload,))
 
     def close(self) -> None:
         """Give the connections back."""
@@ -121,7 +121,7 @@ def main() -> None:
         client.run()
     finally:
         client.close()
-    latencies_ms = [round(one, 3) for one in client.latencies_ms]
+    latencies_ms = [round(latency_ms, 3) for latency_ms in client.latencies_ms]
     json.dump({"latencies_ms": latencies_ms, "statuses": client.statuses, "unanswered": client.unanswered}, sys.stdout)
 
 

@@ -61,17 +61,17 @@ class Figures:
 def signed_in(link: str) -> tuple[str, str]:
     """Return the cookie of a new session, and the current position in the stream of live updates."""
     parts = urlsplit(link)
-    own = {"Origin": f"http://{parts.netloc}", "Content-Type": "application/x-www-form-urlencoded"}
+    headers = {"Origin": f"http://{parts.netloc}", "Content-Type": "application/x-www-form-urlencoded"}
     connection = HTTPConnection(parts.netloc, timeout=30)
-    connection.request("POST", parts.path, urlencode({"code": parts.fragment}), own)
+    connection.request("POST", parts.path, urlencode({"code": parts.fragment}), headers)
     answer = connection.getresponse()
     answer.read()
     cookie = (answer.headers["Set-Cookie"] or "").partition(";")[0]
     connection.request("GET", "/aulas", headers={"Cookie": cookie})
-    found = re.search(r'data-place="([^"]+)"', connection.getresponse().read().decode())
+    match = re.search(r'data-place="([^"]+)"', connection.getresponse().read().decode())
     connection.close()
-    assert found is not None, "every page has a position"
-    return cookie, found[1]
+    assert match is not None, "every page has a position"
+    return cookie, match[1]
 
 
 class _Page:
@@ -137,18 +137,23 @@ class _Page:
 async def read(settings: Settings) -> Figures:
     """Return the figures of the time during which stdin was open."""
     sessions = [signed_in(link) for link in settings.links]
-    site, place = urlsplit(settings.links[0]).netloc, sessions[-1][1]
+    site, position = urlsplit(settings.links[0]).netloc, sessions[-1][1]
     gate, random, figures = asyncio.Semaphore(AT_ONCE), Random(0), Figures()
 
     async def opened(path: str, live: str) -> tuple[_Page, ClientConnection]:
         headers = {"Cookie": random.choice(sessions)[0], "Accept-Language": random.choice(("es", "en"))}
         async with gate:
             return _Page(site, headers, path, live, figures), await connect(
-                f"ws://{site}/vivo?from={place}", origin=f"http://{site}", additional_headers=headers,  # type: ignore[arg-type]
-                compression=None, ping_interval=None, open_timeout=60, close_timeout=1,
-            )  # fmt: skip
+                f"ws://{site}/vivo?from={position}",
+                origin=f"http://{site}",
+                additional_headers=headers,  # type: ignore[arg-type]
+                compression=None,
+                ping_interval=None,
+                open_timeout=60,
+                close_timeout=1,
+            )
 
-    pages = await asyncio.gather(*(opened(*one) for one in settings.paths or [("", "")] * settings.pages))
+    pages = await asyncio.gather(*(opened(*page_spec) for page_spec in settings.paths or [("", "")] * settings.pages))
     tasks = [asyncio.create_task(work) for page, socket in pages for work in (page.listen(socket), page.refetch())]
     sys.stdout.write("open\n")
     sys.stdout.flush()

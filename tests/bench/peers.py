@@ -61,14 +61,14 @@ def _figures(seconds: float, took_ms: list[float]) -> dict[str, Any]:
 
 
 def _free_port() -> int:
-    with closing(socket.create_server(("127.0.0.1", 0))) as taken:
-        port: int = taken.getsockname()[1]
+    with closing(socket.create_server(("127.0.0.1", 0))) as listener:
+        port: int = listener.getsockname()[1]
         return port
 
 
-def _await(is_so: Callable[[], bool], what: str) -> None:
+def _await(condition: Callable[[], bool], what: str) -> None:
     deadline_s = time.monotonic() + READY_WITHIN_S
-    while not is_so():
+    while not condition():
         if time.monotonic() > deadline_s:
             raise click.ClickException(f"{what} was not ready within {READY_WITHIN_S:g} s")
         time.sleep(0.05)
@@ -85,7 +85,7 @@ class _Redis:
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._read = self.socket.makefile("rb")
 
-    def say(self, *commands: Sequence[object]) -> None:
+    def send(self, *commands: Sequence[object]) -> None:
         """Send commands, all at once."""
         words = (f"*{len(command)}\r\n" + "".join(map(_bulk, command)) for command in commands)
         self.socket.sendall("".join(words).encode())
@@ -117,9 +117,9 @@ def _redis(directory: Path) -> Iterator[Run]:
     try:
         for name, port in zip(("primary", "replica"), ports, strict=True):
             (directory / name).mkdir(parents=True)
-            of_whom = ["--replicaof", "127.0.0.1", str(ports[0])] if name == "replica" else []
+            replica_options = ["--replicaof", "127.0.0.1", str(ports[0])] if name == "replica" else []
             command = [program, "--port", str(port), "--bind", "127.0.0.1", "--dir", str(directory / name)]
-            command += ["--save", "", "--appendonly", "yes", "--appendfsync", "always", *of_whom]
+            command += ["--save", "", "--appendonly", "yes", "--appendfsync", "always", *replica_options]
             servers.append(subprocess.Popen(command, stdout=subprocess.DEVNULL))
         _await(lambda: _has_replica(ports[0]), "redis")
         yield lambda in_flight, seconds: _load_redis(ports[0], in_flight, seconds)
@@ -133,7 +133,7 @@ def _redis(directory: Path) -> Iterator[Run]:
 def _has_replica(port: int) -> bool:
     try:
         with closing(_Redis(port)) as connection:
-            connection.say(["INFO", "replication"])
+            connection.send(["INFO", "replication"])
             return b"state=online" in connection.answer()
     except OSError:
         return False
@@ -157,7 +157,7 @@ def _load_redis(port: int, in_flight: int, seconds: float) -> dict[str, Any]:
             nonlocal number
             number += 1
             holds[connection] = hold = _Hold(f"hold:{number}", time.monotonic(), is_confirmed=False)
-            connection.say(("HSET", hold.key, "rooms", ROOMS, "state", "held"), wait)
+            connection.send(("HSET", hold.key, "rooms", ROOMS, "state", "held"), wait)
 
         for _ in range(in_flight):
             connection = stack.enter_context(closing(_Redis(port)))
@@ -176,7 +176,7 @@ def _load_redis(port: int, in_flight: int, seconds: float) -> dict[str, Any]:
                     begin(connection)
                 else:
                     holds[connection] = hold._replace(is_confirmed=True)
-                    connection.say(("HSET", hold.key, "state", "confirmed"), wait)
+                    connection.send(("HSET", hold.key, "state", "confirmed"), wait)
     return _figures(seconds, took_ms)
 
 
@@ -185,10 +185,10 @@ def _load_redis(port: int, in_flight: int, seconds: float) -> dict[str, Any]:
 
 @contextmanager
 def _postgresql(directory: Path) -> Iterator[dict[str, Run]]:
-    found = sorted(_POSTGRES.glob("*/bin/postgres"))
-    if not found:
+    binaries = sorted(_POSTGRES.glob("*/bin/postgres"))
+    if not binaries:
         raise click.ClickException("there is no PostgreSQL: apt-get install postgresql")
-    programs = found[-1].parent
+    programs = binaries[-1].parent
     user = "postgres" if os.geteuid() == 0 else None  # it does not run as root
     directory.mkdir(parents=True)
     if user is not None:
@@ -199,12 +199,12 @@ def _postgresql(directory: Path) -> Iterator[dict[str, Run]]:
     ports = _free_port(), _free_port()
 
     def run(program: str, *arguments: object) -> str:
-        done = subprocess.run(
+        process = subprocess.run(
             [programs / program, *map(str, arguments)], user=user, cwd=directory, capture_output=True, text=True
         )
-        if done.returncode != 0:
-            raise click.ClickException(f"{program}: {done.stderr.strip()}")
-        return done.stdout
+        if process.returncode != 0:
+            raise click.ClickException(f"{program}: {process.stderr.strip()}")
+        return process.stdout
 
     def start(data: Path, port: int) -> None:
         settings = f"-p {port} -k {directory} -c listen_addresses=127.0.0.1 -c max_connections=600"

@@ -67,9 +67,9 @@ def bench(directory: Path) -> None:
         raise click.ClickException(f"{directory} has no pair of files NAME.csv and NAME-rooms.csv")
     for mode, ignore_order in MODES.items():
         click.echo(f"{mode} (pairs are: in order → plan)\n{ROW.format(*TITLES)}")
-        for name, whole in lists.items():
+        for name, full_list in lists.items():
             for title, percentages in SCENARIOS.items():
-                click.echo(ROW.format(name, title, *_compared(_scenario(whole, *percentages), ignore_order)))
+                click.echo(ROW.format(name, title, *_compared(_scenario(full_list, *percentages), ignore_order)))
         click.echo()
     longest = max(lists, key=lambda name: len(lists[name].sections))
     for copies in (1, COPIES):
@@ -83,21 +83,24 @@ def _read(directory: Path, name: str) -> Scenario:
     requests = read_requests((directory / f"{name}.csv").read_bytes(), "bench", {1: "Faculty"}, faculty_id=1).requests
     courses: dict[str, int] = {}
     sections = [
-        Section(1, courses.setdefault(one.program, len(courses)), one.fit._replace(wishes=()), bool(one.labs))
-        for one in requests
-        if one.fit is not None and one.fit.hours
+        Section(
+            1, courses.setdefault(request.program, len(courses)), request.fit._replace(wishes=()), bool(request.labs)
+        )
+        for request in requests
+        if request.fit is not None and request.fit.hours
     ]
     return Scenario(load_catalog(directory / f"{name}-rooms.csv"), sections)
 
 
-def _scenario(whole: Scenario, rooms_percent: int, seats_percent: int) -> Scenario:
+def _scenario(full_list: Scenario, rooms_percent: int, seats_percent: int) -> Scenario:
     """Remove rooms in an order that is arbitrary but fixed, and scale the enrollments."""
-    rooms = whole.catalog.rooms
+    rooms = full_list.catalog.rooms
     by_hash = sorted(rooms, key=lambda room: zlib.crc32(f"0{room.id}".encode()))
     removed = set(by_hash[: len(rooms) - round(len(rooms) * rooms_percent / 100)])
     catalog = Catalog.listed(room for room in rooms if room not in removed)
     grown = [
-        one._replace(fit=one.fit._replace(seats=-(-one.fit.seats * seats_percent // 100))) for one in whole.sections
+        section._replace(fit=section.fit._replace(seats=-(-section.fit.seats * seats_percent // 100)))
+        for section in full_list.sections
     ]
     return Scenario(catalog, list(filter(TermRooms(Term("bench", 0, catalog)).suitable, grown)))
 
@@ -115,9 +118,9 @@ def _compared(scenario: Scenario, ignore_order: bool) -> Sequence[object]:
     if not ignore_order and any(old and not new for old, new in zip(in_order, plan.rooms, strict=True)):
         raise click.ClickException("the plan leaves out a section that file order serves")
     before, after = _quality(scenario, in_order), _quality(scenario, plan.rooms)
-    unassigned, *others = (f"{old:,} → {new:,}" for old, new in zip(before, after, strict=True))
+    unassigned, *other_measures = (f"{old:,} → {new:,}" for old, new in zip(before, after, strict=True))
     fewest, proven = len(plan.rooms) - plan.upper_bound, "yes" if plan.is_optimal else "no"
-    return len(scenario.catalog.rooms), len(plan.rooms), unassigned, fewest, proven, *others, f"{seconds:.1f}"
+    return len(scenario.catalog.rooms), len(plan.rooms), unassigned, fewest, proven, *other_measures, f"{seconds:.1f}"
 
 
 def _in_order(scenario: Scenario) -> Iterator[str | None]:
@@ -156,7 +159,11 @@ def _cost(directory: Path, name: str, copies: int) -> str:
         for copy in range(copies)
         for room in catalog.rooms
     ]
-    copied = [one._replace(program_id=one.program_id * copies + copy) for copy in range(copies) for one in sections]
+    copied = [
+        section._replace(program_id=section.program_id * copies + copy)
+        for copy in range(copies)
+        for section in sections
+    ]
     scenario = Scenario(Catalog.listed(rooms), copied)
     plan, seconds = _planned(scenario, ignore_order=False)
     megabytes = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024

@@ -43,16 +43,16 @@ def bench(transactions: int, in_flight: int, seconds: float, runs: int) -> None:
     with TemporaryDirectory(prefix="aulario-bench-") as root:
         directory = Path(root, "cluster")
         copies = _prepare(directory, transactions)
-        found = defaultdict(list)
+        runs_by_name = defaultdict(list)
         for _ in range(runs):
             for name, copy in copies.items():
                 shutil.rmtree(directory)
                 shutil.copytree(copy, directory)
                 os.sync()  # otherwise the servers' first writes would wait for the copy to reach the disk
-                found[name].append(_first_requests(directory, in_flight, seconds))
-    columns = list(found["new"][0])
+                runs_by_name[name].append(_first_requests(directory, in_flight, seconds))
+    columns = list(runs_by_name["new"][0])
     click.echo(f"{'cluster':<18}" + "".join(f"{column:>14}" for column in columns))
-    for name, results in found.items():
+    for name, results in runs_by_name.items():
         medians = (median(result[column] for result in results) for column in columns)
         click.echo(f"{name:<18}" + "".join(f"{value:>14.2f}" for value in medians))
 
@@ -105,11 +105,11 @@ def _first_requests(directory: Path, in_flight: int, seconds: float) -> dict[str
 def _background_s(directory: Path) -> dict[int, tuple[float, bool]]:
     """Return the processor time of each background process by its id, and whether it has idle priority."""
     pids = read_processes(directory)
-    found = {}
+    usage = {}
     for pid in (pids["web"], *(child for name in ("web", "server-a", "server-b") for child in children_of(pids[name]))):
         with suppress(ProcessLookupError):
-            found[pid] = processor_s(pid), os.sched_getscheduler(pid) == os.SCHED_IDLE
-    return found
+            usage[pid] = processor_s(pid), os.sched_getscheduler(pid) == os.SCHED_IDLE
+    return usage
 
 
 def _run(module: str, *arguments: str) -> None:

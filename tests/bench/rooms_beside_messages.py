@@ -1,5 +1,4 @@
-"""What the rooms notice of a messenger on the same machine: the time of a transaction while no user writes there, while
-all do, while all of its processes are frozen, and once they are killed.
+"""Measure room transactions beside a messenger that is idle, flooded, frozen or killed on the same machine.
 
 python -m tests.bench.rooms_beside_messages
 """
@@ -60,13 +59,13 @@ def rooms_beside_messages(per_second: float, seconds: float, rounds: int, output
         scratch_directory("campus") as scratch,
         up(scratch.path / "campus", "--chat", "--no-web", "--base-port", str(free_base_port(2 * BASE_PORTS))) as rooms,
     ):
-        directory, own = scratch.path / "campus", str(principals.faculty(1))
+        directory, principal = scratch.path / "campus", str(principals.faculty(1))
         chat = config_in_force(directory / CHAT)
-        door = Target(str(config_path(directory)), str(directory), REQUESTS, rooms.preferred, own)
+        target = Target(str(config_path(directory)), str(directory), REQUESTS, rooms.preferred, principal)
         pids = [process["pid"] for process in processes_in(observe(chat)) if process["pid"]]
 
         def measure(state: str, number: int) -> None:
-            figures = run_client(Settings(door, "async", f"{state}-{number}", per_second, seconds))
+            figures = run_client(Settings(target, "async", f"{state}-{number}", per_second, seconds))
             took_ms[state] += figures["latencies_ms"]
 
         measure("silent", -1)
@@ -88,9 +87,9 @@ def rooms_beside_messages(per_second: float, seconds: float, rounds: int, output
             measure("killed", number)
     print_rows(
         [
-            {"messenger": state, "p50_ms": round(percentile(sorted(own), 0.5), 1),
-             "p99_ms": round(percentile(sorted(own), 0.99), 1), "messages": messages.get(state)}
-            for state, own in took_ms.items()
+            {"messenger": state, "p50_ms": round(percentile(sorted(latencies_ms), 0.5), 1),
+             "p99_ms": round(percentile(sorted(latencies_ms), 0.99), 1), "messages": messages.get(state)}
+            for state, latencies_ms in took_ms.items()
         ],
         COLUMNS, output,
     )  # fmt: skip

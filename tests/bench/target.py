@@ -1,4 +1,4 @@
-"""A port that is loaded, the key that is used, and the messages: shared by all clients that measure or flood."""
+"""The port, key and messages shared by all benchmark and flooding clients."""
 
 from __future__ import annotations
 
@@ -18,27 +18,29 @@ from nodes.transport.sockets import Context, Socket, SocketSecurity
 
 @dataclass(slots=True)
 class Target:
-    """A door of the cluster that `config_file` tells of (its paths are below `root`): of server `name`, or of faculty
-    `name` for programs. `own` is the principal that calls, such as `faculty:3`, `program:1/2`, or `program:1/*` for
-    a key that speaks for all programs of that faculty."""
+    """A port of a cluster: that of server `name`, or the programs' port of faculty `name`.
+
+    The paths in `config_file` are relative to `root`. `principal` is the caller, such as `faculty:3`, `program:1/2`,
+    or `program:1/*` for all programs of a faculty.
+    """
 
     config_file: str
     root: str
-    door: str
+    port: str
     name: str
-    own: str
+    principal: str
 
 
 class Caller:
-    """Makes connections to a target, and says what is asked there. Several may share a context."""
+    """Creates connections to a target and encodes requests for it. Several callers may share a context."""
 
     def __init__(self, target: Target, context: Context | None = None) -> None:
         self.context: Context = context or sockets.context()
-        self.is_program = target.door == PROGRAMS
+        self.is_program = target.port == PROGRAMS
         config = load(Path(target.config_file), {}, {}, root=Path(target.root))
-        own = principals.principal(target.own)
-        self.faculty_id, _, program_id = own.name.partition("/")
-        self.security: SocketSecurity = security_of(config, own)
+        principal = principals.principal(target.principal)
+        self.faculty_id, _, program_id = principal.name.partition("/")
+        self.security: SocketSecurity = security_of(config, principal)
         if self.is_program:
             faculty = config.faculty(int(target.name))
             self.peer, self.endpoint = principals.faculty(faculty.id), faculty.endpoint
@@ -49,7 +51,7 @@ class Caller:
             self.program = "Sistemas"
 
     def lasting(self, messages_max: int = sockets.MESSAGES_MAX) -> Socket:
-        """A DEALER that keeps so many messages each way: it takes nothing before its connection stands."""
+        """Return a DEALER with a queue of `messages_max` each way. It accepts no message before it is connected."""
         return sockets.request_dealer(self.context, self.endpoint, self.peer, self.security, messages_max)
 
     def fresh(self) -> Socket:
@@ -58,14 +60,14 @@ class Caller:
 
     def request(self, transaction_id: str, term: str, classrooms: int = 7, labs: int = 2) -> bytes:
         """A faculty's SOL, or what a program asks."""
-        asked: dict[str, Any] = {"transaction_id": transaction_id, "programa": self.program, "salones": classrooms,
+        fields: dict[str, Any] = {"transaction_id": transaction_id, "programa": self.program, "salones": classrooms,
                                  "laboratorios": labs}  # fmt: skip
         if self.is_program:
-            asked["semestre"] = term
+            fields["semestre"] = term
         else:
-            asked |= {"tipo": "SOL", "faculty_id": int(self.faculty_id), "facultad": "Ingeniería", "program_id": 1,
+            fields |= {"tipo": "SOL", "faculty_id": int(self.faculty_id), "facultad": "Ingeniería", "program_id": 1,
                       "semester": term}  # fmt: skip
-        return encode(asked)
+        return encode(fields)
 
     def accept(self, transaction_id: str) -> bytes:
         """A faculty's ACK."""

@@ -89,7 +89,7 @@ def bench(
         raise click.UsageError("--pattern and --full-exchange need --through faculties")
     if baseline is not None and not (baseline / "tests/bench/bench_cluster.py").is_file():
         raise click.UsageError(f"{baseline} is not a checkout with tests/bench/bench_cluster.py")
-    loads = [int(one) for one in in_flight.split(",")]
+    loads = [int(text) for text in in_flight.split(",")]
     faculties = FACULTIES if through == PROGRAMS else 0
     template = Settings("", "", "a", 0, 0, connections, PER_TERM, lone, through_faculties=bool(faculties))
     click.echo(f"{_python_build()}; data in {gettempdir()}", err=True)
@@ -104,15 +104,15 @@ def bench(
             systems[System(f"{BASELINE} {number}", *labels)] = partial(_baseline, template, baseline, mode, **options)
     with ExitStack() as stack:
         if peers:
-            place = Path(stack.enter_context(TemporaryDirectory(prefix="aulario-bench-")))
-            for name, run in stack.enter_context(running_peers(place)).items():
+            directory = Path(stack.enter_context(TemporaryDirectory(prefix="aulario-bench-")))
+            for name, run in stack.enter_context(running_peers(directory)).items():
                 systems[System(name)] = partial(_running_peer, run)
-        found: dict[tuple[System, int], list[dict[str, Any]]] = {key[::-1]: [] for key in product(loads, systems)}
+        results: dict[tuple[System, int], list[dict[str, Any]]] = {key[::-1]: [] for key in product(loads, systems)}
         for _, (system, start) in product(range(runs), systems.items()):
             with start() as run:
                 for load in loads:
-                    found[system, load].append(run(load, seconds))
-    _print(found, output)
+                    results[system, load].append(run(load, seconds))
+    _print(results, output)
 
 
 def _running_peer(run: Run) -> AbstractContextManager[Run]:
@@ -153,26 +153,26 @@ class _Load:
         statuses = figures["statuses"]
         if statuses.keys() != {"ACCEPTED"}:  # a refusal is cheaper, and would inflate the rate
             raise click.ClickException(f"not all requests were accepted: {statuses}; use fewer or shorter runs")
-        figures["cpu_us"], figures["cluster_cpu_us"] = (one * 1e6 / statuses["ACCEPTED"] for one in used)
+        figures["cpu_us"], figures["cluster_cpu_us"] = (used_s * 1e6 / statuses["ACCEPTED"] for used_s in used)
         self._settings = replace(settings, first=(figures["next"] // PER_TERM + 1) * PER_TERM)
         return figures
 
     def _processor_s(self) -> tuple[float, float]:
         pids = read_processes(Path(self._settings.root))
-        whole = sum(processor_s(one) for pid in {*pids.values()} for one in (pid, *children_of(pid)))
-        return processor_s(pids["server-a"]), whole
+        total_s = sum(processor_s(process) for pid in {*pids.values()} for process in (pid, *children_of(pid)))
+        return processor_s(pids["server-a"]), total_s
 
 
-def _print(found: Mapping[tuple[System, int], Sequence[Mapping[str, Any]]], output: str) -> None:
+def _print(results: Mapping[tuple[System, int], Sequence[Mapping[str, Any]]], output: str) -> None:
     """Print a row of medians for each system and load."""
     names = ("per_second", "p50_ms", "p99_ms", "step_p50_ms", "step_p99_ms", "cpu_us", "cluster_cpu_us")
-    first = next(iter(found))[0]
+    first = next(iter(results))[0]
     table = []
-    for (system, load), runs in found.items():
+    for (system, load), runs in results.items():
         row = system._asdict() | {"in_flight": load}
         row |= {name: round(median(run[name] for run in runs), 2) if name in runs[0] else None for name in names}
-        row["ratio"] = _ratio("per_second", runs, found[first, load])
-        if postgresql := found.get((System(POSTGRESQL), load)):
+        row["ratio"] = _ratio("per_second", runs, results[first, load])
+        if postgresql := results.get((System(POSTGRESQL), load)):
             row["rate_vs_pg"] = _ratio("per_second", runs, postgresql)
             row["p50_vs_pg"] = _ratio("p50_ms", runs, postgresql)
         table.append(row | {"runs": len(runs)})
@@ -186,8 +186,8 @@ def _print(found: Mapping[tuple[System, int], Sequence[Mapping[str, Any]]], outp
         click.echo("  ".join(map(str.rjust, cells, widths)))
 
 
-def _ratio(name: str, runs: Sequence[Mapping[str, Any]], others: Sequence[Mapping[str, Any]]) -> float:
-    ratio: float = median(run[name] / other[name] for run, other in zip(runs, others, strict=True))
+def _ratio(name: str, runs: Sequence[Mapping[str, Any]], reference_runs: Sequence[Mapping[str, Any]]) -> float:
+    ratio: float = median(run[name] / other[name] for run, other in zip(runs, reference_runs, strict=True))
     return round(ratio, 2)
 
 

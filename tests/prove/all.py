@@ -78,20 +78,20 @@ def _run(name: str, proof: Proof, scale: float) -> int:
     """Print the row of a proof and give its exit status. A proof that breaks counts as a failure."""
     command = f"{proof.command} {max(proof.least, round(proof.full * scale))}"
     program, *words = command.split()
-    start_it = [sys.executable, *(["-m", "ops.cli"] if program == "aulario" else []), *words, "-o", "json"]
-    done = subprocess.run(start_it, capture_output=True, text=True, check=False)
-    if not done.stdout:
+    arguments = [sys.executable, *(["-m", "ops.cli"] if program == "aulario" else []), *words, "-o", "json"]
+    process = subprocess.run(arguments, capture_output=True, text=True, check=False)
+    if not process.stdout:
         click.echo(f"| {name} | 0 | – | – | `{command}` |")
-        click.echo(f"{name}: {(done.stderr.splitlines() or ['it said nothing'])[-1]}", err=True)
-        return REFUSED if done.returncode == REFUSED else INTEGRITY
-    told = json.loads(done.stdout)
-    seed = told.get("seed", told.get("details", {}).get("seed"))
-    again = command if seed is None else f"{command} --seed {seed}"
-    runs, failures = told.get("runs", told.get("cycles")), told["failures"]
-    click.echo(f"| {name} | {runs} | {len(failures)} | {told['seconds']:.0f} s | `{again}` |")
+        click.echo(f"{name}: {(process.stderr.splitlines() or ['it said nothing'])[-1]}", err=True)
+        return REFUSED if process.returncode == REFUSED else INTEGRITY
+    summary = json.loads(process.stdout)
+    seed = summary.get("seed", summary.get("details", {}).get("seed"))
+    repeat_command = command if seed is None else f"{command} --seed {seed}"
+    runs, failures = summary.get("runs", summary.get("cycles")), summary["failures"]
+    click.echo(f"| {name} | {runs} | {len(failures)} | {summary['seconds']:.0f} s | `{repeat_command}` |")
     for failure in failures:
         click.echo(f"{name}: {failure}", err=True)
-    skipped = told.get("details", {}).get("skipped")
+    skipped = summary.get("details", {}).get("skipped")
     if skipped:
         click.echo(f"{name}, skipped: {skipped}", err=True)
     return INTEGRITY if failures else REFUSED if skipped else OK

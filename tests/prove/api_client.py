@@ -34,8 +34,8 @@ def prove(count: int, seed: int) -> RunSeriesSummary:
             [generator, "generate", "--url", f"{api.url}/api/openapi.json", "--meta", "none", "--fail-on-warning"],
             cwd=api.scratch, check=True, stdout=subprocess.DEVNULL, timeout=WITHIN_S,
         )  # fmt: skip
-        (listed := api.scratch / "rows.json").write_text(json.dumps(rows))
-        with listed.open() as stdin, (api.scratch / "result.json").open("w+") as stdout:
+        (rows_file := api.scratch / "rows.json").write_text(json.dumps(rows))
+        with rows_file.open() as stdin, (api.scratch / "result.json").open("w+") as stdout:
             client = subprocess.Popen(
                 [generator.with_name("python"), PROGRAM, api.url, api.running.config.term], stdin=stdin, stdout=stdout,
                 env=os.environ | {"TOKEN": api.token, "PYTHONPATH": str(api.scratch)},
@@ -60,12 +60,12 @@ def prove(count: int, seed: int) -> RunSeriesSummary:
 
 def _rows(count: int, seed: int) -> list[_Json]:
     """Return sections of two faculties, a seventh of them at one hour, which 3,000 sections overbook."""
-    draw = random.Random(seed)
+    rng = random.Random(seed)
     times = [f"{days} {hour}:00-{hour + 1}:50" for days in ("Mo We", "Tu Th") for hour in range(8, 18, 2)]
     return [
         {
             "id": f"CRN{index}", "faculty": 1 + 2 * index // count, "program": f"Course {index // 3}",
-            "group": "ABC"[index % 3], "hours": "Fr 8:00-9:50" if index % 7 == 0 else draw.choice(times),
+            "group": "ABC"[index % 3], "hours": "Fr 8:00-9:50" if index % 7 == 0 else rng.choice(times),
         }
         for index in range(count)
     ]  # fmt: skip

@@ -24,9 +24,9 @@ class ApiCluster(NamedTuple):
     scratch: Path
 
     def run(self, *arguments: object) -> str:
-        done = aulario(*arguments, "--dir", self.running.directory)
-        assert done.returncode == 0, done.stderr
-        return done.stdout
+        process = aulario(*arguments, "--dir", self.running.directory)
+        assert process.returncode == 0, process.stderr
+        return process.stdout
 
 
 def find_tool(name: str) -> Path:
@@ -44,5 +44,7 @@ def api_cluster(*options: str) -> Iterator[ApiCluster]:
     ):
         api = ApiCluster(running, page_url(running.config).rstrip("/"), "", scratch.path)
         wait_for(lambda: fetch_status(api.url), "a web process that answers")
-        token = api.run("web", "token", "new", "proof", *(word for one in _PRINCIPALS for word in ("--as", one)))
+        token = api.run(
+            "web", "token", "new", "proof", *(word for principal in _PRINCIPALS for word in ("--as", principal))
+        )
         yield api._replace(token=token.strip())

@@ -32,7 +32,7 @@ def prove(count: int, seed: int) -> RunSeriesSummary:
         (api.scratch / "schemathesis.toml").write_text(CONFIGURATION)
         statuses = api.scratch / "statuses.txt"
         settings = {"SCHEMATHESIS_HOOKS": str(HOOKS), "KNOWN_VALUES": _known_values(api), "STATUS_FILE": str(statuses)}
-        done = subprocess.run(
+        process = subprocess.run(
             [
                 tool, "run", f"{api.url}/api/openapi.json", "--header", f"Authorization: Bearer {api.token}",
                 "--checks", ",".join(CHECKS), "--max-examples", str(count), "--seed", str(seed), "--max-redirects", "0",
@@ -44,7 +44,7 @@ def prove(count: int, seed: int) -> RunSeriesSummary:
         by_route = defaultdict[str, Counter[str]](Counter)
         for route, _, status in (line.rpartition(" ") for line in statuses.read_text().splitlines()):
             by_route[route][status] += 1
-    faults = ["schemathesis reported failures"] if done.returncode else []
+    faults = ["schemathesis reported failures"] if process.returncode else []
     faults += [f"no case of {route} succeeded" for route, counts in by_route.items() if not counts["200"]]
     failures = tuple(CheckFailure(fault, replay("prove.api_fuzz", count, seed)) for fault in faults)
     details = {"seed": seed} | {route: dict(sorted(counts.items())) for route, counts in sorted(by_route.items())}

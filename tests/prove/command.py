@@ -20,10 +20,12 @@ from ops.terminal.streams import ready_streams
 
 
 def command(name: str, instrument: Callable[[int, int], RunSeriesSummary], *, count: int, what: str) -> click.Command:
-    """The command of an instrument that is given a count and a seed. Exit code 4 if anything failed, 1 if
-    the host does not permit it (the reason goes to stderr), 3 if something it needs could not be started."""
+    """Return the command for a proof that takes a count and a seed.
 
-    @click.command(name, help=f"{what}\n\n\b\nExample:\n  {_typed(name, count, None)}")
+    It exits with 4 if a check failed, 1 if the host does not support the proof, and 3 if a process could not start.
+    """
+
+    @click.command(name, help=f"{what}\n\n\b\nExample:\n  {_command_line(name, count, None)}")
     @click.option("--count", type=click.IntRange(1), default=count, show_default=True, help="How many.")
     @click.option("--seed", type=click.IntRange(0), help="Draw the same again (default: a new seed, printed).")
     @output_option(TABLE, JSON)
@@ -33,12 +35,12 @@ def command(name: str, instrument: Callable[[int, int], RunSeriesSummary], *, co
         interrupt_on_signals()
         try:
             outcome = instrument(count, seed)
-        except UnsupportedHost as why:
-            click.echo(f"skipped: {why}", err=True)
+        except UnsupportedHost as error:
+            click.echo(f"skipped: {error}", err=True)
             raise click.exceptions.Exit(REFUSED) from None
-        except CommandExit as stopped:
-            click.echo(f"Error: {stopped}", err=True)
-            raise click.exceptions.Exit(stopped.exit_code) from None
+        except CommandExit as error:
+            click.echo(f"Error: {error}", err=True)
+            raise click.exceptions.Exit(error.exit_code) from None
         show(outcome, output)
         if outcome.failures:
             raise click.exceptions.Exit(INTEGRITY)
@@ -47,17 +49,17 @@ def command(name: str, instrument: Callable[[int, int], RunSeriesSummary], *, co
 
 
 def replay(name: str, count: int, seed: int, kept: Path | None = None) -> str:
-    """How a failure is seen again: a command, and the file that was kept of it."""
-    return _typed(name, count, seed) + (f" (kept: {kept})" if kept else "")
+    """Return the command that reproduces a failure, with the path of its evidence."""
+    return _command_line(name, count, seed) + (f" (kept: {kept})" if kept else "")
 
 
-def _typed(name: str, count: int, seed: int | None) -> str:
+def _command_line(name: str, count: int, seed: int | None) -> str:
     seeded = "" if seed is None else f" --seed {seed}"
     return f"python -m tests.{name} --count {count}{seeded}"
 
 
 def kept(evidence: Path) -> Path:
-    """A copy of the file that shows a failure, in a directory that stays."""
+    """Copy a failure's evidence to a directory that is not removed."""
     return Path(shutil.copy(evidence, tempfile.mkdtemp(prefix="aulario-evidence-")))
 
 

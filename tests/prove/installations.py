@@ -63,7 +63,7 @@ def candidate_paths() -> Iterator[Path]:
 def supported_pythons(paths: Iterable[Path]) -> list[Python]:
     """Return the interpreters that the project supports and that can create a virtual environment, oldest first."""
     minimum = tuple(map(int, PROJECT["requires-python"].removeprefix(">=").split(".")))
-    found = []
+    pythons = []
     for path in dict.fromkeys(path.resolve() for path in paths):
         try:
             printed = subprocess.check_output([path, "-c", _PRINT_VERSION], stderr=subprocess.DEVNULL, timeout=60)
@@ -71,8 +71,8 @@ def supported_pythons(paths: Iterable[Path]) -> list[Python]:
             continue  # for example, pyenv's shim for a version that is not selected
         version = tuple(map(int, printed.split()))
         if version >= minimum:
-            found.append(Python(version, path))
-    return sorted(found)
+            pythons.append(Python(version, path))
+    return sorted(pythons)
 
 
 def install(python: Python, directory: Path, requirements: Iterable[str]) -> Environment:
@@ -86,9 +86,9 @@ def install(python: Python, directory: Path, requirements: Iterable[str]) -> Env
 
 def _run(*command: str | Path) -> None:
     environ = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
-    done = subprocess.run(command, cwd=REPOSITORY, env=environ, capture_output=True, text=True, timeout=PIP_WITHIN_S)
-    if done.returncode:
-        raise InstallationFailed((done.stderr or done.stdout).strip().rpartition("\n")[2])
+    process = subprocess.run(command, cwd=REPOSITORY, env=environ, capture_output=True, text=True, timeout=PIP_WITHIN_S)
+    if process.returncode:
+        raise InstallationFailed((process.stderr or process.stdout).strip().rpartition("\n")[2])
 
 
 def prove(count: int, oldest: Python, newest: Python) -> RunSeriesSummary:
@@ -112,8 +112,10 @@ def prove(count: int, oldest: Python, newest: Python) -> RunSeriesSummary:
                 steps += session.steps
                 problems += [f"{python}, {name} dependencies: {problem}" for problem in session.problems]
         scratch.is_kept = bool(problems)
-    again = f"python -m tests.prove.installations --python {oldest.path} --python {newest.path} (kept: {scratch.path})"
-    failures = tuple(CheckFailure(problem, again) for problem in problems)
+    repeat_command = (
+        f"python -m tests.prove.installations --python {oldest.path} --python {newest.path} (kept: {scratch.path})"
+    )
+    failures = tuple(CheckFailure(problem, repeat_command) for problem in problems)
     return RunSeriesSummary("installations", steps, failures, time.monotonic() - began_s, details)
 
 

@@ -29,19 +29,19 @@ def prove_with_pytest(
     pytest = [*(f"{key}={value}" for key, value in variables.items()), "python", "-m", "pytest"]
     runs, failures = 0, []
     for _ in range(count):
-        done = subprocess.run(
+        process = subprocess.run(
             [sys.executable, "-m", "pytest", *selection, "-q", "--tb=no", "-rpfE"], env={**os.environ, **variables},
             cwd=Path(__file__).parents[2], stdout=subprocess.PIPE, text=True, check=False,
         )  # fmt: skip
-        verdicts = [line for line in done.stdout.splitlines() if line.startswith(VERDICTS)]
+        verdicts = [line for line in process.stdout.splitlines() if line.startswith(VERDICTS)]
         failed = [line for line in verdicts if not line.startswith("PASSED ")]
         runs += len(verdicts)
         for line in failed:
             test = line.partition(" ")[2].partition(" - ")[0]
             failures.append(CheckFailure(line, shlex.join([*pytest, "-m", "", test])))
-        if done.returncode and not failed:  # it crashed, or found no tests
+        if process.returncode and not failed:  # it crashed, or found no tests
             failures.append(
-                CheckFailure(f"pytest exited with status {done.returncode}", shlex.join([*pytest, *selection]))
+                CheckFailure(f"pytest exited with status {process.returncode}", shlex.join([*pytest, *selection]))
             )
     show(RunSeriesSummary(name, runs, tuple(failures), round(time.monotonic() - began_s, 1), {}), output)
     if failures:

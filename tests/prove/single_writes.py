@@ -43,8 +43,8 @@ def prove(count: int, seed: int) -> RunSeriesSummary:
             _confirm(config, ProgramRequest("Algebra", 1, 0, term, transaction_id), sockets)
             delay_s = _time_until_visible(api, transaction_id)
             if delay_s is None:
-                what = f"the API did not show {transaction_id} within {VISIBLE_WITHIN_S:g} s of its confirmation"
-                failures.append(CheckFailure(what, replay("prove.single_writes", count, seed)))
+                message = f"the API did not show {transaction_id} within {VISIBLE_WITHIN_S:g} s of its confirmation"
+                failures.append(CheckFailure(message, replay("prove.single_writes", count, seed)))
             else:
                 delays_s.append(delay_s)
     details = {"seed": seed, "visible": len(delays_s)}

@@ -24,16 +24,16 @@ Prove = Callable[..., Result]
 
 @pytest.fixture
 def prove(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Prove]:
-    """Runs programs as proofs: each prints an object and ends with a status, or says why it cannot."""
+    """Return a function that runs fake proofs, each of which prints a summary or an error and exits with a status."""
     handlers = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM)}
 
-    def run(**told: tuple[object, int]) -> Result:
-        for name, (said, status) in told.items():
-            where = "stderr" if isinstance(said, str) else "stdout"
-            text = said if isinstance(said, str) else json.dumps(said)
-            (tmp_path / f"{name}.py").write_text(f"import sys; print({text!r}, file=sys.{where}); sys.exit({status})")
-        every = {name: Proof(f"python {tmp_path}/{name}.py", 200) for name in told}
-        monkeypatch.setattr(proofs, "PROOFS", every)
+    def run(**outcomes: tuple[object, int]) -> Result:
+        for name, (output, status) in outcomes.items():
+            stream = "stderr" if isinstance(output, str) else "stdout"
+            text = output if isinstance(output, str) else json.dumps(output)
+            (tmp_path / f"{name}.py").write_text(f"import sys; print({text!r}, file=sys.{stream}); sys.exit({status})")
+        fake_proofs = {name: Proof(f"python {tmp_path}/{name}.py", 200) for name in outcomes}
+        monkeypatch.setattr(proofs, "PROOFS", fake_proofs)
         return CliRunner().invoke(proofs.prove, ["--scale", "0.01"])
 
     yield run
@@ -42,26 +42,26 @@ def prove(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Prove]:
 
 
 def test_each_proof_has_a_row_with_the_command_that_repeats_it(prove: Prove) -> None:
-    done = prove(links=(GOOD, OK))
-    assert done.exit_code == OK
-    assert done.stdout.splitlines()[2].startswith("| links | 3 | 0 | 0 s | `python ")
-    assert done.stdout.endswith("links.py 2 --seed 7` |\n")
+    result = prove(links=(GOOD, OK))
+    assert result.exit_code == OK
+    assert result.stdout.splitlines()[2].startswith("| links | 3 | 0 | 0 s | `python ")
+    assert result.stdout.endswith("links.py 2 --seed 7` |\n")
 
 
-def test_a_failure_does_not_end_the_others_but_shows_in_the_exit_status(prove: Prove) -> None:
-    done = prove(power_cuts=(BAD, INTEGRITY), freeze=(DRILL, INTEGRITY), links=(GOOD, OK), sim=("no disks", REFUSED))
-    assert done.exit_code == INTEGRITY
-    assert [row.split(" | ")[:3] for row in done.stdout.splitlines()[2:]] == [
+def test_failure_sets_the_exit_status_without_stopping_other_proofs(prove: Prove) -> None:
+    result = prove(power_cuts=(BAD, INTEGRITY), freeze=(DRILL, INTEGRITY), links=(GOOD, OK), sim=("no disks", REFUSED))
+    assert result.exit_code == INTEGRITY
+    assert [row.split(" | ")[:3] for row in result.stdout.splitlines()[2:]] == [
         ["| power_cuts", "3", "1"], ["| freeze", "2", "1"], ["| links", "3", "0"], ["| sim", "0", "–"]
     ]  # fmt: skip
-    assert "lost" in done.stderr and "no disks" in done.stderr
+    assert "lost" in result.stderr and "no disks" in result.stderr
 
 
 @pytest.mark.parametrize(
-    ("said", "status", "exit_code"),
+    ("output", "status", "exit_code"),
     [("no disks here", REFUSED, REFUSED), (PARTLY, OK, REFUSED), ("it broke", 1 + INTEGRITY, INTEGRITY)],
 )
-def test_what_cannot_be_run_is_told_apart_from_what_breaks(
-    prove: Prove, said: object, status: int, exit_code: int
+def test_unsupported_proof_and_crashed_proof_have_different_exit_codes(
+    prove: Prove, output: object, status: int, exit_code: int
 ) -> None:
-    assert prove(links=(said, status)).exit_code == exit_code
+    assert prove(links=(output, status)).exit_code == exit_code

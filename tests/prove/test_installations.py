@@ -27,8 +27,8 @@ def test_supported_pythons_are_found_on_path_and_in_pyenv(tmp_path: Path, monkey
     program(tmp_path / "pyenv/versions/3.99.2/bin/python3", "echo 3 99 2")
     monkeypatch.setenv("PATH", str(tmp_path / "bin"))
     monkeypatch.setenv("PYENV_ROOT", str(tmp_path / "pyenv"))
-    found = installations.supported_pythons(installations.candidate_paths())
-    assert [python.version for python in found] == [sys.version_info[:3], (3, 99, 2), (3, 100, 0)]
+    pythons = installations.supported_pythons(installations.candidate_paths())
+    assert [python.version for python in pythons] == [sys.version_info[:3], (3, 99, 2), (3, 100, 0)]
 
 
 def test_every_locked_version_is_at_least_the_declared_minimum() -> None:

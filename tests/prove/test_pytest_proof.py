@@ -28,9 +28,9 @@ def test_a_failure_names_the_command_that_repeats_it(
     monkeypatch.setattr(pytest_proof, "interrupt_on_signals", lambda: None)
     (tmp_path / "test_sample.py").write_text(TESTS)
     variables = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
-    with pytest.raises(click.exceptions.Exit) as ended:
+    with pytest.raises(click.exceptions.Exit) as raised:
         pytest_proof.prove_with_pytest("sample", (str(tmp_path), "-k", keyword), variables, 1, "json")
     outcome = json.loads(capsys.readouterr().out)
     (failure,) = outcome["failures"]
-    assert (ended.value.exit_code, outcome["runs"]) == (INTEGRITY, runs)
+    assert (raised.value.exit_code, outcome["runs"]) == (INTEGRITY, runs)
     assert shlex.split(failure["replay"])[-1].endswith(repeats)

@@ -53,34 +53,36 @@ def upgrades(count: int, seed: int) -> RunSeriesSummary:
     for number in range(count):
         release = RELEASES[number % len(RELEASES)]
         with scratch_directory("upgrade") as scratch:
-            wrongs, seen = _upgrade(release, scratch.path, seed + number)
-            scratch.is_kept = bool(wrongs)
+            problems, figures = _upgrade(release, scratch.path, seed + number)
+            scratch.is_kept = bool(problems)
         failures += [
-            CheckFailure(f"from {release}: {wrong}", replay(NAME, count, seed, scratch.path)) for wrong in wrongs
+            CheckFailure(f"from {release}: {problem}", replay(NAME, count, seed, scratch.path)) for problem in problems
         ]
-        details |= {f"{release}: {what}": figure for what, figure in seen.items()}
+        details |= {f"{release}: {name}": figure for name, figure in figures.items()}
     return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
 
 
-def _upgrade(release: str, place: Path, seed: int) -> tuple[list[str], Mapping[str, int]]:
-    """What was wrong, and figures."""
-    former = _installed(release, place / "former")
-    directory = place / "cluster"
+def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], Mapping[str, int]]:
+    """Upgrade one cluster, and return its problems and figures."""
+    old_release = _installed(release, directory_root / "former")
+    directory = directory_root / "cluster"
     base = free_base_port()
-    _run(former, "init", "--dir", directory, "--base-port", base, "--faculties", FACULTIES)
+    _run(old_release, "init", "--dir", directory, "--base-port", base, "--faculties", FACULTIES)
     config = config_in_force(directory)
     upgraded = {"prometheus"}
     is_watched = shutil.which("prometheus") is not None
-    in_former = LaunchOptions(("env", "-C", former["PYTHONPATH"]), former)  # a server finds its workers' module there
+    old_launch = LaunchOptions(
+        ("env", "-C", old_release["PYTHONPATH"]), old_release
+    )  # a server finds its workers' module there
     supervisor = Supervisor(
-        log_directory(directory), lambda _: None, lambda name: PLAIN if name in upgraded else in_former
+        log_directory(directory), lambda _: None, lambda name: PLAIN if name in upgraded else old_launch
     )
     try:
-        where = "--dir", str(directory)
-        supervisor.start({name: [*process_command(config, name), *where] for name in process_names(config)})
+        dir_option = "--dir", str(directory)
+        supervisor.start({name: [*process_command(config, name), *dir_option] for name in process_names(config)})
         supervisor.await_ready(lambda: unreadiness(observe(config)), READY_WITHIN_S)
         if is_watched:
-            supervisor.start_beside("prometheus", ["prometheus", "--interval-s", "1", *where])
+            supervisor.start_beside("prometheus", ["prometheus", "--interval-s", "1", *dir_option])
             supervisor.await_ready(lambda: None if is_ready(config) else "Prometheus does not answer", READY_WITHIN_S)
         load = SustainedLoad(config, programs=PROGRAMS, clients=CLIENTS, seed=seed)
         load.start()
@@ -91,7 +93,7 @@ def _upgrade(release: str, place: Path, seed: int) -> tuple[list[str], Mapping[s
                 upgraded.add(name)
                 supervisor.renew(name)
                 _run({}, "status", "--wait", "--dir", directory)
-                _run(former, "request", "Historia", 1, 0, "--faculty", 1, "--dir", directory)
+                _run(old_release, "request", "Historia", 1, 0, "--faculty", 1, "--dir", directory)
                 pauses[f"longest pause after {name}, ms"] = _pause_ms(load, began_us)
                 if name.startswith("server-"):  # so that the first one sends digests to a server of the earlier release
                     supervisor.await_ready(partial(_lacks_digest, config, name), DIGEST_WITHIN_S)
@@ -99,8 +101,8 @@ def _upgrade(release: str, place: Path, seed: int) -> tuple[list[str], Mapping[s
             verdict = judge(config, [load], began_seq=0)
             supervisor.await_ready(partial(_lacks_comparison, config), DIGEST_WITHIN_S)
             counts = {
-                what: int(sum(metrics(server.http)[f"rsm_state_{what}_total"] for server in config.servers))
-                for what in ("comparisons", "mismatch")
+                counter: int(sum(metrics(server.http)[f"rsm_state_{counter}_total"] for server in config.servers))
+                for counter in ("comparisons", "mismatch")
             }
             alerts = _alerts_fired(config) - LOAD_ALERTS if is_watched else set()
         finally:
@@ -108,12 +110,12 @@ def _upgrade(release: str, place: Path, seed: int) -> tuple[list[str], Mapping[s
     finally:
         supervisor.stop()
     audited = _run({}, "audit", "check", "--dir", directory)
-    wrongs = [*verdict.broken(), *([] if "logs equal" in audited else [audited])]
-    wrongs += [f"the alert {alert} fired" for alert in sorted(alerts)]
-    wrongs += ["the servers' state digests differed"] if counts["mismatch"] else []
+    problems = [*verdict.broken(), *([] if "logs equal" in audited else [audited])]
+    problems += [f"the alert {alert} fired" for alert in sorted(alerts)]
+    problems += ["the servers' state digests differed"] if counts["mismatch"] else []
     figures = {"requests": verdict.requests, "results": verdict.results, "events": verdict.events}
     figures |= {"state comparisons": counts["comparisons"], "watched by Prometheus": is_watched}
-    return wrongs, figures | pauses
+    return problems, figures | pauses
 
 
 def _lacks_digest(config: ClusterConfig, name: str) -> str | None:
@@ -142,18 +144,18 @@ def _pause_ms(load: SustainedLoad, began_us: int) -> int:
     return longest_gap_us(spans, began_us) // 1_000
 
 
-def _installed(release: str, place: Path) -> Mapping[str, str]:
-    """The variables with which Python runs that release."""
-    place.mkdir()
+def _installed(release: str, directory_root: Path) -> Mapping[str, str]:
+    """Extract a release, and return the environment variables with which Python runs it."""
+    directory_root.mkdir()
     archived = subprocess.run(["git", "archive", release, *SOURCE], cwd=REPOSITORY, capture_output=True, check=False)
     if archived.returncode:
         raise UnsupportedHost(f"this checkout lacks commit {release}: {archived.stderr.decode().strip()}")
-    subprocess.run(["tar", "-x", "-C", place], input=archived.stdout, check=True)
-    return {"PYTHONPATH": str(place)}
+    subprocess.run(["tar", "-x", "-C", directory_root], input=archived.stdout, check=True)
+    return {"PYTHONPATH": str(directory_root)}
 
 
 def _run(release: Mapping[str, str], *arguments: object) -> str:
-    """What a command of that release says. Raises CalledProcessError."""
+    """Run a command of a release, and return its output. Raises CalledProcessError."""
     command_line = [sys.executable, "-P", "-m", "ops.cli", *map(str, arguments)]
     environ = {**os.environ, "PYTHONPATH": str(REPOSITORY), **release}
     return subprocess.run(command_line, env=environ, stdout=subprocess.PIPE, text=True, check=True).stdout

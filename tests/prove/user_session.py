@@ -148,15 +148,18 @@ class UserSession:
         """Run a command and return its standard output."""
         step = f"{program} {shorten(arguments, 100)}"
         try:
-            done = subprocess.run(
+            process = subprocess.run(
                 [self._programs / program, *shlex.split(arguments)], cwd=self._directory, env=self._environ,
                 stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=WITHIN_S,
             )  # fmt: skip
         except subprocess.TimeoutExpired:
             self._record(step, "timed out")
             return ""
-        self._record(step, _exit_problem(done.returncode, done.stderr) or _missing(expected, done.stdout + done.stderr))
-        return done.stdout
+        self._record(
+            step,
+            _exit_problem(process.returncode, process.stderr) or _missing(expected, process.stdout + process.stderr),
+        )
+        return process.stdout
 
     def _browse(self) -> None:
         """Sign in, and fetch the pages, the downloads, the API, a calendar feed and live updates."""
