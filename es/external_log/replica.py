@@ -200,7 +200,7 @@ class ExternalLogReplica(Replica):
         in_sync = members(node.me, ENGINE)
         self._adopt(Register(node.cluster_id, node.chain.head.epoch + 1, node.me, in_sync, 0, node.life), now)
         self.following = None
-        self._change_role("no server leads the engine's log")
+        self._change_role("the engine's log has no primary")
         self._become_primary(now)
 
     def _adopt(self, register: Register, now: ClockReading) -> None:

@@ -23,7 +23,7 @@ def broken_link(head: LogHead, batch: Batch) -> str | None:
     if batch.first_seq != head.seq + 1:
         return f"seq {batch.first_seq} follows seq {head.seq}"
     if batch.prev_hash != head.hash:
-        return f"the batch at seq {batch.first_seq} names another predecessor ({batch.prev_hash.hex()[:16]})"
+        return f"the batch at seq {batch.first_seq} has the wrong previous hash ({batch.prev_hash.hex()[:16]})"
     if batch.epoch < head.epoch:
         return f"the epoch decreases from {head.epoch} to {batch.epoch} at seq {batch.first_seq}"
     if batch.ts_us < head.ts_us:

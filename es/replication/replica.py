@@ -488,7 +488,7 @@ class Replica:
         it could return stale data (R11).
         """
         node = self.node
-        self._change_role("the lead was handed over")
+        self._change_role("handed over the primary role")
         self.leading = None
         node.drop_speculation()
         self.following = self._backup_factory(node, now.boot_us)
@@ -579,7 +579,7 @@ class Replica:
         elif is_own_claim and self.role is Role.CLAIMING:
             node.adopt(register, now.boot_us)
             self.following = None
-            self._change_role("the register is ours")
+            self._change_role("elected primary")
             self._become_primary(now)
         else:
             if self.role is not Role.FOLLOWING:
@@ -601,7 +601,7 @@ class Replica:
             self._send_claim(now_us)
         elif self.role is Role.FOLLOWING and register.primary == node.me:
             self._cause, self._silence_us, self._promotion_started_us = "start", 0, now_us
-            self._claim("the register names this node, which restarted", now)
+            self._claim("restarted as the registered primary", now)
         elif self.role is Role.FOLLOWING and following.silent_us(now_us) >= node.timing.grace_us:
             self._send_prevote(now_us)
 
@@ -625,7 +625,7 @@ class Replica:
         self._cause = "switchover" if following.is_left else "failover"
         self._silence_us, self._promotion_started_us = now.boot_us - following.heard_us, now.boot_us
         if node.promised > node.epoch:
-            self._claim("the witness granted again what was promised before", now)
+            self._claim("prevote granted for an epoch already promised", now)
             return
         self._promise_serial = node.promise(node.epoch + 1, now.boot_us)
         self._change_role("the witness granted the prevote")
@@ -670,6 +670,6 @@ class Replica:
         effects, self.node.out = self.node.out, []
         for effect in effects:
             if type(effect) is Halt and self.role is not Role.HALTED:
-                self.role = TRANSITIONS[self.role, "it must not go on"]
+                self.role = TRANSITIONS[self.role, "fatal error"]
                 self.leading = self.following = None
         return effects

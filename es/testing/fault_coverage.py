@@ -22,7 +22,7 @@ IMPOSSIBLE: frozenset[Transition] = frozenset(
         # be promoted while it opens the epoch. Only an operator replacing the register can interrupt that.
         (Role.OPENING, "another epoch began"),
         # This simulation does not use an external log engine.
-        (FOLLOWING, "no server leads the engine's log"),
+        (FOLLOWING, "the engine's log has no primary"),
         # A node halts when its log or its peer contradicts its state. The checker allows that only after a disk lost
         # durable writes, and disks lose them only while the primary is reachable, so the halting node is a follower.
         *(key for key, role in TRANSITIONS.items() if role is Role.HALTED and key[0] is not FOLLOWING),
@@ -43,6 +43,16 @@ PAIRS = tuple(
 )
 """Possible pairs (first, second), where the second fault starts during or shortly after the first."""
 
+_RELEASED_REASONS = {
+    "elected primary": "the register is ours",
+    "restarted as the registered primary": "the register names this node, which restarted",
+    "prevote granted for an epoch already promised": "the witness granted again what was promised before",
+    "the engine's log has no primary": "no server leads the engine's log",
+    "handed over the primary role": "the lead was handed over",
+    "fatal error": "it must not go on",
+}
+"""The names of transitions are keys in the JSON output of `aulario sim`, so they keep their released wording."""
+
 
 class CoverageCluster(FaultyCluster):
     """A simulated cluster that counts its nodes' role transitions."""
@@ -62,7 +72,7 @@ class CoverageCluster(FaultyCluster):
 
         It must be counted here because, unlike other transitions, it emits no `RoleChanged` effect.
         """
-        self.transitions[self._roles.get((node.name, node.lives), FOLLOWING), "it must not go on"] += 1
+        self.transitions[self._roles.get((node.name, node.lives), FOLLOWING), "fatal error"] += 1
         super()._halted(node, halt)
 
 
@@ -82,10 +92,7 @@ class FaultCoverage(NamedTuple):
         """Return the count of every possible item by name, grouped under `transitions`, `faults` and `pairs`."""
         return {
             "transitions": {
-                f"{old_role.value} -> {TRANSITIONS[old_role, reason].value}: {reason}": self.transitions[
-                    old_role, reason
-                ]
-                for old_role, reason in POSSIBLE
+                _transition_name(old_role, reason): self.transitions[old_role, reason] for old_role, reason in POSSIBLE
             },
             "faults": {kind: self.faults[kind] for kind in KINDS},
             "pairs": {f"{first}, then {second}": self.pairs[first, second] for first, second in PAIRS},
@@ -102,3 +109,7 @@ class FaultCoverage(NamedTuple):
 
 
 NOT_COVERED = FaultCoverage(Counter(), Counter(), Counter())
+
+
+def _transition_name(old_role: Role, reason: str) -> str:
+    return f"{old_role.value} -> {TRANSITIONS[old_role, reason].value}: {_RELEASED_REASONS.get(reason, reason)}"

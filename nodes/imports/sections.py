@@ -18,7 +18,7 @@ from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser, with_chec
 from nodes.imports.request_rows import CRN, GROUP, PROGRAM, SECTIONS, WEEKDAYS, ParsedRequestRow, RequestRowParser
 from nodes.imports.table_detection import DetectedTable, find_table
 from nodes.imports.time_parser import TimeParseError
-from projections.rooms.domain.meeting_times import Hours, Weeks, are_hours, are_weeks, in_order, meetings
+from projections.rooms.domain.meeting_times import Hours, Weeks, are_hours, are_weeks, meetings, sorted_hours
 from projections.rooms.domain.name_matching import spelling
 from projections.rooms.domain.requirements import ANY
 
@@ -239,7 +239,7 @@ def _merge_meetings(sections: Iterable[ImportedSection], notes: Diagnostics) -> 
                 merged[key] = section
                 break
             before = first.parsed.fit or ANY
-            hours = in_order(chain(meetings(before.hours), meetings(requirements.hours)))
+            hours = sorted_hours(chain(meetings(before.hours), meetings(requirements.hours)))
             if (hours, requirements.weeks) == (before.hours, before.weeks):
                 notes.add("equal", rows=[section.row])
                 merged[key] = first._replace(rows=first.rows + section.rows)

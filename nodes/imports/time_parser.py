@@ -15,7 +15,15 @@ from nodes.imports.calendar_names import BUILT_IN_DAYS, fold
 from nodes.imports.weekdays import FRIDAY, WeekdayParser, languages_of_titles
 from nodes.imports.weekdays import TimeParseError as TimeParseError
 from projections.rooms.domain.limits import MEETINGS_MAX
-from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY, Hours, are_hours, clock, in_order
+from projections.rooms.domain.meeting_times import (
+    DAYS,
+    SLOT_MINUTES,
+    SLOTS_A_DAY,
+    Hours,
+    are_hours,
+    clock,
+    sorted_hours,
+)
 
 NAMES: Final = tuple(
     plain(" ".join(names)) for names in zip(*(days.split(",") for days in BUILT_IN_DAYS.values()), strict=True)
@@ -119,7 +127,7 @@ class MeetingTimeParser:
             raise TimeParseError("no_hours_there")
         if len(meetings) > MEETINGS_MAX:
             raise TimeParseError("many_meetings", str(MEETINGS_MAX))
-        if not are_hours(hours := in_order(meetings)):
+        if not are_hours(hours := sorted_hours(meetings)):
             raise TimeParseError("same_time")
         return hours
 

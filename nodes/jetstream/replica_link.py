@@ -257,7 +257,13 @@ class JetStreamLink:
             self._position = StreamPosition(position.position + len(batches), stamp.last_seq, stamp.hash)
         last_seq = self._position.seq
         return Batches(
-            self._cluster_id, fetch.epoch, last_seq, position.seq, position.hash, last_seq + remaining, tuple(batches)
+            cluster_id=self._cluster_id,
+            epoch=fetch.epoch,
+            commit_seq=last_seq,
+            after_seq=position.seq,
+            hash=position.hash,
+            head_seq=last_seq + remaining,
+            batches=tuple(batches),
         )
 
     async def _retry(self, operation: Callable[..., Awaitable[Answer]], *args: Any) -> Answer:

@@ -80,14 +80,14 @@ def _parse_beat(frame: bytes) -> ServerHeartbeat | None:
     try:
         fields = json.loads(frame[len(NODE_TOPIC) :].decode())
         heartbeat = ServerHeartbeat(
-            _text(fields["node"]),
-            _text(fields["role"]),
-            _number(fields["epoch"]),
-            _number(fields["seq"]),
-            fields["active"],
-            _text(fields["requests"]),
-            tuple(map(_text, _list(fields["in_sync"]))),
-            _text(fields["waits_for"]) if "waits_for" in fields else None,
+            node=_text(fields["node"]),
+            role=_text(fields["role"]),
+            epoch=_number(fields["epoch"]),
+            seq=_number(fields["seq"]),
+            active=fields["active"],
+            requests=_text(fields["requests"]),
+            in_sync=tuple(map(_text, _list(fields["in_sync"]))),
+            waits_for=_text(fields["waits_for"]) if "waits_for" in fields else None,
         )
     except (ValueError, TypeError, KeyError, RecursionError):
         return None

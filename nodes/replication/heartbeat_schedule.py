@@ -65,4 +65,13 @@ class HeartbeatSchedule:
         in_sync = tuple(member.node for member in register.in_sync) if register is not None else ()
         seq, waiting_reason = node.chain.head.seq, replica.waits_for(now)
         waits_for = None if waiting_reason is None else waiting_reason[:TEXT_CHARS_MAX]
-        return ServerHeartbeat(self._name, role, node.epoch, seq, replica.active, self._requests, in_sync, waits_for)
+        return ServerHeartbeat(
+            node=self._name,
+            role=role,
+            epoch=node.epoch,
+            seq=seq,
+            active=replica.active,
+            requests=self._requests,
+            in_sync=in_sync,
+            waits_for=waits_for,
+        )

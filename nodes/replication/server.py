@@ -127,11 +127,23 @@ class Server:
         self._progress = ProgressLogger(self.replica, now)
         self._is_ending = False
         self.status = ServerStatus(
-            config, own, self.replica, self._checkpoints, self._digests, self.front, authenticator
+            config,
+            own,
+            replica=self.replica,
+            checkpoints=self._checkpoints,
+            digests=self._digests,
+            frontend=self.front,
+            authenticator=authenticator,
         )
         loop.register(self._writer.ready_fd, self._on_written)
         self._clients = ClientSockets(
-            own, self.front, self._heartbeats, loop, context, authenticator, self._guard.on_ready
+            own,
+            frontend=self.front,
+            heartbeats=self._heartbeats,
+            loop=loop,
+            context=context,
+            authenticator=authenticator,
+            on_ready=self._guard.on_ready,
         )
         parts = (self.replica.node, self._links, self._clients, self._checkpoints.keeper, self._digests)
         self.metrics.ignored_by = [self.front.ignored, *(partial(dict, part.ignored) for part in parts)]
@@ -275,7 +287,17 @@ def run(config: ClusterConfig, name: str, application: Application) -> None:
     security = security_of(config, principals.server(name))
     loop, context = Loop(), sockets.context()
     authenticator = Authenticator(security, loop, context, application.roles, connection_limits(*DOORS))
-    server = Server(config, server_config, log, application, snapshots, keys, loop, context, authenticator)
+    server = Server(
+        config,
+        server_config,
+        log=log,
+        application=application,
+        snapshots=snapshots,
+        keys=keys,
+        loop=loop,
+        context=context,
+        authenticator=authenticator,
+    )
     host, port = http_address(server_config.http)
     loop.stop_on_signals()  # before the HTTP port opens, because a supervisor may send a signal from then on
     loop.on_signal(signal.SIGTERM, server.end)

@@ -280,7 +280,7 @@ def heartbeat_pub(context: Context, endpoint: str, security: SocketSecurity) -> 
 
 def heartbeat_sub(context: Context, endpoint: str, topic: bytes, peer: Principal, security: SocketSecurity) -> Socket:
     """Subscribe to one server's heartbeats that start with `topic`."""
-    return _sub(context, endpoint, topic, peer, security, BEATS_MAX, BEAT_FRAME_BYTES_MAX)
+    return _sub(context, endpoint, topic, peer, security, messages_max=BEATS_MAX, frame_bytes_max=BEAT_FRAME_BYTES_MAX)
 
 
 def batch_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
@@ -290,7 +290,9 @@ def batch_pub(context: Context, endpoint: str, security: SocketSecurity) -> Sock
 
 def batch_sub(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Subscribe to a primary's batches of events."""
-    return _sub(context, endpoint, b"", peer, security, BATCH_FRAMES_MAX, BATCH_FRAME_BYTES_MAX)
+    return _sub(
+        context, endpoint, b"", peer, security, messages_max=BATCH_FRAMES_MAX, frame_bytes_max=BATCH_FRAME_BYTES_MAX
+    )
 
 
 def beacon_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
@@ -300,7 +302,7 @@ def beacon_pub(context: Context, endpoint: str, security: SocketSecurity) -> Soc
 
 def beacon_sub(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
     """Subscribe to a primary's heartbeats to its backups (beacons)."""
-    return _sub(context, endpoint, b"", peer, security, BEATS_MAX, BEAT_FRAME_BYTES_MAX)
+    return _sub(context, endpoint, b"", peer, security, messages_max=BEATS_MAX, frame_bytes_max=BEAT_FRAME_BYTES_MAX)
 
 
 # --- repair and acknowledgements, the witness

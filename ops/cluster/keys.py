@@ -30,7 +30,7 @@ from nodes.rooms.principals import principal
 from ops.config.application_lookup import kinds_of
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import FILE_THERE, config_option, configuration, directory_option, where_of
-from ops.terminal.output import CSV, JSON, TABLE, in_order, output_option, print_rows
+from ops.terminal.output import CSV, JSON, TABLE, natural_sort_key, output_option, print_rows
 from ops.terminal.streams import telling
 
 LISTENING = ("server", "witness", "faculty", "binder", "lock", "store")
@@ -243,7 +243,7 @@ def _rows(keys_dir: Path, kinds: Kinds) -> Iterator[dict[str, Any]]:
         key = (stored.public.principal, stored.public.fingerprint)
         row = rows.setdefault(key, _row(stored.public, public_directory(keys_dir), allowed=False))
         row |= {"secret": True, "problem": stored.problem or _missing_secret_warning(stored.public, allowed)}
-    for row in sorted(rows.values(), key=lambda row: (in_order(row["principal"]), row["created"])):
+    for row in sorted(rows.values(), key=lambda row: (natural_sort_key(row["principal"]), row["created"])):
         yield row | {"problem": row["problem"] or _old_key_warning(row, allowed)}
     yield from ({**_NO_KEY, "problem": problem} for problem in problems)
 

@@ -72,7 +72,7 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
     config = configuration(directory, config_file)
     until_s = time.monotonic() + (wait_s or 0)
     observed = observe(config)
-    while (missing := wait_s and unreadiness(observed)) and time.monotonic() < until_s:
+    while (unready_reason := wait_s and unreadiness(observed)) and time.monotonic() < until_s:
         time.sleep(POLL_S)
         observed = observe(config)
     processes = processes_in(observed)
@@ -84,20 +84,37 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
     elif output == CSV:
         print_rows(_rows(processes), (*COLUMNS, VERSION), output)
     else:
-        versions = {process[VERSION] for process in processes if process["alive"]}
-        title = f"cluster {observed['cluster_id']}"
-        columns: tuple[str, ...] = TABLE_COLUMNS
-        if len(versions) > 1:
-            columns = (*columns[:-1], VERSION, columns[-1])
-        elif any(versions):
-            title += f", version {versions.pop()}"
-        echo(title)
-        print_table(_table_rows(processes), columns)
-        for line in digest_lines(observed["servers"]):
-            echo(line)
+        _print_table(observed, processes)
+    _print_warnings(config, observed, processes, where_of(directory, config_file))
+    if not any(process["alive"] for process in processes):
+        location = f"of {config_file}" if config_file is not None else f"in {directory.absolute()}"
+        raise CommandExit(f"no process of the cluster {location} answers", UNREACHABLE)
+    if unready_reason:
+        raise CommandExit(f"not ready within {wait_s} s: {unready_reason}", UNREACHABLE)
+
+
+def _print_table(observed: Mapping[str, Any], processes: list[dict[str, Any]]) -> None:
+    """Print the title, the table of processes and the state digests."""
+    versions = {process[VERSION] for process in processes if process["alive"]}
+    title = f"cluster {observed['cluster_id']}"
+    columns: tuple[str, ...] = TABLE_COLUMNS
+    if len(versions) > 1:
+        columns = (*columns[:-1], VERSION, columns[-1])
+    elif any(versions):
+        title += f", version {versions.pop()}"
+    echo(title)
+    print_table(_table_rows(processes), columns)
+    for line in digest_lines(observed["servers"]):
+        echo(line)
+
+
+def _print_warnings(
+    config: ClusterConfig, observed: dict[str, Any], processes: list[dict[str, Any]], cluster_option: str
+) -> None:
+    """Print problems and their remedies to stderr. `cluster_option` selects this cluster in suggested commands."""
     for name, identity, url in strangers(observed):
         echo(f"{name}'s port is used by another process: {identity} answers at {url}", err=True)
-    disallowed, cluster_option = _disallowed_keys(config, processes), where_of(directory, config_file)
+    disallowed = _disallowed_keys(config, processes)
     for name, key in disallowed.items():
         command = f"aulario keys allow {name}.{key}.toml {cluster_option}"
         echo(f"{name}'s key is not allowed here: {command}", err=True)
@@ -107,11 +124,6 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
         *clock_warnings(observed),
     ):
         echo(warning, err=True)
-    if not any(process["alive"] for process in processes):
-        which = f"of {config_file}" if config_file is not None else f"in {directory.absolute()}"
-        raise CommandExit(f"no process of the cluster {which} answers", UNREACHABLE)
-    if missing:
-        raise CommandExit(f"not ready within {wait_s} s: {missing}", UNREACHABLE)
 
 
 def _disallowed_keys(config: ClusterConfig, processes: Iterable[Mapping[str, Any]]) -> dict[str, str]:

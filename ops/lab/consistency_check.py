@@ -64,7 +64,7 @@ class ConsistencyReport:
             "lost": self.lost, "granted or decided twice": self.duplicates,
             "never answered": self.unknown, "stale": self.stale_results,
         }  # fmt: skip
-        messages = [f"{count} {what}" for what, count in counts.items() if count]
+        messages = [f"{count} {label}" for label, count in counts.items() if count]
         if not self.logs_equal:
             messages.append("the logs differ")
         return messages + list(self.contradictions[:SHOWN_MAX]) + list(self.violations[:SHOWN_MAX])
@@ -153,8 +153,8 @@ def at_rest(config: ClusterConfig, epoch: int = 0) -> bool:
 
     The epoch is checked because servers report a new epoch before it appears in the log.
     """
-    ends = set()
+    log_ends = set()
     for server in config.servers:
         with opened(server.data) as log:
-            ends.add((log.head(), log.commit_seq()))
-    return len(ends) == 1 and all(head.seq == commit_seq and head.epoch >= epoch for head, commit_seq in ends)
+            log_ends.add((log.head(), log.commit_seq()))
+    return len(log_ends) == 1 and all(head.seq == commit_seq and head.epoch >= epoch for head, commit_seq in log_ends)

@@ -155,12 +155,12 @@ def _directory(requested: Path | None, *, keep: bool) -> Iterator[Path]:
         scratch.is_kept = keep
 
 
-def run_load(stage: LoadDriver, wishes: Sequence[RequestToSend]) -> float | None:
+def run_load(stage: LoadDriver, requests: Sequence[RequestToSend]) -> float | None:
     """Send all requests, kill the primary with SIGKILL after half of the results, and restart it at the end.
 
     Return the milliseconds from the kill until a program received the new primary's first result, or None if none did.
     """
-    primary, half = stage.replaceable_primary(), len(wishes) // 2
+    primary, half = stage.replaceable_primary(), len(requests) // 2
     numbers, killed_us = count(1), 0
 
     def on_result(_: FinalReply) -> None:
@@ -172,7 +172,7 @@ def run_load(stage: LoadDriver, wishes: Sequence[RequestToSend]) -> float | None
                 f"killed server {primary['name']} (pid {primary['pid']}), the primary, after {half} results", err=True
             )
 
-    results = stage.ask(wishes, len(stage.config.faculties), on_result)
+    results = stage.ask(requests, len(stage.config.faculties), on_result)
     stage.heal(primary["name"])
     first_us = first_result_after_failover(results, primary["epoch"], killed_us)
     return None if first_us is None else round((first_us - killed_us) / 1_000, 1)
@@ -210,14 +210,14 @@ def _statuses(results: Iterable[FinalReply]) -> Counter[str]:
 def _rows(stage: LoadDriver) -> Iterator[dict[str, Any]]:
     for faculty in stage.config.faculties:
         faculty_results = [results for results in stage.told if results.faculty_id == faculty.id]
-        granted = [seen for seen in stage.journal.accepted if seen.faculty_id == faculty.id]
+        granted = [allocation for allocation in stage.journal.accepted if allocation.faculty_id == faculty.id]
         statuses = _statuses(faculty_results)
         yield {
             "faculty": f"{faculty.id} {faculty.name}",
             "pattern": faculty.pattern,
             "accepted": f"{statuses['accepted']} of {len(faculty_results)}",
-            "classrooms": sum(len(seen.classrooms) for seen in granted),
-            "labs": sum(len(seen.labs) for seen in granted),
-            "mobile": sum(len(seen.mobile) for seen in granted),
+            "classrooms": sum(len(allocation.classrooms) for allocation in granted),
+            "labs": sum(len(allocation.labs) for allocation in granted),
+            "mobile": sum(len(allocation.mobile) for allocation in granted),
             "mean ms": round(sum(results.us for results in faculty_results) / 1_000 / len(faculty_results), 1),
         }

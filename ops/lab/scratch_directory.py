@@ -61,8 +61,8 @@ def free_base_port(ports: int = BASE_PORTS) -> int:
 
     Concurrent processes get different ranges as long as enough are available.
     """
-    begin = secrets.randbelow(len(BASE_PORTS_TRIED))
-    bases: list[int] = [*BASE_PORTS_TRIED[begin:], *BASE_PORTS_TRIED[:begin]]
+    start_index = secrets.randbelow(len(BASE_PORTS_TRIED))
+    bases: list[int] = [*BASE_PORTS_TRIED[start_index:], *BASE_PORTS_TRIED[:start_index]]
     for base in bases:
         if _claim_if_free(range(base, base + ports)):
             return base

@@ -132,38 +132,30 @@ def up(
     """
     if chat is None:
         chat = is_cluster(directory.absolute() / CHAT)
-    if guests and not chat:
-        raise click.UsageError("--guests requires --chat")
-    if no_web and web_listen is not None:
-        raise click.UsageError("give either --no-web or --web-listen")
-    if observe and metrics_listen is not None:
-        raise click.UsageError("give either --observe or --metrics-listen; they use the same port")
+    _check_options(
+        chat=chat, guests=guests, no_web=no_web, web_listen=web_listen, observe=observe, metrics_listen=metrics_listen
+    )
     if file is None and any(reading.values()):
         raise click.UsageError("options for reading a room list require --rooms")
     if parent is not None:
         die_with_parent(parent)
-    room_import = None
-    if file is not None:
-        room_import = first_rooms(file, reading, faculties_of(directory, number=faculties), quiet=output == JSON)
     overrides = {"security": security, "timing.profile": profile}
-    config = prepare(
+    config = _prepare_with_rooms(
         directory,
+        file,
+        reading,
+        quiet=output == JSON,
+        faculties=faculties,
         servers=servers,
         base_port=base_port,
-        faculties=faculties,
         pattern=pattern,
-        rooms=None if room_import is None else catalog_text(room_import.rooms),
         engine=engine,
         one_round_trip=not full_exchange,
         overrides={key: value for key, value in overrides.items() if value is not None},
     )
-    if room_import is not None and file is not None:
-        refuse_others(config, room_import, file, directory)
     if engine and config.engine is None:
         raise click.UsageError(f"--engine is for a new cluster, and the one in {directory} has a witness")
-    unused_profile = None if profile else profile_note(config_path(directory.absolute()), os.environ)
-    for note in filter(None, (reservation_note(config), cell_format_note(config), unused_profile)):
-        warn(note)
+    _warn_of_configuration(directory, config, has_profile_option=profile is not None)
     if observe:
         program_path()
     if faculties is not None:
@@ -175,35 +167,55 @@ def up(
     ):
         for name in cluster.absent:
             _report_exit(cluster, name, restart=restart)
-        if chat:
-            from ops.chat.launcher import found_chat, start_chat
-
-            start_chat(cluster, directory, restart=restart)
-        if observe:
-            _observe(cluster, directory, chat=chat)
-        if metrics_listen is not None:
-            _start_metrics(cluster, directory, metrics_listen, chat=chat)
+        _start_companions(cluster, directory, metrics_listen, chat=chat, observe=observe, restart=restart)
         if config.application == ROOMS:
-            statuses = (fetch_status(server.http) or {} for server in config.servers)
-            is_sample = any(status.get("sample_rooms") for status in statuses)
-            cluster.ready["term"] = {"name": config.term, "sample_rooms": is_sample}
+            cluster.ready["term"] = _term_status(config)
             if not no_web:
                 _start_web(cluster, directory, web_listen)
         if chat:
-            cluster.ready[CHAT] = found_chat(cluster, directory, guests=guests)
-            if not guests and _would_leak_links(web_listen) and "links" in cluster.ready[CHAT]:
-                cluster.ready[CHAT] = {**cluster.ready[CHAT], "links": {}}  # guests of an earlier run
+            cluster.ready[CHAT] = _chat_status(cluster, directory, web_listen, guests=guests)
         show_times_in(config.time_zone)
         monitors = _event_monitors(cluster, directory)
-        try:
-            if output == JSON:
-                print_json(cluster.ready)
-            else:
-                print_ready(cluster.ready, directory)
-        except StdoutWriteFailed as lost:
-            warn(f"the ready line was lost: {lost}; the cluster runs")
+        _announce_ready(cluster, directory, output)
         with suppress(KeyboardInterrupt):
             _watch(cluster, directory, control, monitors, restart=restart)
+
+
+def _check_options(
+    *,
+    chat: bool,
+    guests: bool,
+    no_web: bool,
+    web_listen: IpAddress | None,
+    observe: bool,
+    metrics_listen: IpAddress | None,
+) -> None:
+    """Raise UsageError for options that contradict each other."""
+    if guests and not chat:
+        raise click.UsageError("--guests requires --chat")
+    if no_web and web_listen is not None:
+        raise click.UsageError("give either --no-web or --web-listen")
+    if observe and metrics_listen is not None:
+        raise click.UsageError("give either --observe or --metrics-listen; they use the same port")
+
+
+def _prepare_with_rooms(
+    directory: Path, file: Path | None, reading: dict[str, Any], *, quiet: bool, faculties: int | None, **options: Any
+) -> ClusterConfig:
+    """Create or open the cluster. If `file` is given, the cluster must be new or already have the file's rooms."""
+    if file is None:
+        return prepare(directory, faculties=faculties, **options)
+    room_import = first_rooms(file, reading, faculties_of(directory, number=faculties), quiet=quiet)
+    config = prepare(directory, faculties=faculties, rooms=catalog_text(room_import.rooms), **options)
+    refuse_others(config, room_import, file, directory)
+    return config
+
+
+def _warn_of_configuration(directory: Path, config: ClusterConfig, *, has_profile_option: bool) -> None:
+    """Warn of settings and catalog cells that may not have the effect that the user expects."""
+    unused_profile = None if has_profile_option else profile_note(config_path(directory.absolute()), os.environ)
+    for note in filter(None, (reservation_note(config), cell_format_note(config), unused_profile)):
+        warn(note)
 
 
 def _warn_of_omitted_faculties(directory: Path, config: ClusterConfig) -> None:
@@ -244,6 +256,55 @@ def _control_socket(
     finally:
         if control is not None:
             control.close()
+
+
+def _start_companions(
+    cluster: RunningCluster,
+    directory: Path,
+    metrics_address: IpAddress | None,
+    *,
+    chat: bool,
+    observe: bool,
+    restart: bool,
+) -> None:
+    """Start the chat, Prometheus and the metrics gateway, as far as they were requested."""
+    if chat:
+        from ops.chat.launcher import start_chat
+
+        start_chat(cluster, directory, restart=restart)
+    if observe:
+        _observe(cluster, directory, chat=chat)
+    if metrics_address is not None:
+        _start_metrics(cluster, directory, metrics_address, chat=chat)
+
+
+def _term_status(config: ClusterConfig) -> dict[str, Any]:
+    """Return the configured term's name, and whether it still has the sample rooms."""
+    statuses = (fetch_status(server.http) or {} for server in config.servers)
+    return {"name": config.term, "sample_rooms": any(status.get("sample_rooms") for status in statuses)}
+
+
+def _chat_status(
+    cluster: RunningCluster, directory: Path, web_address: IpAddress | None, *, guests: bool
+) -> Mapping[str, Any]:
+    """Wait for the chat, and return its part of the output of `aulario up`."""
+    from ops.chat.launcher import found_chat
+
+    status = found_chat(cluster, directory, guests=guests)
+    if not guests and _would_leak_links(web_address) and "links" in status:
+        return {**status, "links": {}}  # the links belong to guests of an earlier run
+    return status
+
+
+def _announce_ready(cluster: RunningCluster, directory: Path, output: str) -> None:
+    """Print the cluster's addresses. The cluster keeps running if stdout cannot be written."""
+    try:
+        if output == JSON:
+            print_json(cluster.ready)
+        else:
+            print_ready(cluster.ready, directory)
+    except StdoutWriteFailed as error:
+        warn(f"the ready line was error: {error}; the cluster runs")
 
 
 def _observe(cluster: RunningCluster, directory: Path, *, chat: bool) -> None:

@@ -14,7 +14,7 @@ from ops.rooms.options.default_term import default_term, require_term, term_opti
 from ops.rooms.services.placement_fields import filled, used_columns
 from ops.terminal.listing import print_listing
 from ops.terminal.options import ClusterOptions
-from ops.terminal.output import CSV, JSON, TABLE, XLSX, in_order, output_option, print_rows
+from ops.terminal.output import CSV, JSON, TABLE, XLSX, natural_sort_key, output_option, print_rows
 from ops.terminal.wrapping import terminal_width
 from ops.text.placements import placements_in_words
 from ops.text.room_ranges import shortened
@@ -110,7 +110,7 @@ def _schedule_cells(history: RequestHistory, term: str) -> Mapping[_Program, Map
         times = {hours_in_short(section.fit.times) or ALL_WEEK for section in program_sections}
         rooms = {room for section in program_sections for room, _ in section.placements}
         hours = times.pop() if len(times) == 1 else f"{len(times)} different times"
-        cells[program] = {"hours": hours, "rooms": shortened(sorted(rooms, key=in_order))}
+        cells[program] = {"hours": hours, "rooms": shortened(sorted(rooms, key=natural_sort_key))}
     return cells
 
 

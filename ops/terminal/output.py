@@ -143,7 +143,7 @@ def receipt_line(receipt: Receipt) -> str:
     return f"receipt      epoch {receipt.epoch}, seq {receipt.seq}, {copies}, hash {short_hash(receipt.hash)}"
 
 
-def in_order(name: str) -> list[tuple[int, str]]:
+def natural_sort_key(name: str) -> list[tuple[int, str]]:
     """Return a natural sort key, so that `faculty-2` sorts before `faculty-10`."""
     return [(int(word), "") if word.isdigit() else (0, word) for word in re.split("([0-9]+)", name)]
 

@@ -16,9 +16,9 @@ from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,
     SLOTS_A_DAY,
     Hours,
-    in_order,
     in_weeks,
     meetings,
+    sorted_hours,
     weeks_in,
     without_weeks,
 )
@@ -96,7 +96,7 @@ def requested_in_words(hours: Hours, calendar: TermCalendar | None, say: Transla
 def weekly_hours(when: DatedTimes) -> Hours:
     """Return those of a request's weekly meetings that `when` includes in any week."""
     times = when.times or when.stored
-    return in_order(meeting for meeting in meetings(when.hours) if times.weeks_during(*meeting))
+    return sorted_hours(meeting for meeting in meetings(when.hours) if times.weeks_during(*meeting))
 
 
 def _within_all_weeks(when: DatedTimes) -> DatedTimes:
@@ -157,5 +157,5 @@ def _pattern_in_words(pattern: Collection[Occurrence], all_occurrences: Iterable
         (occurrence.day.weekday() * SLOTS_A_DAY, occurrence.start // SLOT_MINUTES, occurrence.end // SLOT_MINUTES)
         for occurrence in pattern
     }
-    hours = in_order((midnight + start, midnight + end) for midnight, start, end in slots)
+    hours = sorted_hours((midnight + start, midnight + end) for midnight, start, end in slots)
     return f"{hours_in_words(hours, say)}, {_ranges_in_words([(run[0], run[-1]) for run in runs], say)}"

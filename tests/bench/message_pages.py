@@ -76,8 +76,8 @@ async def measure(running: RunningCluster, pages: int) -> dict[str, object]:
         async with gate:
             socket = await connect(
                 f"{url.replace('http', 'ws')}/chat/{quote(name)}/vivo",
-                origin=url,
-                compression=None,  # type: ignore[arg-type]
+                origin=url,  # type: ignore[arg-type]
+                compression=None,
                 additional_headers={"Cookie": f"aulario-{port}-{quote(name)}={cookie}"},
                 open_timeout=60,
             )

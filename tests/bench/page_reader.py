@@ -145,8 +145,8 @@ async def read(settings: Settings) -> Figures:
         async with gate:
             return _Page(site, headers, path, live, figures), await connect(
                 f"ws://{site}/vivo?from={position}",
-                origin=f"http://{site}",
-                additional_headers=headers,  # type: ignore[arg-type]
+                origin=f"http://{site}",  # type: ignore[arg-type]
+                additional_headers=headers,
                 compression=None,
                 ping_interval=None,
                 open_timeout=60,

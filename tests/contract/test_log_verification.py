@@ -286,7 +286,7 @@ def test_first_batch_without_the_genesis_hash_is_detected(tmp_path: Path) -> Non
 
     edit(path, replace)
     forge(path, b"head", msgpack.packb(head_of(second)))
-    with pytest.raises(LogDamaged, match="seq 1 names another predecessor"):
+    with pytest.raises(LogDamaged, match="seq 1 has the wrong previous hash"):
         verify_in_child(path)
 
 

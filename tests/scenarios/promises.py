@@ -13,7 +13,7 @@ PROMISES: dict[str, tuple[str, ...]] = {
         r"^w register 5: primary b, in sync a, b", r"^client total: b says the total is 6 \(2 copies\)",
     ),
     "promised_before": (
-        r"^b promising -> claiming", r"^b crashed", r"^b following -> claiming .* granted again what was promised",
+        r"^b promising -> claiming", r"^b crashed", r"^b following -> claiming .* an epoch already promised",
         B_IS_PRIMARY,
     ),
     "backup_dies": (

@@ -93,4 +93,4 @@ def test_restarted_backup_reuses_its_stored_promise() -> None:
     transitions = [
         (Role(before), reason) for before, _, reason in TRANSITION.findall(play(script)) if before == "following"
     ]
-    assert transitions[-1] == (Role.FOLLOWING, "the witness granted again what was promised before")
+    assert transitions[-1] == (Role.FOLLOWING, "prevote granted for an epoch already promised")

@@ -136,7 +136,7 @@ def _claim_before_promise(self: Replica, granted: Granted, now: ClockReading) ->
             following.silent_us(now.boot_us),
             now.boot_us,
         )
-        self._claim("the witness granted again what was promised before", now)
+        self._claim("prevote granted for an epoch already promised", now)
 
 
 def _init_without_run_id(self: DataNode, *arguments: Any) -> None:

@@ -167,10 +167,10 @@ def restart_all(cycles: int, seed: int | None, output: str, one_round_trip: bool
       aulario drill rolling-restart --cycles 10 -o json
     """
     seed = _start_drill(seed)
-    summary, kept = rolling_restart(cycles, seed, one_round_trip=one_round_trip)
+    summary, kept_directory = rolling_restart(cycles, seed, one_round_trip=one_round_trip)
     outcome, exit_code = "all guarantees held", OK
-    if kept is not None:
-        outcome, exit_code = f"{'; '.join(summary['failures'])}; the cluster is kept in {kept}", INTEGRITY
+    if kept_directory is not None:
+        outcome, exit_code = f"{'; '.join(summary['failures'])}; the cluster is kept in {kept_directory}", INTEGRITY
     with telling(outcome, exit_code):
         if output == JSON:
             print_json(summary)
@@ -259,31 +259,35 @@ def _run_cycles(
 
 
 def _summarize(runs: Sequence[_DrillRun]) -> dict[str, Any]:
-    """Aggregate the statistics of all drill runs.
-
-    Times are medians; those of detection and promotion are from the log.
-    """
+    """Aggregate the statistics of all drill runs."""
     verdicts = [run.verdict for run in runs]
-    takeovers = [epoch for verdict in verdicts for epoch in verdict.epochs if epoch.cause == "failover"]
-    reply_times = [course.first_reply_ms for run in runs for course in run.courses]
-    replies = sorted(ms for ms in reply_times if ms is not None)
     return {
         "requests": sum(verdict.requests for verdict in verdicts),
         "results": sum(verdict.results for verdict in verdicts),
         "lost": sum(verdict.lost for verdict in verdicts),
         "duplicates": sum(verdict.duplicates for verdict in verdicts),
         "unknown": sum(verdict.unknown for verdict in verdicts),
-        "detect_ms": _median([epoch.silence_ms for epoch in takeovers]),
-        "promote_ms": _median([epoch.promote_ms for epoch in takeovers]),
-        "first_reply_ms": _median(replies),
-        "first_reply_p99_ms": round(replies[math.ceil(0.99 * len(replies)) - 1]),
-        "first_reply_max_ms": round(replies[-1]),
+        **_failover_times(runs),
         "stale_results": sum(verdict.stale_results for verdict in verdicts),
         "contradictions": sum(len(verdict.contradictions) for verdict in verdicts),
         "violations": sum(len(verdict.violations) for verdict in verdicts),
         "logs_equal": all(verdict.logs_equal for verdict in verdicts),
         "events": sum(verdict.events for verdict in verdicts),
         "failures": [message for run in runs for message in run.broken],
+    }
+
+
+def _failover_times(runs: Sequence[_DrillRun]) -> dict[str, int | None]:
+    """Return the median detection and promotion times from the log, and the times until clients got a reply."""
+    failovers = [epoch for run in runs for epoch in run.verdict.epochs if epoch.cause == "failover"]
+    reply_times = [course.first_reply_ms for run in runs for course in run.courses]
+    replies_ms = sorted(ms for ms in reply_times if ms is not None)
+    return {
+        "detect_ms": _median([epoch.silence_ms for epoch in failovers]),
+        "promote_ms": _median([epoch.promote_ms for epoch in failovers]),
+        "first_reply_ms": _median(replies_ms),
+        "first_reply_p99_ms": round(replies_ms[math.ceil(0.99 * len(replies_ms)) - 1]),
+        "first_reply_max_ms": round(replies_ms[-1]),
     }
 
 

@@ -105,7 +105,7 @@ class FaultTimeline:
     first_reply_ms: float | None
 
 
-def set_scene(lab: DrillEnvironment, cluster: RunningCluster, drawn: random.Random) -> FaultContext:
+def set_scene(lab: DrillEnvironment, cluster: RunningCluster, rng: random.Random) -> FaultContext:
     """Wait until the cluster is ready and return the `FaultContext` for injecting a fault.
 
     Raise `CommandExit` on timeout.
@@ -113,13 +113,13 @@ def set_scene(lab: DrillEnvironment, cluster: RunningCluster, drawn: random.Rand
     servers = await_ready(cluster)["servers"]
     active = next(server for server in servers if server["active"])
     backup = next(server["name"] for server in servers if not server["active"])
-    return FaultContext(lab, cluster, active["name"], backup, active["epoch"], drawn)
+    return FaultContext(lab, cluster, active["name"], backup, active["epoch"], rng)
 
 
 def set_scene_at_full_load(
     lab: DrillEnvironment,
     cluster: RunningCluster,
-    drawn: random.Random,
+    rng: random.Random,
     loads: Sequence[SustainedLoad],
     delay_s: tuple[float, float],
 ) -> FaultContext:
@@ -129,9 +129,9 @@ def set_scene_at_full_load(
     starts a new epoch, so the cluster is left to recover and the attempt is repeated. Raise `CommandExit` if all fail.
     """
     for _ in range(FULL_LOAD_ATTEMPTS):
-        scene = set_scene(lab, cluster, drawn)
+        scene = set_scene(lab, cluster, rng)
         rush(loads, FULL_LOAD)
-        time.sleep(drawn.uniform(*delay_s))
+        time.sleep(rng.uniform(*delay_s))
         if epoch_of(lab.config) == scene.epoch:
             return scene
         for load in loads:
@@ -182,10 +182,10 @@ def under_load(lab: DrillEnvironment, clients: ClientCounts, seed: int) -> Itera
 
 def rush(loads: Sequence[SustainedLoad], count: int = RUSH) -> None:
     """Make each load generator send its next `count` transactions without pauses, and wait until some complete."""
-    ended = loads[0].journal.statuses.total()
+    finished_count = loads[0].journal.statuses.total()
     for load in loads:
         load.rush(count)
-    until(lambda: loads[0].journal.statuses.total() >= ended + RUSHED_RESULTS, RUSHED_WITHIN_S, loads)
+    until(lambda: loads[0].journal.statuses.total() >= finished_count + RUSHED_RESULTS, RUSHED_WITHIN_S, loads)
 
 
 def strike(
@@ -225,8 +225,8 @@ def strike(
 
 def longest_gap_us(spans: Sequence[RequestSpan], from_us: int) -> int:
     """Return the longest interval after `from_us` in which no transaction completed."""
-    ends = [from_us, *sorted(span.ended_us for span in spans if span.ended_us > from_us)]
-    return max((later - earlier for earlier, later in pairwise(ends)), default=0)
+    end_times_us = [from_us, *sorted(span.ended_us for span in spans if span.ended_us > from_us)]
+    return max((later - earlier for earlier, later in pairwise(end_times_us)), default=0)
 
 
 def asked_and_answered(spans: Sequence[RequestSpan], course: FaultTimeline) -> int:

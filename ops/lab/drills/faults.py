@@ -111,9 +111,9 @@ class CutLinks:
         }
 
 
-def both(one: FaultTarget, other: FaultTarget) -> tuple[tuple[FaultTarget, FaultTarget], ...]:
+def both(first: FaultTarget, second: FaultTarget) -> tuple[tuple[FaultTarget, FaultTarget], ...]:
     """Return the network links in both directions between two roles, such as primary and backup."""
-    return (one, other), (other, one)
+    return (first, second), (second, first)
 
 
 @dataclass(slots=True, frozen=True)

@@ -115,7 +115,11 @@ def spans_of(scene: FaultContext, role: FaultTarget, load: SustainedLoad, from_u
     if role not in (FaultTarget.FACULTY, FaultTarget.BROKER):
         return spans
     faculty_id = int(scene.process(role).rpartition("-")[2])
-    seqs = {seen.seq for seen in islice(reversed(load.journal.accepted), len(spans)) if seen.faculty_id == faculty_id}
+    seqs = {
+        allocation.seq
+        for allocation in islice(reversed(load.journal.accepted), len(spans))
+        if allocation.faculty_id == faculty_id
+    }
     return [span for span in spans if span.seq in seqs]
 
 

@@ -24,7 +24,7 @@ Tap: TypeAlias = Callable[[Direction, bytes], bytes]
 """Given a direction and the bytes received, returns the bytes to forward."""
 
 
-def _pass_through(_way: Direction, data: bytes) -> bytes:
+def _pass_through(_direction: Direction, data: bytes) -> bytes:
     return data
 
 
@@ -44,23 +44,23 @@ class TcpRelay:
         self._is_cut = False
         self._mute_after: bytes | None = None
         self.muted = threading.Event()
-        self._passing = {way: threading.Event() for way in Direction}
+        self._passing = {direction: threading.Event() for direction in Direction}
         for passing in self._passing.values():
             passing.set()
         self._threads = [threading.Thread(target=self._accept, daemon=True)]
         self._threads[0].start()
 
-    def mute_after(self, mark: bytes) -> None:
-        """Drop all replies to all clients once a client has sent the bytes `mark`, which are still forwarded."""
-        self._mute_after = mark
+    def mute_after(self, marker: bytes) -> None:
+        """Drop all replies to all clients once a client has sent the bytes `marker`, which are still forwarded."""
+        self._mute_after = marker
 
-    def hold(self, *ways: Direction) -> None:
+    def hold(self, *directions: Direction) -> None:
         """Stall traffic in the given directions and let it flow in the others.
 
         As with packet loss, connections stay open, and the stalled data is delivered once its direction is released.
         """
-        for way, passing in self._passing.items():
-            if way in ways:
+        for direction, passing in self._passing.items():
+            if direction in directions:
                 passing.clear()
             else:
                 passing.set()
@@ -114,14 +114,14 @@ class TcpRelay:
                 continue
             link = _RelayedConnection(client, server)
             self._threads = [thread for thread in self._threads if thread.is_alive()]
-            for way in Direction:
-                thread = threading.Thread(target=self._run, args=(way, link), daemon=True)
+            for direction in Direction:
+                thread = threading.Thread(target=self._run, args=(direction, link), daemon=True)
                 self._threads.append(thread)
                 thread.start()
 
-    def _run(self, way: Direction, link: _RelayedConnection) -> None:
+    def _run(self, direction: Direction, link: _RelayedConnection) -> None:
         with contextlib.suppress(OSError):
-            self._pump(way, link)
+            self._pump(direction, link)
         for end in (link.client, link.server):
             with contextlib.suppress(OSError):
                 end.shutdown(socket.SHUT_RDWR)
@@ -131,14 +131,14 @@ class TcpRelay:
                 link.client.close()
                 link.server.close()
 
-    def _pump(self, way: Direction, link: _RelayedConnection) -> None:
-        source, target = (link.client, link.server) if way is Direction.UP else (link.server, link.client)
+    def _pump(self, direction: Direction, link: _RelayedConnection) -> None:
+        source, target = (link.client, link.server) if direction is Direction.UP else (link.server, link.client)
         while chunk := source.recv(CHUNK_BYTES):
-            if way is Direction.UP and self._mute_after is not None and self._mute_after in chunk:
+            if direction is Direction.UP and self._mute_after is not None and self._mute_after in chunk:
                 self.muted.set()
-            self._passing[way].wait()
-            if way is Direction.UP or not self.muted.is_set():
-                target.sendall(self._tap(way, chunk))
+            self._passing[direction].wait()
+            if direction is Direction.UP or not self.muted.is_set():
+                target.sendall(self._tap(direction, chunk))
 
 
 class _RelayedConnection:
@@ -148,10 +148,10 @@ class _RelayedConnection:
         self.client = client
         self.server = server
         self._lock = threading.Lock()
-        self._ended = 0
+        self._finished_directions = 0
 
     def has_both_ended(self) -> bool:
         """Record that one direction has finished, and return True if it was the second."""
         with self._lock:
-            self._ended += 1
-            return self._ended == 2
+            self._finished_directions += 1
+            return self._finished_directions == 2

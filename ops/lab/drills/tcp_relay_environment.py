@@ -21,7 +21,7 @@ LinkTap: TypeAlias = Callable[[Link, Direction, bytes], bytes]
 _CLIENT_ENDPOINTS: Final = ("requests", "heartbeats")
 
 
-def _pass_through(_link: Link, _way: Direction, data: bytes) -> bytes:
+def _pass_through(_link: Link, _direction: Direction, data: bytes) -> bytes:
     return data
 
 
@@ -44,8 +44,8 @@ class TcpRelayEnvironment(DirectLinkEnvironment):
             self._paths[host].write_text(render(host_config, directory), encoding="utf-8")
 
     def _for_server(self, name: str) -> ClusterConfig:
-        others = {server.name: ENDPOINTS for server in self._direct_config.servers if server.name != name}
-        config = self._relayed(name, others)
+        peer_endpoints = {server.name: ENDPOINTS for server in self._direct_config.servers if server.name != name}
+        config = self._relayed(name, peer_endpoints)
         endpoint = self._relay((name, "w"), config.witness.endpoint)
         return replace(config, witness=replace(config.witness, endpoint=endpoint))
 
@@ -75,9 +75,9 @@ class TcpRelayEnvironment(DirectLinkEnvironment):
 
     def cut(self, links: Collection[Link]) -> None:
         for (client, server), relays in self._relays.items():
-            ways = [Direction.UP] * ((client, server) in links) + [Direction.DOWN] * ((server, client) in links)
+            directions = [Direction.UP] * ((client, server) in links) + [Direction.DOWN] * ((server, client) in links)
             for relay in relays:
-                relay.hold(*ways)
+                relay.hold(*directions)
 
 
 @contextmanager

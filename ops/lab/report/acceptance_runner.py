@@ -67,11 +67,11 @@ def cp2(stage: LoadDriver) -> AcceptanceResult:
     results = stage.ask(requests, len(requests))
     _await_quiescence(stage)
     with opened(_primary_data(stage)) as log:
-        twice = sum(rule.rule in ("double-grant", "conservation") for rule in broken_rules(log))
+        double_grants = sum(rule.rule in ("double-grant", "conservation") for rule in broken_rules(log))
     answered = sum(result.status in DEFINITE for result in results)
-    return AcceptanceResult("CP2", answered == len(requests) and not twice, "observed_CP2",
+    return AcceptanceResult("CP2", answered == len(requests) and not double_grants, "observed_CP2",
                 {"answered": answered, "requests": len(requests), "faculties": len(stage.config.faculties),
-                 "twice": twice})  # fmt: skip
+                 "twice": double_grants})  # fmt: skip
 
 
 def cp3(stage: LoadDriver) -> AcceptanceResult:
@@ -124,21 +124,25 @@ def cp5(stage: LoadDriver, on_step: StepObserver = _ignore_step) -> AcceptanceRe
                  "epoch_before": primary["epoch"], "times": times})  # fmt: skip
 
 
-def cp6(data_dirs: Sequence[Path], told: Sequence[FinalReply]) -> AcceptanceResult:
+def cp6(data_dirs: Sequence[Path], replies: Sequence[FinalReply]) -> AcceptanceResult:
     """Check that every final result is in every server's log. The cluster must be stopped."""
-    definite = [result for result in told if result.status in DEFINITE]
-    found = [_count_logged(data, definite) for data in data_dirs]
+    definite = [result for result in replies if result.status in DEFINITE]
+    logged_counts = [_count_logged(data, definite) for data in data_dirs]
     violations = 0
     for data in data_dirs:
         with opened(data) as log:
             violations += len(broken_rules(log))
     equal = first_difference(tuple(data_dirs)) is None
-    is_met = min(found) == len(definite) and not violations and equal
-    return AcceptanceResult("CP6", is_met, "observed_CP6",
-                {"found": min(found), "results": len(definite), "violations": violations, "equal": equal})  # fmt: skip
+    is_met = min(logged_counts) == len(definite) and not violations and equal
+    return AcceptanceResult(
+        "CP6",
+        is_met,
+        "observed_CP6",
+        {"found": min(logged_counts), "results": len(definite), "violations": violations, "equal": equal},
+    )
 
 
-def cp9(steps: Sequence[ConcurrencyStep], told: Sequence[FinalReply], *, alive: bool) -> AcceptanceResult:
+def cp9(steps: Sequence[ConcurrencyStep], replies: Sequence[FinalReply], *, alive: bool) -> AcceptanceResult:
     """Check that the cluster stayed up and kept answering under stress, and that every loss is documented.
 
     A loss is documented if the program recorded the request as refused or unanswered, which the report then shows. A
@@ -147,13 +151,13 @@ def cp9(steps: Sequence[ConcurrencyStep], told: Sequence[FinalReply], *, alive: 
     requests = answered = lost = missing = worst_us = 0
     kept_answering = True
     for step in steps:
-        results = [item for item in told if (item.term or "").rpartition("-")[0] == step.term_prefix]
-        definite, sent = sum(item.status in DEFINITE for item in results), step_requests(step.in_flight)
+        results = [item for item in replies if (item.term or "").rpartition("-")[0] == step.term_prefix]
+        definite, sent_count = sum(item.status in DEFINITE for item in results), step_requests(step.in_flight)
         kept_answering &= definite > 0
-        requests += sent
+        requests += sent_count
         answered += definite
         lost += len(results) - definite
-        missing += max(sent - len(results), 0)
+        missing += max(sent_count - len(results), 0)
         if results:
             worst_us = max(worst_us, round(nearest_rank(sorted(item.us for item in results), 99)))
     return AcceptanceResult("CP9", alive and kept_answering and not missing,
@@ -209,8 +213,8 @@ def _requests(faculty: FacultyConfig, term: str, *rooms: tuple[int, int]) -> lis
     """Build a request for each (classrooms, labs) pair, cycling through the faculty's programs."""
     names = list(faculty.programs.values()) or [faculty.name]
     return [
-        RequestToSend(faculty, ProgramRequest(names[number % len(names)], *asked, term))
-        for number, asked in enumerate(rooms)
+        RequestToSend(faculty, ProgramRequest(names[number % len(names)], *room_counts, term))
+        for number, room_counts in enumerate(rooms)
     ]
 
 
@@ -243,12 +247,12 @@ def _events_of(stage: LoadDriver, transaction_id: str | None) -> list[dict[str, 
 
 def _events(stage: LoadDriver, results: Sequence[FinalReply]) -> list[dict[str, Any]]:
     """Return the event bodies of each transaction, keyed by event type."""
-    found: dict[str | None, dict[str, Any]] = {result.transaction_id: {} for result in results}
+    events_by_id: dict[str | None, dict[str, Any]] = {result.transaction_id: {} for result in results}
     for event in _exported(stage):
         transaction_id = event["body"].get("transaction_id")
-        if transaction_id in found:
-            found[transaction_id][event["type"]] = event["body"]
-    return [found[result.transaction_id] for result in results]
+        if transaction_id in events_by_id:
+            events_by_id[transaction_id][event["type"]] = event["body"]
+    return [events_by_id[result.transaction_id] for result in results]
 
 
 def _times_confirmed(stage: LoadDriver, result: FinalReply) -> int:

@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 from nodes.config.cluster import ClusterConfig
 from ops.lab.report.run_record import AcceptanceResult, LoadSpec, RunRecord
 from ops.lab.report.statistics import nearest_rank, summarise
-from ops.terminal.output import in_order
+from ops.terminal.output import natural_sort_key
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, INVALID, UNAVAILABLE
 from projections.rooms.history.latency import LatencyReadModel, RequestLatency
 
@@ -52,9 +52,14 @@ def figures(config: ClusterConfig, model: LatencyReadModel, run: RunRecord | Non
     return {
         "format": FORMAT,
         "cluster_id": config.cluster_id,
-        "run": None if run is None else {
-            "began": run.began, "seconds": run.seconds, "repeat": run.repeat,
-            "host": dict(run.host), "settings": dict(run.settings),
+        "run": None
+        if run is None
+        else {
+            "began": run.began,
+            "seconds": run.seconds,
+            "repeat": run.repeat,
+            "host": dict(run.host),
+            "settings": dict(run.settings),
         },
         "loads": [_load_statistics(cell) for cell in cells],
         "legs": [leg for cell in cells for leg in _legs(cell)],
@@ -63,12 +68,15 @@ def figures(config: ClusterConfig, model: LatencyReadModel, run: RunRecord | Non
         "strike": None if run is None else _strike(run, requests),
         "steps": [] if run is None else list(_steps(run, requests)),
         "cases": [] if run is None else [_case(case, run) for case in run.cases],
-        "usage": [] if run is None else [
-            _usage(item.process, asdict(item)) for item in sorted(run.usage, key=lambda item: in_order(item.process))
+        "usage": []
+        if run is None
+        else [
+            _usage(item.process, asdict(item))
+            for item in sorted(run.usage, key=lambda item: natural_sort_key(item.process))
         ],
         "rooms": list(rooms),
         "requests": {"kept": len(requests), "forgotten": model.forgotten},
-    }  # fmt: skip
+    }
 
 
 def _cells_of_run(run: RunRecord, requests: Iterable[RequestLatency]) -> list[RequestGroup]:
@@ -80,8 +88,8 @@ def _cells_of_run(run: RunRecord, requests: Iterable[RequestLatency]) -> list[Re
     for load in loads:
         matching = [item for item in run.rounds if item.load == load]
         seconds = sum(item.ended_us - item.began_us for item in matching) / 1e6
-        asked = [request for item in matching for request in by_term.get(item.term, ())]
-        cells.append(RequestGroup(load, load.pattern, len(matching), seconds, asked))
+        load_requests = [request for item in matching for request in by_term.get(item.term, ())]
+        cells.append(RequestGroup(load, load.pattern, len(matching), seconds, load_requests))
     return cells
 
 
@@ -107,7 +115,7 @@ def _load_statistics(cell: RequestGroup) -> Plain:
     statuses = Counter(request.status for request in requests)
     satisfied = statuses[ACCEPTED]
     refused = statuses[UNAVAILABLE] + statuses[INVALID]
-    waited = [request.program_us if request.program_us is not None else request.faculty_us for request in requests]
+    waits_us = [request.program_us if request.program_us is not None else request.faculty_us for request in requests]
     return {
         **_key(cell),
         "rounds": cell.rounds,
@@ -121,11 +129,11 @@ def _load_statistics(cell: RequestGroup) -> Plain:
         "per_second": round(len(requests) / cell.seconds, 1) if cell.seconds else None,
         "server": _summary(request.server_sol_res_us for request in requests),
         "faculty": _summary(request.faculty_sol_res_us for request in requests),
-        "program": _summary(waited),
+        "program": _summary(waits_us),
         "seen_by": "program" if any(request.program_us is not None for request in requests) else "faculty",
         "distribution": {
             "server": _distribution(request.server_sol_res_us for request in requests),
-            "program": _distribution(waited),
+            "program": _distribution(waits_us),
         },
     }
 

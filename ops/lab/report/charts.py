@@ -42,45 +42,43 @@ class Axis:
     """Map values to pixel positions and choose the ticks. A logarithmic axis accepts only positive values."""
 
     def __init__(self, values: Sequence[float], low_px: float, high_px: float, *, log: bool, from_zero: bool) -> None:
-        least, most = min(values), max(values)
+        low, high = min(values), max(values)
         self._log = log
         self._low_px, self._high_px = low_px, high_px
         if log:
-            self.ticks = _decades(least, most)
-            self._least, self._most = math.log10(self.ticks[0]), math.log10(self.ticks[-1])
+            self.ticks = _decades(low, high)
+            self._low, self._high = math.log10(self.ticks[0]), math.log10(self.ticks[-1])
         else:
-            self.ticks = _round_steps(0.0 if from_zero else least, most)
-            self._least, self._most = self.ticks[0], self.ticks[-1]
+            self.ticks = _round_steps(0.0 if from_zero else low, high)
+            self._low, self._high = self.ticks[0], self.ticks[-1]
 
     def px(self, value: float) -> float:
         """Return the pixel position of a value."""
-        place = math.log10(value) if self._log else value
-        share = (place - self._least) / (self._most - self._least)
+        position = math.log10(value) if self._log else value
+        share = (position - self._low) / (self._high - self._low)
         return round(self._low_px + share * (self._high_px - self._low_px), 1)
 
 
-def _round_steps(least: float, most: float) -> list[float]:
-    span = (most - least) or 1.0
+def _round_steps(low: float, high: float) -> list[float]:
+    span = (high - low) or 1.0
     step = 10 ** math.floor(math.log10(span / TICKS_ABOUT))
     step *= next(factor for factor in (1, 2, 5, 10) if span / (step * factor) <= TICKS_ABOUT + 1)
-    first, last = math.floor(least / step), math.ceil(most / step)
+    first, last = math.floor(low / step), math.ceil(high / step)
     return [round(number * step, 10) for number in range(first, max(last, first + 1) + 1)]
 
 
-def _decades(least: float, most: float) -> list[float]:
-    """Return logarithmic ticks at 1, 2 and 5 times each power of ten, covering the range from `least` to `most`."""
-    marks = [
+def _decades(low: float, high: float) -> list[float]:
+    """Return logarithmic ticks at 1, 2 and 5 times each power of ten, covering the range from `low` to `high`."""
+    ticks = [
         factor * 10.0**power
-        for power in range(math.floor(math.log10(least)), math.ceil(math.log10(most)) + 1) for factor in (1, 2, 5)
+        for power in range(math.floor(math.log10(low)), math.ceil(math.log10(high)) + 1) for factor in (1, 2, 5)
     ]  # fmt: skip
-    first = max(i for i, mark in enumerate(marks) if mark <= least * 1.000001)
-    last = next((i for i, mark in enumerate(marks) if mark >= most), len(marks) - 1)
-    return marks[first : max(last, first + 1) + 1]
+    first = max(i for i, tick in enumerate(ticks) if tick <= low * 1.000001)
+    last = next((i for i, mark in enumerate(ticks) if mark >= high), len(ticks) - 1)
+    return ticks[first : max(last, first + 1) + 1]
 
 
-def lines(
-    series: Sequence[Series], x_label: str, y_label: str, *, log_x: bool = False, log_y: bool = False
-) -> str:
+def lines(series: Sequence[Series], x_label: str, y_label: str, *, log_x: bool = False, log_y: bool = False) -> str:
     """Render a line chart, or return an empty string if there is no data."""
     return _plot(series, x_label, y_label, log_x=log_x, log_y=log_y, marks=(), as_dots=False)
 
@@ -109,8 +107,8 @@ def _plot(
         parts.append(_dots(number, pieces) if as_dots else _line(number, pieces))
     parts += [_mark(x, mark, to_the_left=number == 0 and len(marks) > 1) for number, mark in enumerate(marks)]
     swatch = _dot_swatch if as_dots else _line_swatch
-    drawn = _svg(parts, f"{y_label}; {x_label}", above=MARK_WORDS if marks else 0)
-    return drawn + _legend([(swatch(i), item.name) for i, item in enumerate(series)])
+    svg = _svg(parts, f"{y_label}; {x_label}", above=MARK_WORDS if marks else 0)
+    return svg + _legend([(swatch(i), item.name) for i, item in enumerate(series)])
 
 
 def _segments(points: Sequence[tuple[float, float | None]]) -> list[list[tuple[float, float]]]:
@@ -130,13 +128,13 @@ def _dots(number: int, pieces: Sequence[Sequence[tuple[float, float]]]) -> str:
 
 
 def _line(number: int, pieces: Sequence[Sequence[tuple[float, float]]]) -> str:
-    drawn = "".join(
+    polylines = "".join(
         f'<polyline points="{" ".join(f"{a},{b}" for a, b in piece)}" {_stroke(number)}/>' for piece in pieces
     )
-    every = sum(map(len, pieces)) <= POINTS_SHOWN_MAX
-    marked = [point for piece in pieces if every or len(piece) == 1 for point in piece]
+    shows_every_point = sum(map(len, pieces)) <= POINTS_SHOWN_MAX
+    marked = [point for piece in pieces if shows_every_point or len(piece) == 1 for point in piece]
     shape = "".join(f'<circle cx="{a}" cy="{b}" r="3"/>' for a, b in marked)
-    return drawn + (f'<g fill="{_colour(number)}">{shape}</g>' if shape else "")
+    return polylines + (f'<g fill="{_colour(number)}">{shape}</g>' if shape else "")
 
 
 def _colour(number: int) -> str:
@@ -160,21 +158,21 @@ def bars(names: Sequence[str], parts_of: Sequence[Series], y_label: str) -> str:
     y = Axis([0.0, *totals], HEIGHT - BOTTOM, TOP, log=False, from_zero=True)
     slot = (WIDTH - LEFT - RIGHT) / len(names)
     width = min(slot * 0.7, BAR_WIDTH_MAX)
-    drawn = [_y_grid(y, y_label)]
+    elements = [_y_grid(y, y_label)]
     for i, name in enumerate(names):
         left, base = LEFT + slot * (i + 0.5) - width / 2, 0.0
         for number, item in enumerate(parts_of):
             value = item.points[i][1] or 0.0
             top_px, base_px = y.px(base + value), y.px(base)
-            drawn.append(
+            elements.append(
                 f'<rect x="{left:.1f}" y="{top_px}" width="{width:.1f}" height="{base_px - top_px:.1f}" '
                 f'fill="{BAR_COLOURS[number]}"><title>{escape(name)}: {escape(item.name)} {value:g}</title>'
                 "</rect>"
             )
             base += value
-        drawn.append(_bar_name(LEFT + slot * (i + 0.5), name))
+        elements.append(_bar_name(LEFT + slot * (i + 0.5), name))
     present = [i for i, item in enumerate(parts_of) if any(value for _, value in item.points)]
-    return _svg(drawn, y_label) + _legend([(_bar_swatch(i), parts_of[i].name) for i in present])
+    return _svg(elements, y_label) + _legend([(_bar_swatch(i), parts_of[i].name) for i in present])
 
 
 def _bar_name(x: float, name: str) -> str:

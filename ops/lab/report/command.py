@@ -70,8 +70,8 @@ def report(
     if runs:
         _run(directory, repeat=repeat or REPEAT, mirrored=mirrored, only_table3=only_table3, everything=everything)
     else:
-        for option, given in (("--all", everything), ("--mirrored", mirrored), ("--repeat", repeat is not None)):
-            if given:
+        for option, is_given in (("--all", everything), ("--mirrored", mirrored), ("--repeat", repeat is not None)):
+            if is_given:
                 raise click.UsageError(f"{option} requires --run")
     try:
         run, results = read_run(directory), read_told(directory)

@@ -87,8 +87,8 @@ def _header(figures: Plain, words: Words) -> str:
     if run is None:
         about = words["no_run"].format(cluster_id=figures["cluster_id"])
     else:
-        began = datetime.fromisoformat(run["began"]).strftime("%Y-%m-%d %H:%M UTC")
-        about = words["began"].format(**(run | run["host"] | {"began": began}))
+        started_at = datetime.fromisoformat(run["began"]).strftime("%Y-%m-%d %H:%M UTC")
+        about = words["began"].format(**(run | run["host"] | {"began": started_at}))
     return f"<h1>{escape(words['title'])}</h1>\n<p>{escape(about)}</p>\n"
 
 
@@ -100,12 +100,12 @@ def _table3(figures: Plain, words: Words) -> str:
     if any(load["seen_by"] == "faculty" for load in figures["loads"]):
         notes.append(words["seen_by_faculty"])
     charts = [
-        _figure(words[f"distribution_{who}"], lines(
-            [Series(load_name(load), [(max(ms, 0.001), share) for share, ms in enumerate(found, 1)])
-             for load in figures["loads"] if (found := load["distribution"][who])],
+        _figure(words[f"distribution_{measured_by}"], lines(
+            [Series(load_name(load), [(max(ms, 0.001), share) for share, ms in enumerate(distribution, 1)])
+             for load in figures["loads"] if (distribution := load["distribution"][measured_by])],
             words["ms"], words["share"], log_x=True,
         ))
-        for who in ("server", "program")
+        for measured_by in ("server", "program")
     ]  # fmt: skip
     return (
         _section(words["table3"], " ".join(notes))
@@ -138,7 +138,14 @@ def _timeline(strike: Plain, words: Words) -> str:
     """Render a scatter plot of each request's duration against its start time since the primary was killed."""
     patterns = sorted({pattern for _, _, pattern in strike["timeline"]})
     series = [
-        Series(words[pattern], [(began, max(took, 0.1)) for began, took, own in strike["timeline"] if own == pattern])
+        Series(
+            words[pattern],
+            [
+                (began_ms, max(took_ms, 0.1))
+                for began_ms, took_ms, request_pattern in strike["timeline"]
+                if request_pattern == pattern
+            ],
+        )
         for pattern in patterns
     ]
     marks = [AxisMarker(0, words["killed"])]
@@ -190,8 +197,8 @@ def _rooms(figures: Plain, words: Words) -> str:
     charts = []
     for kind in ("classrooms", "labs"):
         parts = [Series(words[state], [(0, _rooms_in(term[kind], state)) for term in rooms]) for state in STATES]
-        drawn = bars([term["name"] for term in rooms], parts, words["room_count"])
-        charts.append(_figure(words[kind].capitalize(), drawn))
+        chart = bars([term["name"] for term in rooms], parts, words["room_count"])
+        charts.append(_figure(words[kind].capitalize(), chart))
     return _section(words["rooms"], words["rooms_about"] if figures["run"] else "") + _charts(charts)
 
 

@@ -17,7 +17,7 @@ from projections.rooms.history.latency import FACULTY, SERVER, FinalReply, Laten
 TIMINGS_FILE: Final = "timings.json"
 
 
-def read_requests(config: ClusterConfig, keep_in: Path, told: Sequence[FinalReply]) -> LatencyReadModel:
+def read_requests(config: ClusterConfig, keep_in: Path, replies: Sequence[FinalReply]) -> LatencyReadModel:
     """Return the latencies of all requests, from the longest committed log and the timing files on this host.
 
     The result is cached in `keep_in`. May raise `LogError` or `OSError`.
@@ -31,7 +31,7 @@ def read_requests(config: ClusterConfig, keep_in: Path, told: Sequence[FinalRepl
         _add_timings(model, SERVER, server.name, server.data)
     for faculty in config.faculties:
         _add_timings(model, FACULTY, f"faculty-{faculty.id}", faculty.data)
-    for result in told:
+    for result in replies:
         model.tell(result)
     write_whole(path, json.dumps(model.to_plain(), ensure_ascii=False, indent=0) + "\n")
     return model
@@ -61,8 +61,8 @@ def _load_cached(path: Path, log: LmdbLog) -> LatencyReadModel:
 
 
 def _add_timings(model: LatencyReadModel, kind: str, name: str, data: Path) -> None:
-    found = read_timings(data)
-    if found is not None:
-        source = LatencySource(kind, name, found.since_us)
-        for timing in found.timings:
+    timings = read_timings(data)
+    if timings is not None:
+        source = LatencySource(kind, name, timings.since_us)
+        for timing in timings.timings:
             model.take(source, timing)

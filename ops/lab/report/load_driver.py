@@ -42,12 +42,20 @@ class LoadDriver:
 
     def ask(
         self,
-        wishes: Iterable[RequestToSend],
+        requests: Iterable[RequestToSend],
         in_flight_max: int,
         on_told: Callable[[FinalReply], None] = lambda _: None,
     ) -> list[FinalReply]:
         """Send the requests, at most `in_flight_max` at a time, and return their results."""
-        results = run_crowd(self.config, wishes, in_flight_max, self.sockets, self._security_of, on_told, self.journal)
+        results = run_crowd(
+            self.config,
+            requests,
+            in_flight_max,
+            context=self.sockets,
+            security_of=self._security_of,
+            on_told=on_told,
+            journal=self.journal,
+        )
         self.told += results
         return results
 

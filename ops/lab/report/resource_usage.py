@@ -76,7 +76,7 @@ class UsageSampler:
             self._record(name, pid, at_us, *used)
             children = [usage for child in children_of(pid) if (usage := _read_usage(child)) is not None]
             if children:
-                ticks, resident = (sum(part) for part in zip(*children, strict=True))
+                ticks, resident = (sum(column) for column in zip(*children, strict=True))
                 self._record(f"{name} workers", pid, at_us, ticks, resident)
 
     def _record(self, name: str, pid: int, at_us: int, ticks: int, resident_bytes: int) -> None:

@@ -25,8 +25,8 @@ def rooms_by_state(data: Path, names: Mapping[str, str] | None) -> list[dict[str
             for entry in batch.entries:
                 if entry.application == NAME:
                     inventory.record(Event(*entry[2:]), batch.first_seq + entry.offset, batch.ts_us)
-    wanted = {name: name for name in list(inventory.terms)[-TERMS_SHOWN:]} if names is None else names
+    titles = {name: name for name in list(inventory.terms)[-TERMS_SHOWN:]} if names is None else names
     return [
         {"term": term.name, "name": name, "classrooms": term.classrooms()._asdict(), "labs": term.labs()._asdict()}
-        for wanted_term, name in wanted.items() if (term := inventory.terms.get(wanted_term)) is not None
+        for wanted_term, name in titles.items() if (term := inventory.terms.get(wanted_term)) is not None
     ]  # fmt: skip

@@ -120,14 +120,14 @@ class InvalidRunFile(ValueError):
     """A run's file is malformed or has an unsupported format."""
 
 
-def write_run(directory: Path, run: RunRecord, told: Iterable[FinalReply]) -> None:
+def write_run(directory: Path, run: RunRecord, replies: Iterable[FinalReply]) -> None:
     """Save a run and the results that its programs received. Raise `OSError` on failure."""
     write_whole(directory / RUN_FILE, json.dumps({"format": FORMAT, **asdict(run)}, ensure_ascii=False) + "\n")
     path = directory / PROGRAMS_FILE
     with naming(path), path.open("w", encoding="utf-8", newline="") as file:
         rows = csv.writer(file, lineterminator="\n")
         rows.writerow(FinalReply._fields)
-        rows.writerows(told)
+        rows.writerows(replies)
 
 
 def read_run(directory: Path) -> RunRecord | None:
@@ -167,7 +167,17 @@ def read_told(directory: Path) -> list[FinalReply]:
 
 def _parse_result(row: Mapping[str, str]) -> FinalReply:
     return FinalReply(
-        int(row["faculty_id"]), row["program"], row["transaction_id"], row["term"] or None,
-        int(row["classrooms"]), int(row["labs"]), row["pattern"], row["status"], row["code"] or None,
-        int(row["epoch"]) if row["epoch"] else None, int(row["attempts"]), int(row["began_us"]), int(row["us"]),
-    )  # fmt: skip
+        faculty_id=int(row["faculty_id"]),
+        program=row["program"],
+        transaction_id=row["transaction_id"],
+        term=row["term"] or None,
+        classrooms=int(row["classrooms"]),
+        labs=int(row["labs"]),
+        pattern=row["pattern"],
+        status=row["status"],
+        code=row["code"] or None,
+        epoch=int(row["epoch"]) if row["epoch"] else None,
+        attempts=int(row["attempts"]),
+        began_us=int(row["began_us"]),
+        us=int(row["us"]),
+    )

@@ -49,7 +49,7 @@ def run(directory: Path, plan: RunOptions, say: Callable[[str], None]) -> None:
 
     May raise `CommandExit` or `OSError`.
     """
-    began, began_s = datetime.now(UTC), time.monotonic()
+    started_at, began_s = datetime.now(UTC), time.monotonic()
     config = prepare(
         directory / CLUSTER,
         base_port=free_base_port(),
@@ -71,7 +71,7 @@ def run(directory: Path, plan: RunOptions, say: Callable[[str], None]) -> None:
     write_run(
         directory,
         RunRecord(
-            began=began.isoformat(timespec="seconds"),
+            began=started_at.isoformat(timespec="seconds"),
             seconds=round(time.monotonic() - began_s, 1),
             repeat=plan.repeat,
             host={
@@ -111,7 +111,7 @@ def _measure(stage: LoadDriver, plan: RunOptions, directory: Path, say: Callable
     if not plan.cases:
         return _Measurements(rounds, strike, [], [])
     steps = list(workloads.stress(stage))
-    met = [_cp7(stage, rounds), _cp8(stage, strike), _cp9(stage, steps)]
+    case_results = [_cp7(stage, rounds), _cp8(stage, strike), _cp9(stage, steps)]
     cp10 = partial(acceptance_runner.cp10, directory=directory / CLUSTER)
     checks: list[Callable[[LoadDriver], AcceptanceResult]] = [
         acceptance_runner.cp1,
@@ -123,9 +123,9 @@ def _measure(stage: LoadDriver, plan: RunOptions, directory: Path, say: Callable
         cp11,
     ]
     for case in checks:
-        met.append(case(stage))
-        say(f"{met[-1].name}: {met[-1].is_met}")
-    return _Measurements(rounds, strike, steps, met)
+        case_results.append(case(stage))
+        say(f"{case_results[-1].name}: {case_results[-1].is_met}")
+    return _Measurements(rounds, strike, steps, case_results)
 
 
 def _cp7(stage: LoadDriver, rounds: list[LoadRound]) -> AcceptanceResult:

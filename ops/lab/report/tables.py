@@ -86,8 +86,8 @@ def recoveries(figures: Plain, words: Words) -> ReportTable:
     after_kill = [recovery for recovery in figures["recoveries"] if strike and recovery["epoch"] > strike["epoch"]]
     rows = []
     for recovery in figures["recoveries"]:
-        seen = strike["first_reply_ms"] if recovery in after_kill[:1] else None
-        phases = (recovery["detect_ms"], recovery["promote_ms"], recovery["first_event_ms"], seen)
+        first_reply_ms = strike["first_reply_ms"] if recovery in after_kill[:1] else None
+        phases = (recovery["detect_ms"], recovery["promote_ms"], recovery["first_event_ms"], first_reply_ms)
         rows.append([str(recovery["epoch"]), recovery["primary"], *map(shown, phases)])
     return _table([words[key] for key in ("epoch", "by", "detect", "promote", "first_event", "first_reply")], rows)
 
@@ -130,35 +130,39 @@ def _observed(case: Plain, words: Words) -> str:
 
 def conclusions(figures: Plain, words: Words) -> list[str]:
     """Return the sentences of the report's conclusion."""
-    loads, found = figures["loads"], []
+    loads, sentences = figures["loads"], []
     if loads:
         requests = sum(load["requests"] for load in loads)
         satisfied = sum(load["satisfied"] for load in loads)
-        found.append(words["conclude_satisfied"].format(satisfied=satisfied, requests=requests))
+        sentences.append(words["conclude_satisfied"].format(satisfied=satisfied, requests=requests))
     timed = [load for load in loads if load["server"] and load["program"]]
     if timed:
-        servers, waited = ([load[faculty]["mean_ms"] for load in timed] for faculty in ("server", "program"))
-        found.append(words["conclude_times"].format(
+        servers, program_means = (
+            [load[measured_by]["mean_ms"] for load in timed] for measured_by in ("server", "program")
+        )
+        sentences.append(words["conclude_times"].format(
             least=shown(min(servers)), most=shown(max(servers)),
-            program_least=shown(min(waited)), program_most=shown(max(waited)),
+            program_least=shown(min(program_means)), program_most=shown(max(program_means)),
         ))  # fmt: skip
     if figures["strike"] and figures["strike"]["first_reply_ms"] is not None:
-        found.append(words["conclude_recovery"].format(ms=round(figures["strike"]["first_reply_ms"])))
+        sentences.append(words["conclude_recovery"].format(ms=round(figures["strike"]["first_reply_ms"])))
     if figures["steps"]:
-        found.append(words["conclude_stress"].format(**figures["steps"][-1]))
-    return found + _case_conclusions(figures["cases"], words)
+        sentences.append(words["conclude_stress"].format(**figures["steps"][-1]))
+    return sentences + _case_conclusions(figures["cases"], words)
 
 
 def _case_conclusions(results: Sequence[Plain], words: Words) -> list[str]:
     if not results:
         return []
-    names = {met: [case["name"] for case in results if case["is_met"] is met] for met in (True, False, None)}
-    found = [words["conclude_cases"].format(met=len(names[True]), cases=len(results))]
+    names = {
+        verdict: [case["name"] for case in results if case["is_met"] is verdict] for verdict in (True, False, None)
+    }
+    sentences = [words["conclude_cases"].format(met=len(names[True]), cases=len(results))]
     if names[False]:
-        found.append(words["conclude_not_met"].format(names=", ".join(names[False])))
+        sentences.append(words["conclude_not_met"].format(names=", ".join(names[False])))
     if names[None]:
-        found.append(words["conclude_not_measured"].format(names=", ".join(names[None])))
-    return found
+        sentences.append(words["conclude_not_measured"].format(names=", ".join(names[None])))
+    return sentences
 
 
 def shown(figure: float | None) -> str:
@@ -191,11 +195,11 @@ def _range(summary: Plain | None) -> str:
     return NOTHING if summary is None else f"{shown(summary['min_ms'])} … {shown(summary['max_ms'])}"
 
 
-def _by_program(figures: Plain, load: Plain, what: str, words: Words) -> str:
+def _by_program(figures: Plain, load: Plain, outcome: str, words: Words) -> str:
     """Format the request counts of a workload's programs as a range (one number if all are equal) and a total."""
-    counts = [row[what] for program in figures["programs"] for row in program["loads"] if _key(row) == _key(load)]
+    counts = [row[outcome] for program in figures["programs"] for row in program["loads"] if _key(row) == _key(load)]
     if not counts:
         return NOTHING
     least, most = min(counts), max(counts)
-    each = words["each"].format(count=least) if least == most else words["between"].format(least=least, most=most)
-    return words["in_all"].format(counts=each, total=load[what])
+    count_text = words["each"].format(count=least) if least == most else words["between"].format(least=least, most=most)
+    return words["in_all"].format(counts=count_text, total=load[outcome])

@@ -24,13 +24,14 @@ def cp11(stage: LoadDriver) -> AcceptanceResult:
         return AcceptanceResult("CP11", None, "unencrypted")
     faculty, server = stage.config.faculties[0], stage.config.server(stage.primary()["name"])
     https = (faculty.http, server.http, stage.config.witness.http)
-    before = {http: refusals(http) for http in https}
+    refusals_before = {http: refusals(http) for http in https}
     attempts = knock(stage.config, server, faculty, stage.sockets)
 
     def counted() -> list[int]:
-        after = {http: refusals(http) for http in https}
+        refusals_after = {http: refusals(http) for http in https}
         return [
-            after[attempt.http].get(attempt.door, 0) - before[attempt.http].get(attempt.door, 0) for attempt in attempts
+            refusals_after[attempt.http].get(attempt.door, 0) - refusals_before[attempt.http].get(attempt.door, 0)
+            for attempt in attempts
         ]
 
     deadline_s = time.monotonic() + COUNTED_WITHIN_S

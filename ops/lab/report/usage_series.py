@@ -49,7 +49,7 @@ def _bin_s(sampled_at_s: Sequence[Sequence[float]]) -> float:
 
 
 def _sum_of_means(parts: Mapping[str, Sequence[float]]) -> float:
-    return round(sum(sum(part) / len(part) for part in parts.values()), 1)
+    return round(sum(sum(values) / len(values) for values in parts.values()), 1)
 
 
 def _at_s(record: Mapping[str, Any], began_us: int) -> list[float]:

@@ -29,7 +29,7 @@ STEP_REQUESTS_MIN: Final = 400
 def loads(*, mirrored: bool) -> list[LoadSpec]:
     """Return the latency table's workloads in column order: per messaging pattern, the smallest and largest request."""
     rooms = (MINIMUM, MAXIMUM, *(MIRRORED if mirrored else ()))
-    return [LoadSpec(pattern, *asked) for pattern in PATTERNS for asked in rooms]
+    return [LoadSpec(pattern, *room_counts) for pattern in PATTERNS for room_counts in rooms]
 
 
 def warm_up(stage: LoadDriver) -> None:

@@ -39,7 +39,16 @@ def expiry(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
     program = next(iter(faculty.programs.values()))
     catalog = configured_catalog(config)
     classrooms = catalog.total - catalog.labs_total
-    request = Reserve(str(uuid4()), faculty.id, faculty.name, 1, program, config.term, classrooms, 0)
+    request = Reserve(
+        transaction_id=str(uuid4()),
+        faculty_id=faculty.id,
+        faculty=faculty.name,
+        program_id=1,
+        program=program,
+        term=config.term,
+        classrooms=classrooms,
+        labs=0,
+    )
 
     timeline.record("reserve", faculty=faculty.id, classrooms=classrooms)
     _send_as_faculty(driver, timeline, request)
@@ -54,12 +63,12 @@ def expiry(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
     until(has_expired, config.timing.ack_timeout_ms / 1_000 + EXPIRY_SEEN_WITHIN_S)
     timeline.record("late_answer")
     late = _send_as_faculty(driver, timeline, Answer(request.transaction_id, faculty.id, accept=True))
-    after = _request_rooms(driver)
+    status_after = _request_rooms(driver)
     timeline.flush()
 
     times = timeline.count("Expired")
-    passed = (during, times, late, after) == (DENIED, 1, CANCELED, ACCEPTED)
-    return Outcome(passed, "expiry", {"during": during, "times": times, "late": late, "after": after})
+    is_met = (during, times, late, status_after) == (DENIED, 1, CANCELED, ACCEPTED)
+    return Outcome(is_met, "expiry", {"during": during, "times": times, "late": late, "after": status_after})
 
 
 def cp5(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
@@ -84,8 +93,8 @@ def cp11(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
     allowed = _request_rooms(driver)
     timeline.flush()
     logged = timeline.count("refused")
-    passed = result.is_met and logged == result.told["sockets"] and allowed == ACCEPTED
-    return Outcome(passed, "cp11", {**result.told, "logged": logged, "allowed": allowed})
+    is_met = result.is_met and logged == result.told["sockets"] and allowed == ACCEPTED
+    return Outcome(is_met, "cp11", {**result.told, "logged": logged, "allowed": allowed})
 
 
 SCENARIOS: Final[Mapping[str, Callable[[LoadDriver, Timeline, Path], Outcome]]] = {

@@ -48,7 +48,7 @@ class Timeline:
         self._show = show
         self._began_us = read_clock().wall_us
         self._actions: list[Step] = []
-        self._seen: set[tuple[str, str, str]] = set()
+        self._recorded_steps: set[tuple[str, str, str]] = set()
         self._results_seen = 0
 
     def record(self, name: str, **values: Any) -> None:
@@ -63,8 +63,8 @@ class Timeline:
         for step in (*self._event_steps(), *self._process_steps()):
             # Both sources are read from the start each time, and a refused client reconnects many times.
             identity = step.actor, step.name, repr(step.values)
-            if step.wall_us >= self._began_us and identity not in self._seen:
-                self._seen.add(identity)
+            if step.wall_us >= self._began_us and identity not in self._recorded_steps:
+                self._recorded_steps.add(identity)
                 new_steps.append(step)
         for step in sorted(new_steps, key=lambda step: step.wall_us):
             self.steps.append(step)

@@ -16,7 +16,7 @@ from typing import NamedTuple, TypeAlias
 from ops.rooms.services.calendar_sections import CalendarSection, SectionVersion, TermSections
 from projections.rooms.domain.limits import WEEKS_MAX
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY, Weeks, each_week, meetings, weeks_in
-from projections.rooms.domain.name_matching import in_order
+from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import WHOLE_DAYS
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
 
@@ -108,7 +108,7 @@ def _assumed_calendar(first: date, last: date) -> TermCalendar:
 
 def _weekly_meetings(version: SectionVersion, calendar: TermCalendar) -> Iterator[_WeeklyMeeting]:
     requested = requested_times(calendar, version.hours)
-    placements = sorted(version.placements, key=lambda placement: in_order(placement[0]))
+    placements = sorted(version.placements, key=lambda placement: name_sort_key(placement[0]))
     for start, end in meetings(version.hours or WHOLE_DAYS):
         weekday, slot = divmod(start, SLOTS_A_DAY)
         placed = [(room, times.weeks_during(start, end)) for room, times in placements]

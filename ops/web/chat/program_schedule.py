@@ -17,7 +17,7 @@ from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
-from projections.rooms.domain.name_matching import in_order
+from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.queries.timetable import Meeting, meeting_dates, week_of
 
 SHARE: Final = 10
@@ -175,7 +175,7 @@ def _lines(meetings: Iterable[Meeting], say: Translations) -> Sequence[ScheduleL
 def rooms_named(rooms: Sequence[Room]) -> str:
     """Format room ids, adding the building unless the ids contain it: `B01-C01–B01-C03` or `203 (Ciencias)`."""
     texts = []
-    in_buildings = sorted(rooms, key=lambda room: (in_order(room.building), in_order(room.id)))
+    in_buildings = sorted(rooms, key=lambda room: (name_sort_key(room.building), name_sort_key(room.id)))
     for building, members in groupby(in_buildings, lambda room: room.building):
         ids = [room.id for room in members]
         text = shortened(ids) or ""

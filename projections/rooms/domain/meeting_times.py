@@ -150,7 +150,7 @@ def _slot_mask(hours: Hours) -> int:
     return slot_mask
 
 
-def in_order(found: Iterable[tuple[int, int]]) -> Hours:
+def sorted_hours(found: Iterable[tuple[int, int]]) -> Hours:
     """Sort meetings into `Hours` and remove duplicates. Overlaps are not checked; use `are_hours` for that."""
     return tuple(chain.from_iterable(sorted(set(found))))
 
@@ -207,7 +207,7 @@ def hours_of(texts: Iterable[str]) -> Hours:
         if end > SLOTS_A_DAY:
             raise ValueError(HOURS_RULE)
         spans.append((midnight + start, midnight + end))
-    hours = in_order(spans)
+    hours = sorted_hours(spans)
     if len(hours) < 2 * len(spans) or not are_hours(hours):
         raise ValueError(HOURS_RULE)
     return hours
@@ -215,3 +215,7 @@ def hours_of(texts: Iterable[str]) -> Hours:
 
 def _slot(hour: str, minute: str) -> int:
     return (int(hour) * 60 + int(minute)) // SLOT_MINUTES
+
+
+in_order = sorted_hours
+"""The name under which this function was first released."""

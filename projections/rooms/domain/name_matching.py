@@ -41,7 +41,7 @@ def spelling(name: str) -> str:
 
 
 @lru_cache(maxsize=8_192)
-def in_order(name: str) -> tuple[str | int, ...]:
+def name_sort_key(name: str) -> tuple[str | int, ...]:
     """Return a natural sort key, which compares numbers by value: 1.2 sorts before 1.13."""
     return tuple(int(part) if index % 2 else part for index, part in enumerate(_NUMBER.split(plain(name))))
 
@@ -146,3 +146,7 @@ def _are_alike(room_id: str, other_id: str) -> bool:
         return numbers == _NUMBERS.findall(spelling(other_id))
     words, other_words = (set(_WORDS.findall(spelling(name))) for name in (room_id, other_id))
     return words <= other_words or other_words <= words
+
+
+in_order = name_sort_key
+"""The name under which this function was first released."""

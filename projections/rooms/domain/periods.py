@@ -23,10 +23,10 @@ from projections.rooms.domain.meeting_times import (
     are_hours,
     are_weeks,
     hour_texts,
-    in_order,
     in_weeks,
     meetings,
     runs,
+    sorted_hours,
     week_texts,
     weeks_in,
 )
@@ -35,7 +35,7 @@ PERIODS_MAX: Final = 7
 """Maximum number of periods that limit a correction: one for each weekday."""
 
 ALL_WEEKS: Final[Weeks] = (1 << WEEKS_MAX) - 1
-WHOLE_DAYS: Final[Hours] = in_order((start, start + SLOTS_A_DAY) for start in range(0, SLOTS_A_WEEK, SLOTS_A_DAY))
+WHOLE_DAYS: Final[Hours] = sorted_hours((start, start + SLOTS_A_DAY) for start in range(0, SLOTS_A_WEEK, SLOTS_A_DAY))
 
 Span: TypeAlias = tuple[int, int, Weeks]
 """A start slot and an exclusive end slot within one day, and the weeks in which they apply."""
@@ -130,7 +130,7 @@ class Times:
         periods = []
         for weeks, spans in by_weeks.items():
             for index in range(0, len(spans), MEETINGS_MAX):
-                hours = in_order(spans[index : index + MEETINGS_MAX])
+                hours = sorted_hours(spans[index : index + MEETINGS_MAX])
                 if hours == WHOLE_DAYS:
                     periods.append(Period((), weeks))
                 else:

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
 from projections.rooms.domain.catalog import LAB, Catalog
-from projections.rooms.domain.meeting_times import Hours, in_order, meetings
+from projections.rooms.domain.meeting_times import Hours, meetings, sorted_hours
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 
 
@@ -103,7 +103,7 @@ def unchanged_meetings(before: Hours, after: Hours) -> Times:
     """Return the meetings that an amendment from the times `before` to `after` leaves as they are."""
     if before == after:
         return Times.of(after)
-    common_hours = in_order(set(meetings(before)) & set(meetings(after)))
+    common_hours = sorted_hours(set(meetings(before)) & set(meetings(after)))
     return Times.of(common_hours) & Times.of(before) & Times.of(after) if common_hours else NEVER
 
 

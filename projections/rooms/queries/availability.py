@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, Room, positions_in
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, week_set
-from projections.rooms.domain.name_matching import in_order
+from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import ALL_WEEKS, Times
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, occupied
 from projections.rooms.history.store import RequestHistory
@@ -83,11 +83,13 @@ class Availability:
         for rooms in used_by_hour:
             rooms_used_all_day &= rooms
         busy_hours = [*USUAL_HOURS, *(hour for hour, rooms in enumerate(used_by_hour) if rooms & ~rooms_used_all_day)]
-        positions = sorted(positions_in(self.catalog.every), key=lambda position: in_order(self.catalog.ids[position]))
+        positions = sorted(
+            positions_in(self.catalog.every), key=lambda position: name_sort_key(self.catalog.ids[position])
+        )
         by_building: defaultdict[str, list[int]] = defaultdict(list)
         for position in positions:
             by_building[self.catalog.rooms[position].building].append(position)
-        names = sorted(by_building, key=lambda name: (-len(by_building[name]), in_order(name)))
+        names = sorted(by_building, key=lambda name: (-len(by_building[name]), name_sort_key(name)))
         return DayAvailability(
             day,
             range(min(busy_hours), max(busy_hours) + 1),

@@ -14,7 +14,7 @@ from operator import or_
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, positions_in
-from projections.rooms.domain.meeting_times import Hours, do_meet, in_order, in_weeks, meetings, weeks_in
+from projections.rooms.domain.meeting_times import Hours, do_meet, in_weeks, meetings, sorted_hours, weeks_in
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.store import OccupiedRoom, RequestHistory, RequestParameters
@@ -123,7 +123,7 @@ def _blocking_request(
     }
     weeks = reduce(or_, map(weeks_in, hours_in_room), 0) if all(map(weeks_in, hours_in_room)) else 0
     return BlockingRequest(
-        history.decided[row], history.program_of(row), requirements.group, in_weeks(in_order(conflicts), weeks)
+        history.decided[row], history.program_of(row), requirements.group, in_weeks(sorted_hours(conflicts), weeks)
     )
 
 

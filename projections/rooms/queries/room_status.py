@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import CLASSROOM, KINDS, Catalog, Room, positions_in
 from projections.rooms.domain.meeting_times import Hours
-from projections.rooms.domain.name_matching import in_order
+from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.history.records import TermRoomHistory
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.room_changes import RoomChanges
@@ -48,7 +48,7 @@ class RoomState(NamedTuple):
 @lru_cache(maxsize=_CACHED_MAX)
 def _all_in_state(catalog: Catalog, state: str) -> Mapping[str, RoomState]:
     """Return every single room in one state, by id, in natural order of building and id."""
-    rooms = sorted(catalog.single, key=lambda room: (in_order(room.building), in_order(room.id)))
+    rooms = sorted(catalog.single, key=lambda room: (name_sort_key(room.building), name_sort_key(room.id)))
     return {room.id: RoomState(room, state) for room in rooms}
 
 

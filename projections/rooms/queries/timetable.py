@@ -17,7 +17,7 @@ from projections.rooms.domain.meeting_times import (
     meetings,
     weeks_in,
 )
-from projections.rooms.domain.name_matching import in_order
+from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, Times
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import is_weekly
@@ -173,7 +173,7 @@ def programs_in(chronicle: RequestHistory, term: str) -> Sequence[str]:
     """Return the sorted names of the programs that have rooms in a term, including cross-listed courses."""
     rows = list(_active_rows(chronicle, term))
     cross_listed_courses = {name for row in rows for name in _course_names((chronicle.wish_of(row).fit or ANY).also)}
-    return sorted({chronicle.program_of(row) for row in rows} | cross_listed_courses, key=in_order)
+    return sorted({chronicle.program_of(row) for row in rows} | cross_listed_courses, key=name_sort_key)
 
 
 def is_listed_under(program: str, also: Sequence[str]) -> bool:
@@ -219,4 +219,4 @@ def _meetings(history: RequestHistory, room: Room, occupant: RoomOccupant, seq: 
 def _sort_key(meeting: Meeting) -> tuple[object, ...]:
     day = -1 if meeting.day is None else meeting.day
     names = meeting.program, meeting.group, meeting.room.id
-    return day, meeting.start, meeting.end, *map(in_order, names)
+    return day, meeting.start, meeting.end, *map(name_sort_key, names)

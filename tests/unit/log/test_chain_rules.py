@@ -24,7 +24,7 @@ def test_next_batch_may_have_the_same_epoch_and_timestamp() -> None:
     [
         (batch(first_seq=6), "seq 6 follows seq 4"),
         (batch(first_seq=4), "seq 4 follows seq 4"),
-        (batch(prev_hash=GENESIS_HASH), "names another predecessor"),
+        (batch(prev_hash=GENESIS_HASH), "has the wrong previous hash"),
         (batch(epoch=1), "the epoch decreases from 2 to 1"),
         (batch(ts_us=999), "the timestamp decreases from 1000 to 999 µs"),
     ],
