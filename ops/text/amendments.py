@@ -11,7 +11,7 @@ from ops.text.dates import date_in_words, range_in_words
 from ops.text.meeting_times import hours_in_words, listed, times_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, in_order
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, sorted_hours
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import unchanged_meetings
 from projections.rooms.domain.requirements import Requirements
@@ -65,7 +65,7 @@ def _pattern_in_words(
         return f"{date_in_words(days[0], say)}, {times_in_words(start, end)}"
     weekdays, selected_days = {day.weekday() for day in days}, set(days)
     midnights = (weekday * SLOTS_A_DAY for weekday in weekdays)
-    hours = in_order((midnight + start // SLOT_MINUTES, midnight + end // SLOT_MINUTES) for midnight in midnights)
+    hours = sorted_hours((midnight + start // SLOT_MINUTES, midnight + end // SLOT_MINUTES) for midnight in midnights)
     # A range ends at a meeting of the same pattern that is not affected.
     candidates = {day for day, *times in all_meetings if day.weekday() in weekdays and times == [start, end]}
     runs = [list(run) for is_selected, run in groupby(sorted(candidates | selected_days), selected_days.__contains__)

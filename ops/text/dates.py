@@ -17,10 +17,10 @@ from projections.rooms.domain.meeting_times import (
     SLOTS_A_DAY,
     Hours,
     Span,
-    in_order,
     in_weeks,
     is_scheduled,
     is_weekly,
+    sorted_hours,
     spans_of,
     weeks_in,
     without_weeks,
@@ -104,7 +104,7 @@ def requested_in_words(hours: Hours, calendar: TermCalendar | None, say: Transla
 def weekly_hours(when: DatedTimes) -> Hours:
     """Return those of a request's weekly meetings that `when` includes in any week."""
     times = when.times or when.stored
-    return in_order((start, end) for start, end, _ in within(spans_of(when.hours), times))
+    return sorted_hours((start, end) for start, end, _ in within(spans_of(when.hours), times))
 
 
 def _schedule_in_words(when: DatedTimes, calendar: TermCalendar, say: Translations, *, with_hours: bool) -> str:
@@ -151,7 +151,7 @@ def _weekly_in_words(
         dates = say("dates.except", dates=_ranges_in_words(ranges[False], say)) if ranges[False] else ""
     else:
         dates = _ranges_in_words(ranges[True], say)
-    hours = hours_in_words(in_order(span[:2] for span in spans), say) if with_hours else ""
+    hours = hours_in_words(sorted_hours(span[:2] for span in spans), say) if with_hours else ""
     return ", ".join(filter(None, (hours, dates)))
 
 
@@ -213,5 +213,5 @@ def _pattern_in_words(pattern: Collection[Occurrence], all_occurrences: Iterable
         (occurrence.day.weekday() * SLOTS_A_DAY, occurrence.start // SLOT_MINUTES, occurrence.end // SLOT_MINUTES)
         for occurrence in pattern
     }
-    hours = in_order((midnight + start, midnight + end) for midnight, start, end in slots)
+    hours = sorted_hours((midnight + start, midnight + end) for midnight, start, end in slots)
     return f"{hours_in_words(hours, say)}, {_ranges_in_words([(run[0], run[-1]) for run in runs], say)}"

@@ -15,9 +15,9 @@ from projections.rooms.domain.meeting_times import (
     Hours,
     Weeks,
     by_times,
-    in_order,
     in_weeks,
     is_scheduled,
+    sorted_hours,
     spans_of,
     week_texts,
     weeks_in,
@@ -65,7 +65,7 @@ def _patterns(hours: Hours) -> list[Hours]:
     meetings_by_weeks = defaultdict[Weeks, list[tuple[int, int]]](list)
     for start, end, weeks in spans_of(hours):
         meetings_by_weeks[0 if weeks == ALL_WEEKS else weeks].append((start, end))
-    return [in_weeks(in_order(meetings), weeks) for weeks, meetings in meetings_by_weeks.items()]
+    return [in_weeks(sorted_hours(meetings), weeks) for weeks, meetings in meetings_by_weeks.items()]
 
 
 def weeks_in_words(weeks: Weeks) -> str:

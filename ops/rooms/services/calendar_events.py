@@ -25,7 +25,7 @@ from projections.rooms.domain.meeting_times import (
     spans_of,
     weeks_in,
 )
-from projections.rooms.domain.name_matching import in_order
+from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import WHOLE_DAYS, Times
 from projections.rooms.domain.term_calendar import TermCalendar, occupied
 
@@ -120,7 +120,7 @@ def _assumed_calendar(first: date, last: date) -> TermCalendar:
 
 def _weekly_meetings(version: SectionVersion, calendar: TermCalendar) -> Iterator[_WeeklyMeeting]:
     requested = occupied(calendar, version.meetings, is_weekly(version.hours))
-    placements = sorted(version.placements, key=lambda placement: in_order(placement[0]))
+    placements = sorted(version.placements, key=lambda placement: name_sort_key(placement[0]))
     for start, end, meeting_weeks in spans_of(version.hours or WHOLE_DAYS):
         weekday, slot = divmod(start, SLOTS_A_DAY)
         placed = [(room, times.weeks_during(start, end)) for room, times in placements]

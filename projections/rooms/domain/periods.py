@@ -24,10 +24,10 @@ from projections.rooms.domain.meeting_times import (
     are_hours,
     are_weeks,
     hour_texts,
-    in_order,
     in_weeks,
     is_scheduled,
     runs,
+    sorted_hours,
     spans_of,
     week_texts,
 )
@@ -36,7 +36,7 @@ from projections.rooms.domain.meeting_times import Span as Span
 PERIODS_MAX: Final = 64
 """Maximum number of periods that limit a correction."""
 
-WHOLE_DAYS: Final[Hours] = in_order((start, start + SLOTS_A_DAY) for start in range(0, SLOTS_A_WEEK, SLOTS_A_DAY))
+WHOLE_DAYS: Final[Hours] = sorted_hours((start, start + SLOTS_A_DAY) for start in range(0, SLOTS_A_WEEK, SLOTS_A_DAY))
 
 
 class Period(NamedTuple):
@@ -137,7 +137,7 @@ class Times:
         periods = []
         for weeks, spans in by_weeks.items():
             for index in range(0, len(spans), MEETINGS_MAX):
-                hours = in_order(spans[index : index + MEETINGS_MAX])
+                hours = sorted_hours(spans[index : index + MEETINGS_MAX])
                 if hours == WHOLE_DAYS:
                     periods.append(Period((), weeks))
                 else:

@@ -24,10 +24,10 @@ from projections.rooms.domain.meeting_times import (
     Weeks,
     are_hours,
     are_weeks,
-    in_order,
     in_weeks,
     runs,
     scheduled,
+    sorted_hours,
     spans_of,
     week_set,
 )
@@ -197,11 +197,11 @@ def span_on(day: date, start: int, end: int, calendar: TermCalendar) -> Span:
 
 def weekly_summary(spans: Sequence[Span]) -> tuple[Hours, Weeks]:
     """Return valid hours and weeks that cover these meetings, for programs that do not read dates."""
-    hours = in_order((start, end) for start, end, _ in spans)
+    hours = sorted_hours((start, end) for start, end, _ in spans)
     if not are_hours(hours):  # meetings on different dates may overlap within the week
         by_day = groupby(sorted(spans), key=lambda span: span[0] // SLOTS_A_DAY)
         days = [list(day_spans) for _, day_spans in by_day]
-        hours = in_order((day_spans[0][0], max(end for _, end, _ in day_spans)) for day_spans in days)
+        hours = sorted_hours((day_spans[0][0], max(end for _, end, _ in day_spans)) for day_spans in days)
     weeks = reduce(or_, (weeks for _, _, weeks in spans))
     if not are_weeks(weeks):
         weeks = (1 << weeks.bit_length()) - (weeks & -weeks)

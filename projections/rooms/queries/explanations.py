@@ -18,11 +18,11 @@ from projections.rooms.domain.meeting_times import (
     Hours,
     Span,
     do_meet,
-    in_order,
     in_weeks,
     is_scheduled,
     meetings,
     scheduled,
+    sorted_hours,
     spans_of,
     weeks_in,
 )
@@ -155,13 +155,13 @@ def _blocking_request(
     }
     weeks = reduce(or_, map(weeks_in, hours_in_room), 0) if all(map(weeks_in, hours_in_room)) else 0
     return BlockingRequest(
-        history.decided[row], history.program_of(row), requirements.group, in_weeks(in_order(conflicts), weeks)
+        history.decided[row], history.program_of(row), requirements.group, in_weeks(sorted_hours(conflicts), weeks)
     )
 
 
 def _blocker_at(history: RequestHistory, row: int, spans: tuple[Span, ...]) -> BlockingRequest:
     weeks = {weeks for _, _, weeks in spans}
-    hours = in_weeks(in_order(span[:2] for span in spans), *weeks) if len(weeks) == 1 else scheduled(spans, False)
+    hours = in_weeks(sorted_hours(span[:2] for span in spans), *weeks) if len(weeks) == 1 else scheduled(spans, False)
     return BlockingRequest(
         history.decided[row], history.program_of(row), (history.wish_of(row).fit or ANY).group, hours if spans else ()
     )

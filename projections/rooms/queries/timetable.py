@@ -20,7 +20,7 @@ from projections.rooms.domain.meeting_times import (
     spans_of,
     weeks_in,
 )
-from projections.rooms.domain.name_matching import in_order
+from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, WHOLE_DAYS, Times
 from projections.rooms.domain.requested_dates import seats_during, within
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
@@ -189,7 +189,7 @@ def programs_in(chronicle: RequestHistory, term: str) -> Sequence[str]:
     """Return the sorted names of the programs that have rooms in a term, including cross-listed courses."""
     rows = list(_active_rows(chronicle, term))
     cross_listed_courses = {name for row in rows for name in _course_names((chronicle.wish_of(row).fit or ANY).also)}
-    return sorted({chronicle.program_of(row) for row in rows} | cross_listed_courses, key=in_order)
+    return sorted({chronicle.program_of(row) for row in rows} | cross_listed_courses, key=name_sort_key)
 
 
 def is_listed_under(program: str, also: Sequence[str]) -> bool:
@@ -239,4 +239,4 @@ def _weekly_spans(when: DatedTimes) -> list[Span]:
 def _sort_key(meeting: Meeting) -> tuple[object, ...]:
     day = -1 if meeting.day is None else meeting.day
     names = meeting.program, meeting.group, meeting.room.id
-    return day, meeting.start, meeting.end, *map(in_order, names)
+    return day, meeting.start, meeting.end, *map(name_sort_key, names)
