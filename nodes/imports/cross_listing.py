@@ -20,7 +20,7 @@ from nodes.imports.sections import ImportedSection, names_room
 from nodes.imports.table_detection import DetectedTable
 from projections.rooms.domain.catalog import SEATS_MAX, Catalog
 from projections.rooms.domain.name_matching import spelling
-from projections.rooms.domain.requirements import ANY, FURTHER_NAMES_MAX, Requirements
+from projections.rooms.domain.requirements import ANY, FURTHER_NAMES_MAX, Requirements, section_name
 
 _TITLE: Final = re.compile(r"\b(?:(?:x|cross) ?li?st|xl\b|(?:taught|meets|combined) with|(?:junto|dictad[oa]) con)")
 _MARKS: Final = frozenset(("y", "yes", "x", "si", "true"))
@@ -58,7 +58,7 @@ def section_groups(
 
 
 def _name(section: ImportedSection) -> str:
-    return f"{section.parsed.program} {(section.parsed.fit or ANY).group}".rstrip()
+    return section_name(section.parsed.program, (section.parsed.fit or ANY).group)
 
 
 @lru_cache(maxsize=4_096)

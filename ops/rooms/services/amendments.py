@@ -12,7 +12,7 @@ from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.requested_dates import dated_spans, has_several_meetings, weekly_summary
-from projections.rooms.domain.requirements import DatedSpan, Requirements
+from projections.rooms.domain.requirements import DatedSpan, Requirements, section_name
 
 
 def amendment_command(
@@ -107,4 +107,4 @@ def _require_meeting(booking: Booking, scope: CorrectionScope) -> Times:
 
 
 def _name(booking: Booking) -> str:
-    return f"{booking.program} {booking.requirements.group}".rstrip()
+    return section_name(booking.program, booking.requirements.group)

@@ -10,7 +10,7 @@ from projections.rooms.domain.effects import Booking
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import spelling
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.requirements import ANY, section_name
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory, TermRoomHistory
 from projections.rooms.queries.effects import booking_at
@@ -164,7 +164,7 @@ def _version(booking: Booking, catalog: Catalog, stamp: ChangeStamp) -> SectionV
     for placement in booking.placements:
         room = catalog.rooms[placement.room]
         placements += [(part, placement.times) for part in room.parts or (room.id,)]
-    names = " / ".join((f"{booking.program} {requirements.group}".strip(), *requirements.also))
+    names = " / ".join((section_name(booking.program, requirements.group), *requirements.also))
     return SectionVersion(
         hours=requirements.times,
         meetings=Times.of(requirements.times) - booking.released,

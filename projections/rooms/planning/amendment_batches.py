@@ -7,7 +7,7 @@ from typing import NamedTuple, TypeAlias
 
 from projections.rooms.commands import NOT_FREE, Amendment, DetailedReason, Result
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import Requirements, section_name
 
 
 class RowAmendment(NamedTuple):
@@ -62,7 +62,7 @@ def _without_room(batch: Sequence[RowAmendment], refusal: Result) -> list[RowAme
 
     def is_named(program: str, requirements: Requirements) -> bool:
         if isinstance(sections := values.get("sections"), Sequence):
-            return f"{program} {requirements.group}".rstrip() in sections
+            return section_name(program, requirements.group) in sections
         named_values = [values.get(name) for name in ("program", "hours", "weeks")]
         return named_values == [program, hour_texts(requirements.hours), week_texts(requirements.weeks)]
 

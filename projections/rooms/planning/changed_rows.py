@@ -13,7 +13,7 @@ from typing import NamedTuple, TypeAlias
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import Hours, do_meet, meetings
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.planning.row_dates import has_same_times, was_rounded
 from projections.rooms.policies.best_fit import suited
@@ -92,7 +92,7 @@ _Rows: TypeAlias = Mapping[int, ImportedRequest]
 def names_of(program: str, fit: Requirements | None) -> frozenset[str]:
     """Return the names of all sections that a request is for, such as `CHEM 3400 A`."""
     fit = fit or ANY
-    return frozenset((f"{program} {fit.group}".rstrip(), *fit.also))
+    return frozenset((section_name(program, fit.group), *fit.also))
 
 
 def match_rows(

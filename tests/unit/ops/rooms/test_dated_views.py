@@ -52,7 +52,7 @@ def run(campus, tmp_path_factory):
 
     def run(*words, code=0):
         dir_option = () if words[0] == "log" else ("--dir", directory)
-        process = aulario(*words, *dir_option, cwd=directory)
+        process = aulario(*words, *dir_option, cwd=directory, environ={"AULARIO_NOW": str(FALL.first)})
         assert process.returncode == code, process.stderr
         return process
 
