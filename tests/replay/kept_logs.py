@@ -23,6 +23,7 @@ import msgpack
 from es.codec import FORMAT, Batch
 from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import DATA_FILE, LmdbLog
+from es.log.snapshot import Projection, catch_up
 from es.machine import Machine
 from es.replication import events as kernel
 from es.replication.fold import Fold
@@ -119,6 +120,7 @@ def full_history() -> Driver:
     share_rooms(driver)
     restrict_rooms(driver)
     add_term_dates(driver)
+    add_dated_bookings(driver)
     for event in OTHER_KERNEL_EVENTS:
         driver.commit(kernel.APPLICATION, kernel.record(event))
     return driver
@@ -217,19 +219,60 @@ def add_term_dates(driver: Driver) -> None:
     driver.do(CorrectPlacements("amend", term, "faculty:1", "", amendments=(amendment,)))
 
 
+def add_dated_bookings(driver: Driver) -> None:
+    """Book by date in two overlapping terms, change meetings from a day on, release, and dismiss a list row."""
+    term, other_term, today = "2029-1", "2029-1 short", "2029-01-24"
+    for name, first, breaks in (
+        (term, "2029-01-08", (("2029-02-05", "2029-02-09", "Winter break"),)), (other_term, "2029-01-28", ()),
+    ):  # fmt: skip
+        driver.do(OpenTerm(f"open {name}", name, LABELLED.rooms[:2], "operator:ana"))
+        driver.do(SetTermDates(f"dates {name}", name, "operator:ana", first, "2029-03-02", breaks))
+    monday = Requirements(20, hours=hours_of(["MO 08:00-10:00"]))
+    requests = {
+        "series": (term, monday._replace(first="2029-01-10", last="2029-02-26", details=(("title", "Genética"),))),
+        "released": (term, monday._replace(weeks=weeks_of(["1-6"]), skips_breaks=True, origin=(("id", "4711"),))),
+        "talks": (term, Requirements(dates=(("2029-02-06", 540, 600), ("2029-02-13", 570, 660)))),
+        "too large": (term, monday._replace(seats=900, origin=(("id", "4712"),))),
+        "late": (other_term, Requirements(hours=hours_of(["TU 09:00-10:00"]), since="2029-02-01")),
+    }
+    for name, (term_name, requirements) in requests.items():
+        driver.do(
+            Reserve(name, 1, "F1", 1, "P1", term_name, 1, 0, False, requirements._replace(group=name), accept=True)
+        )
+    driver.do(Release("released", 1, "operator:ana", "not in the list", since=today, by_import=True))
+    for name, amendment, day in (
+        ("later", Amendment(1, "series", 25, hours_of(["MO 10:00-12:00"])), ""),
+        ("cancel", Amendment(1, "series", cancels=True), "2029-02-12"),
+        ("postpone", Amendment(1, "series", dates=(("2029-02-21", 840, 960),)), "2029-02-19"),
+    ):
+        correction = CorrectPlacements(name, term, "operator:ana", name, amendments=(amendment,))
+        driver.do(correction._replace(since=today, first=day, last=day))
+    driver.do(CorrectPlacements("dismiss", term, "operator:ana", "online", dismisses=((1, "too large"),)))
+
+
+def projections() -> tuple[Projection, ...]:
+    """Return an empty instance of each projection that servers save snapshots of."""
+    return Fold([rooms()]), RequestHistory()
+
+
 def store_log(name: str) -> None:
-    """Store the log and its summary. Raise FileExistsError rather than overwrite a stored log."""
+    """Store the log, its summary and its snapshots. Raise FileExistsError rather than overwrite a stored log."""
     LOGS_DIR.mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory() as directory:
         log = LmdbLog.create(Path(directory), IDENTITY)
         batches = full_history().batches
         log.write(LogWrite(batches=batches, commit_seq=batches[-1].last_seq))
         expected = summarize(log) | {"format": FORMAT}
+        snapshots = {}
+        for projection in projections():
+            catch_up(projection, log, log.commit_seq())
+            snapshots[projection.name] = msgpack.packb(projection.to_plain())
         log.close()
         data = (Path(directory) / DATA_FILE).read_bytes()
     with (LOGS_DIR / f"{name}.json").open("x", encoding="utf-8") as file:
         file.write(json.dumps(expected, indent=1) + "\n")
     (LOGS_DIR / f"{name}.mdb.gz").write_bytes(gzip.compress(data, mtime=0))
+    (LOGS_DIR / f"{name}.snapshots.gz").write_bytes(gzip.compress(msgpack.packb(snapshots), mtime=0))
 
 
 if __name__ == "__main__":

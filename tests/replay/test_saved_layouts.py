@@ -8,40 +8,68 @@ from hashlib import sha256
 
 import msgpack
 
-from es.log.snapshot import Projection, Snapshot, catch_up, restore, state_digest
-from es.replication.fold import Fold
+from es.log.snapshot import Snapshot, catch_up, restore, state_digest
+from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.placements import PlacementQuery
-from tests.replay.kept_logs import LOGS_DIR, open_stored_log, rooms
+from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
 
-NEWEST_LOG = "rooms-weeks"
+NEWEST_LOG = "rooms-bookings"
 SNAPSHOT_DIGESTS = {
-    ("state", "rooms 3"): "0147ce12da8e468e",
-    ("history", "3"): "4bf36d1092d8a40a",
+    ("state", "rooms 3"): "50a52db1e9e441c1",
+    ("history", "3"): "bf3ee747d308a482",
 }
 """By projection name and layout. When the saved data changes, increment the layout and record the new digest here."""
 
 
 def test_snapshot_contents_do_not_change_without_a_new_layout() -> None:
     digests = {}
-    projections: tuple[Projection, ...] = Fold([rooms()]), RequestHistory()
     with open_stored_log(NEWEST_LOG) as log:
-        for projection in projections:
+        for projection in projections():
             catch_up(projection, log, log.commit_seq())
             digest = sha256(msgpack.packb(projection.to_plain())).hexdigest()[:16]
             digests[projection.name, projection.layout] = digest
     assert digests == SNAPSHOT_DIGESTS
 
 
-def test_stored_snapshots_with_dates_equal_a_replay_of_their_log() -> None:
-    snapshots = msgpack.unpackb(gzip.decompress((LOGS_DIR / "rooms-dates.snapshots.gz").read_bytes()))
-    with open_stored_log("rooms-dates") as log:
-        for restored, replayed in ((Fold([rooms()]), Fold([rooms()])), (RequestHistory(), RequestHistory())):
+def restored_history(name: str) -> RequestHistory:
+    """Restore the stored snapshots of a log, check that they equal its replay, and return the history."""
+    snapshots = msgpack.unpackb(gzip.decompress((LOGS_DIR / f"{name}.snapshots.gz").read_bytes()))
+    with open_stored_log(name) as log:
+        for restored, replayed in zip(projections(), projections(), strict=True):
             restore(restored, Snapshot(log.commit_seq(), log.head().hash, snapshots[restored.name]))
             catch_up(replayed, log, log.commit_seq())
             assert state_digest(restored) == state_digest(replayed)
-    query = PlacementQuery(restored, "2028-2")
+    assert isinstance(restored, RequestHistory)
+    return restored
+
+
+def test_stored_snapshots_of_layout_2_equal_a_replay_of_their_log() -> None:
+    query = PlacementQuery(restored_history("rooms-dates"), "2028-2")
     assert [(meeting.room, meeting.section.names) for meeting in query.meetings_on(date(2028, 10, 11))] == [
         ("A2", ("P1 A", "BIOL 3560 B"))
     ]
     assert [entry.unplaced.date_ranges() for entry in query.unplaced()] == [[(date(2028, 10, 18), date(2028, 10, 18))]]
+
+
+def test_stored_snapshots_of_layout_3_have_the_meetings_that_were_booked() -> None:
+    history = restored_history("rooms-bookings")
+
+    def meetings(name: str) -> list[str]:
+        [row] = history.rows_with(name)
+        calendar = history.terms[history.wish_of(row).term].calendar_at(history.seq)
+        placements = (history.past_placements if history.ended[row] else history.placements)(row, history.seq)
+        return sorted(
+            f"{day:%m-%d} {start // 60}h"
+            for placement in placements
+            for day, start, _ in DatedTimes(placement.times, history.hours(row), calendar).occurrences()
+        )
+
+    assert meetings("series") == ["01-15 8h", "01-22 8h", "01-29 10h", "02-21 14h", "02-26 10h"]
+    assert meetings("released") == ["01-08 8h", "01-15 8h", "01-22 8h"]
+    assert meetings("talks") == ["02-06 9h", "02-13 9h"]
+    assert meetings("late") == ["02-06 9h", "02-13 9h", "02-20 9h", "02-27 9h"]
+    [series], [refused] = history.rows_with("series"), history.rows_with("too large")
+    requirements = history.wish_of(series).fit
+    assert (requirements.title, requirements.seats, requirements.seats_on(date(2029, 1, 22))) == ("Genética", 25, 20)
+    assert history.unsatisfiable == history.dismissed.keys() == {refused}

@@ -8,11 +8,12 @@ import uuid
 import pytest
 
 from es.codec import GENESIS_HASH, LogEntry, encode_batch
+from ops.log.event_summaries import brief_row, row, with_calendars
 from projections.rooms.commands import CloseTerm, Release
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.history.export import EventExporter
 from projections.rooms.machine import RoomsMachine
-from tests.replay.kept_logs import full_history
+from tests.replay.kept_logs import full_history, open_stored_log
 from tests.unit.rooms.driver import Driver
 
 TRANSACTION = str(uuid.UUID(int=5))
@@ -110,3 +111,21 @@ def test_rows_and_an_export_that_starts_midway_agree_with_the_full_export() -> N
         assert list(row_exporter.rows(batch, json.dumps)) == expected
         if number >= len(batches) // 2:
             assert list(late_exporter.feed(batch)) == events
+
+
+def test_dated_events_are_exported_and_summarized_with_only_the_fields_that_have_values() -> None:
+    exporter = EventExporter()
+    with open_stored_log("rooms-bookings") as log:
+        exported = [event for batch in log.batches() for event in with_calendars(exporter, batch)]
+    first_release, *_, release = (event for event in exported if event["type"] == "Released")
+    *_, cancellation, _, dismissal = (event for event in exported if event["type"] == "Corrected")
+    series = next(event for event in exported if event["body"].get("group") == "series")
+    assert first_release["body"].keys() == {"transaction_id", "faculty_id", "reason"}
+    assert release["body"].keys() == {"transaction_id", "faculty_id", "reason", "since", "at", "by_import"}
+    assert (series["body"]["schedule"], series["body"]["details"]) == (["MO 08:00-10:00 2-8"], {"title": "Genética"})
+    assert cancellation["body"]["amendments"][0]["cancelled"] == ("2029-02-12",)
+    assert dismissal["body"]["dismissed"] == [{"transaction_id": "too large", "faculty_id": 1}]
+    assert row(release)["what"] == "tx released reason not in the list since 2029-01-24 by import"
+    assert "details title=Genética" in row(series)["what"]
+    assert "from 2029-01-10 until 2029-02-26" in brief_row(series, {"series": "series"})["what"]
+    assert "dismissed tx too large" in row(dismissal)["what"]
