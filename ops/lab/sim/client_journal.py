@@ -23,6 +23,8 @@ from projections.rooms.commands import (
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.machine import NAME
 
+OperatorCommand = OpenTerm | Correct | commands.CorrectPlacements | commands.SetTermDates
+
 ENDINGS = {
     (commands.ACCEPTED, None): "Confirmed",
     **{result: event for result, event in EVENTS_OF_ENDINGS.items() if event != "Released"},
@@ -76,7 +78,7 @@ class ClientJournal:
         if isinstance(command, CloseTerm):
             self._check_closing(command, answer, seq)
             return
-        if isinstance(command, OpenTerm | Correct):
+        if isinstance(command, OperatorCommand):
             self._check_operator_command(command, answer, seq)
             return
         assert isinstance(command, Reserve | Answer | Release)
@@ -100,7 +102,7 @@ class ClientJournal:
         else:
             self._check_result(command, transaction, answer, seq)
 
-    def _check_operator_command(self, command: OpenTerm | Correct, answer: Any, seq: int | None) -> None:
+    def _check_operator_command(self, command: OperatorCommand, answer: Any, seq: int | None) -> None:
         """Check that retries of an operator command get the same result. Refusals may come from earlier attempts."""
         if isinstance(answer, TermChangeResult) and seq is not None:
             first_reply = self.acts.setdefault(command.transaction_id, (answer, seq))

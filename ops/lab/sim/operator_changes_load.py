@@ -1,22 +1,39 @@
 """Simulated rooms workload with room requirements, meeting times and concurrent operator changes.
 
-An operator replaces catalogs, closes rooms and moves allocations while clients send requests. Operator commands are
-retried and duplicated too.
+An operator replaces catalogs, changes term dates, closes rooms, and moves and amends allocations while clients send
+requests. Operator commands are retried and duplicated too.
 """
 
 from __future__ import annotations
 
+from datetime import timedelta
 from typing import Any, Final
 
 from es.testing.cluster import SimulatedCluster
+from ops.lab.sim.client_journal import OperatorCommand
 from ops.lab.sim.rooms_load import REGISTRAR, RETRY_US, RoomsLoad, SimulatedClient
-from ops.lab.sim.small_rooms_config import JOINED
+from ops.lab.sim.small_rooms_config import JOINED, MONDAY
 from projections.rooms import commands
-from projections.rooms.commands import Change, Correct, OpenTerm, Reserve, TermChangeResult
+from projections.rooms.commands import (
+    Amendment,
+    Change,
+    Correct,
+    CorrectPlacements,
+    OpenTerm,
+    Release,
+    Reserve,
+    SetTermDates,
+    TermChangeResult,
+)
 from projections.rooms.domain.meeting_times import hours_of, weeks_of
 from projections.rooms.domain.requirements import Requirements
 
 CORRECTION_US: Final = (60_000, 200_000)
+DAYS: Final = tuple(str(MONDAY + timedelta(weekday, weeks=week)) for week in range(2, 8) for weekday in (0, 2))
+"""Mondays and Wednesdays that lie within every term."""
+
+TODAY: Final = DAYS[4]
+_SERIES: Final = Requirements(hours=hours_of(["MO 08:00-09:50", "WE 08:00-09:50"]), term_start=str(MONDAY))
 REQUIREMENTS: Final = (
     None, Requirements(25), Requirements(50), Requirements(0, ("beamer",)), Requirements(20, (), ("B1",)),
     Requirements(20, hours=hours_of(["MO 08:00-09:50"])),
@@ -25,6 +42,15 @@ REQUIREMENTS: Final = (
     Requirements(hours=hours_of(["WE 09:00-10:50"])),
     Requirements(hours=hours_of(["MO 08:00-09:50"]), weeks=weeks_of(["1-7"])),
     Requirements(20, hours=hours_of(["MO 09:00-10:50"]), weeks=weeks_of(["7-9", "12"])),
+    _SERIES._replace(since=TODAY, details=(("title", "Genetics"),)),
+    _SERIES._replace(first=DAYS[1], last=DAYS[8]),
+    _SERIES._replace(weeks=weeks_of(["2-6"]), skips_breaks=True),
+    _SERIES._replace(hours=(), dates=((DAYS[2], 8 * 60, 10 * 60), (DAYS[9], 9 * 60, 12 * 60))),
+    _SERIES._replace(seats=500, origin=(("row", "7"),)),
+)  # fmt: skip
+AMENDMENTS: Final[tuple[dict[str, Any], ...]] = (
+    {"seats": 30}, {"hours": hours_of(["WE 09:00-10:50"])}, {"last": DAYS[9]}, {"cancels": True},
+    {"dates": ((DAYS[7], 14 * 60, 16 * 60),)}, {"details": (("note", "Quiz"),)},
 )  # fmt: skip
 
 
@@ -53,7 +79,9 @@ class OperatorChangesLoad(RoomsLoad):
         self.cluster.after(self.random.randint(*CORRECTION_US), self._correct)
         if self.registrar.command is None:
             self._operator_commands += 1
-            self._ask(self.registrar, self._opening() if self.random.random() < 0.2 else self._correction())
+            makers = self._opening, self._term_dates, self._correction, self._dated_correction
+            [make_command] = self.random.choices(makers, (2, 1, 4, 4))
+            self._ask(self.registrar, make_command())
 
     def _opening(self) -> OpenTerm:
         """Return a command that opens a term, omitting two random rooms and any combined rooms that include them."""
@@ -78,8 +106,27 @@ class OperatorChangesLoad(RoomsLoad):
         transaction_id = f"correct-{self._operator_commands}"
         return Correct(transaction_id, term, REGISTRAR, "flood", closes=closes, reopens=reopens, changes=changes)
 
+    def _dated_correction(self) -> CorrectPlacements:
+        """Return a random correction that applies from a day on or on one day. Some amend instead of moving."""
+        rng, correction = self.random, CorrectPlacements(*self._correction())
+        day = rng.choice(DAYS)
+        first, last = rng.choice((("", ""), ("", ""), (day, ""), (day, day)))
+        if correction.changes and rng.random() < 0.6:
+            amendment = Amendment(*correction.changes[0][:2], **rng.choice(AMENDMENTS))
+            correction = correction._replace(changes=(), closes=(), amendments=(amendment,))
+        return correction._replace(since=TODAY, first=first, last=last)
+
+    def _term_dates(self) -> SetTermDates:
+        """Return a command that adds or removes a holiday, or moves a term's last day."""
+        rng, holiday = self.random, self.random.choice(DAYS[5:7])
+        command = SetTermDates(f"dates-{self._operator_commands}", rng.choice(self.terms), REGISTRAR)
+        return rng.choice((
+            command._replace(pauses=((holiday, holiday, "Holiday"),)), command._replace(drops=(holiday,)),
+            command._replace(last=str(MONDAY + timedelta(weeks=rng.randint(13, 16)))),
+        ))  # fmt: skip
+
     def _advance(self, client: SimulatedClient, command: commands.Command, answer: Any) -> None:
-        if not isinstance(command, OpenTerm | Correct):
+        if not isinstance(command, OperatorCommand):
             super()._advance(client, command, answer)
             return
         client.command = None
@@ -93,8 +140,9 @@ class OperatorChangesLoad(RoomsLoad):
     def _next_step(self, client: SimulatedClient, command: commands.Command, answer: Any) -> commands.Command | None:
         """Return a client's next command, or None to start a new transaction.
 
-        A request refused with NO_SUCH_ROOM gets no follow-up, because the server keeps no record of it.
+        A request refused with NO_SUCH_ROOM gets no follow-up, because the server keeps a record only of a list row.
         """
         if getattr(answer, "code", None) == commands.NO_SUCH_ROOM:
             return None
-        return super()._next_step(client, command, answer)
+        step = super()._next_step(client, command, answer)
+        return step._replace(since=TODAY) if isinstance(step, Release) and self.random.random() < 0.5 else step

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from datetime import date, timedelta
+
 from es.testing.cluster import SimulatedCluster
 from projections.rooms.domain.catalog import CLASSROOM, LAB, Catalog, Room
 from projections.rooms.domain.limits import Quotas
+from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.machine import RoomsMachine
 
 HOLD_MS = 800
@@ -33,6 +36,15 @@ JOINED = Catalog.of(
 BOUNDS = Quotas(holds_max=9)
 """A low limit on holds, so that BUSY replies occur."""
 
+MONDAY = date(2027, 2, 22)
+
+CALENDARS = {
+    f"term-{number}": TermCalendar(MONDAY + timedelta((0, 6, -5)[number % 4]), MONDAY + timedelta(weeks=14))
+    for number in range(64)
+    if number % 4 < 3
+}
+"""The dates of three terms in four. They overlap, and begin on a Monday, a Sunday and a Wednesday."""
+
 
 def machine() -> RoomsMachine:
     """Return the rooms state machine, configured with the small test catalog."""
@@ -40,8 +52,8 @@ def machine() -> RoomsMachine:
 
 
 def machine_with_joined_rooms() -> RoomsMachine:
-    """Return the rooms state machine, configured with a catalog in which some rooms can be combined (`JOINED`)."""
-    return RoomsMachine(JOINED, hold_ms=HOLD_MS, bounds=BOUNDS)
+    """Return the rooms state machine, configured with rooms that can be combined and terms that overlap."""
+    return RoomsMachine(JOINED, hold_ms=HOLD_MS, bounds=BOUNDS, calendars=CALENDARS)
 
 
 def nothing_held(cluster: SimulatedCluster) -> bool:
