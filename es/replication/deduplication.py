@@ -44,6 +44,10 @@ class SessionTable:
         """Return the value stored under `key`, or None."""
         return self._values.get(key)
 
+    def values_in(self, scope: int, prefix: bytes) -> list[bytes]:
+        """Return the results in a scope whose keys start with `prefix`, in no defined order."""
+        return [self._values[key] for key in self._keys[scope] if key.startswith(prefix)]
+
     def add(self, scope: int, key: bytes, value: bytes) -> None:
         """Store the result of a finished transaction. The key must be new (I5)."""
         assert key not in self._values, "a transaction has ended twice"

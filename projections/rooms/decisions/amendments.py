@@ -48,6 +48,7 @@ def amended(old: Requirements, amendment: Amendment, scope: DateScope, calendar:
         new = _with_replaced_meetings(old, amendment.dates or (), scope, calendar)
     elif any(name in values for name in (*_SERIES_FIELDS, "skips_breaks")):
         new = _with_changed_series(old, amendment, scope, calendar)
+    new = new._replace(earlier_seats=old.earlier_seats)  # `resolve_dates` clears it, as a new request needs
     if amendment.seats is not None:
         new = _with_seats(new, amendment.seats, scope)
     if amendment.details is not None:

@@ -305,7 +305,11 @@ class _Correction:
                     key = step.section, room, to, as_lab and room is None
                     times_by_move[key] = times_by_move.get(key, NEVER) | times
         for (section, room, to, as_lab), times in times_by_move.items():
-            if times != move_during(section.placements, section.fit.times, room, to, self._requested.scope).times:
+            # A change without times means the event's scope in the log, but the section's scope if it is sent back.
+            scopes = {self._requested.scope, section.scope}
+            if any(
+                times != move_during(section.placements, section.fit.times, room, to, each).times for each in scopes
+            ):
                 yield from (
                     events.PlacementMoved(*section.key, room, to, *period, as_lab)
                     for period in meeting_periods(section.fit.times, times)

@@ -9,7 +9,7 @@ from projections.rooms import commands
 from projections.rooms.decisions.requested_changes import CorrectionRefused, Step
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.catalog import Catalog
-from projections.rooms.domain.meeting_times import each_week, meetings
+from projections.rooms.domain.meeting_times import each_week, spans_of
 from projections.rooms.domain.periods import WHOLE_DAYS, Span, Times
 from projections.rooms.domain.placements import Move
 from projections.rooms.domain.requirements import Requirements
@@ -76,8 +76,8 @@ class ReplacementSearch:
             yield move._replace(to=new_room)
             return
         preferred = step.preferred
-        for start, end in meetings(step.section.fit.hours or WHOLE_DAYS):
-            meeting = move.times & Times.of((start, end))
+        for span in spans_of(step.section.fit.times or WHOLE_DAYS):
+            meeting = move.times & Times((span,))
             if not meeting:
                 continue
             if (new_room := self._take(step, meeting, preferred)) is None:

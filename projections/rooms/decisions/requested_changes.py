@@ -231,8 +231,7 @@ class RequestedChanges:
         else:
             _check_values(section.fit._replace(**amendment.values | {"details": ()}))
             try:
-                scope = self._date_scope.for_request(section.fit, calendar)
-                requirements = amended(section.fit, amendment, scope, calendar)
+                requirements = self._amended(section.fit, amendment)
             except InvalidDates as error:
                 name = section_name(self._state, section.key)
                 raise CorrectionRefused(commands.BAD_FIELD, f"{name}: {error}") from None
@@ -243,6 +242,15 @@ class RequestedChanges:
         if calendar is not None and is_checked and not requested_times(calendar, requirements.times):
             message = f"{section.label} would have no meeting within the term, {calendar.first} to {calendar.last}"
             raise CorrectionRefused(commands.BAD_FIELD, message)
+
+    def _amended(self, old: Requirements, amendment: Amendment) -> Requirements:
+        default_scope, calendar = self._date_scope, self._term.calendar
+        scope = default_scope.for_request(old, calendar)
+        new = amended(old, amendment, scope, calendar)
+        # A section that has not met yet must not get a past either, as it would on an earlier day of this week.
+        if amendment.hours and old.hours and scope != default_scope == default_scope.for_request(new, calendar):
+            return amended(old, amendment, default_scope, calendar)
+        return new
 
     def _add_change(self, change: PlacementChange) -> None:
         catalog, command = self._term.catalog, self._command

@@ -110,7 +110,8 @@ class _Booking(NamedTuple):
 
 
 def _bookings_by_week(state: WriteModel, term: Term) -> Iterator[_Booking]:
-    requests = [(transaction, outcome.fit) for transaction, outcome in state.confirmed(term)]
+    confirmed = (*state.confirmed(term), *state.without_rooms(term))
+    requests = [(transaction, outcome.fit) for transaction, outcome in confirmed]
     for hold in state.holds.of_term(term):
         requests.append(((hold.reserved.faculty_id, hold.request_id), events.fit_of(hold.reserved) or ANY))
     for transaction, requirements in requests:

@@ -7,7 +7,7 @@ from hashlib import blake2b
 
 _STRING_KEY = 1 << 32
 _DIGEST_KEY = 2 << 32
-_ACT_KEY = b"\xff"
+ACT_KEY_PREFIX = b"\xff"
 _TEXT_BYTES_MAX = 40
 _DIGEST_BYTES = 20
 """Finding a collision takes 2⁸⁰ attempts, and would harm only the faculty that sends the two ids."""
@@ -44,7 +44,7 @@ def act_key(actor: str, request_id: str | bytes) -> bytes:
     It never collides with the key of a room request (`session_key`).
     """
     id_bytes = request_id if isinstance(request_id, bytes) else request_id.encode()
-    return _ACT_KEY + blake2b(actor.encode() + b"\0" + id_bytes, digest_size=_DIGEST_BYTES).digest()
+    return ACT_KEY_PREFIX + blake2b(actor.encode() + b"\0" + id_bytes, digest_size=_DIGEST_BYTES).digest()
 
 
 def session_key(faculty_id: int, request_id: str | bytes) -> bytes:

@@ -61,7 +61,8 @@ def _changed_bookings(state: WriteModel, event: Event) -> Iterator[tuple[Transac
         number, *dates = event.body
         calendar = TermCalendar.from_plain(*dates)
         for term in (term for term in state.terms.values() if term.number == number):
-            for key in (*(key for key, _ in state.confirmed(term)), *term.past):
+            confirmed = dict((*state.confirmed(term), *state.without_rooms(term)))
+            for key in (*confirmed, *term.past):
                 booking = _booking(state, key)
                 yield key, (booking, booking._replace(calendar=calendar))
 

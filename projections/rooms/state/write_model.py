@@ -26,7 +26,7 @@ from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.placements import Placements, initial_placements, remaining_after_release, selection_of
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly
-from projections.rooms.domain.transaction_ids import act_key, session_key, taker_of
+from projections.rooms.domain.transaction_ids import ACT_KEY_PREFIX, act_key, session_key, taker_of
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.policies.base import corrected as corrected
 from projections.rooms.state import outcomes
@@ -169,6 +169,16 @@ class WriteModel:
                 assert outcome is not None, "an allocation in an open term has no stored outcome"
                 if not outcome.released_seq:
                     yield transaction, outcome
+
+    def without_rooms(self, term: Term) -> Iterator[tuple[TransactionKey, TransactionOutcome]]:
+        """Yield the unreleased transactions that corrections have left without any room, which `confirmed` omits."""
+        stored_commands = map(outcomes.unpack_act, self.sessions.values_in(term.number, ACT_KEY_PREFIX))
+        vacating = {change[:2] for command in stored_commands for change in command.changes if change[3] is None}
+        for transaction in sorted(vacating, key=lambda key: session_key(*key)):
+            outcome = self.finished(*transaction)
+            assert outcome is not None, "an allocation in an open term has no stored outcome"
+            if not outcome.released_seq and not self.placements(transaction)[1]:
+                yield transaction, outcome
 
     def placements(self, taker: TransactionKey) -> tuple[Requirements, Placements]:
         """Return the current requirements and placements of a confirmed, unreleased allocation."""

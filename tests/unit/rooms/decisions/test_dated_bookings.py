@@ -279,3 +279,40 @@ def test_all_week_request_granted_from_today_follows_the_last_day_of_the_term():
     campus.reserve("all rooms", 3, 0, term=TERM, fit=Requirements(hours=MONDAY, last="2027-03-01"), accept=True)
     assert campus.reserve("office", 1, 0, term=TERM, accept=True).fit.since == TODAY
     assert isinstance(campus.set_dates(TERM, None, "2027-04-02"), TermChangeResult)
+
+
+def test_moving_the_only_meeting_keeps_its_earlier_enrollment(campus):
+    campus.book("exam", seats=15, dates=(("2027-03-03", 480, 600),))
+    campus.amend("exam", FROM_TODAY, seats=35)
+    campus.amend("exam", on("2027-03-03"), dates=(("2027-03-03", 600, 720),))
+    requirements, _ = campus.machine.inventory.placements((1, "exam"))
+    assert requirements.seats_on(date(2027, 3, 3)) == 15
+
+
+def test_new_hours_give_no_past_to_a_section_that_has_not_met(campus):
+    campus.book("seminar", hours=hours_of(["TH 08:00-10:00"]), first="2027-03-08", last="2027-03-19")
+    campus.amend("seminar", FROM_TODAY, hours=MONDAY)
+    assert campus.meetings("seminar") == ["03-15 08:00 A1"]
+
+
+def test_meeting_outside_the_weekly_hours_is_not_left_without_a_room_silently(running):
+    for name in ("first", "second", "third"):
+        running.book(name, dates=(("2027-03-16", 600, 720),))
+    running.move("algebra", "A1", "A2", FROM_TODAY)
+    assert running.amend("algebra", on("2027-03-15"), dates=(("2027-03-16", 600, 720),)).code == "NOT_FREE"
+
+
+def test_changes_in_a_reply_mean_the_same_when_they_are_sent_back(campus):
+    campus.book("office", hours=())
+    change = PlacementChange(1, "office", "A1", "A2", weeks=weeks_of(["4"]))
+    scope = {"since": "2027-03-15", "last": "2027-03-21"}
+    command = CorrectPlacements("preview", TERM, OPERATOR, "test", changes=(change,), **scope)
+    campus.correct(changes=campus.machine.decide(command, 0).answer.changes, **scope)
+    moved_days = [meeting[:5] for meeting in campus.meetings("office") if meeting.endswith("A2")]
+    assert moved_days == [f"03-{day}" for day in range(15, 22)]
+
+
+def test_shorter_term_is_refused_for_an_exam_that_has_lost_its_room(campus):
+    campus.book("exam", dates=(("2027-04-08", 480, 600),))
+    campus.move("exam", "A1", "", {})
+    assert campus.set_dates(TERM, None, "2027-04-02").reason.code == "DATES_DROPPED"
