@@ -1,0 +1,143 @@
+"""Compare the product with the model."""
+
+from __future__ import annotations
+
+from es.log.snapshot import state_digest
+from ops.rooms.services.calendar_events import dated_events
+from ops.rooms.services.calendar_sections import select_sections
+from projections.rooms.queries.availability import Availability
+from projections.rooms.queries.pending_decisions import pending_decisions
+from projections.rooms.queries.placements import PlacementQuery
+from projections.rooms.queries.timetable import meeting_dates, week_of
+from tests.property.bookings.campus import meetings_of, rooms_of
+from tests.property.bookings.model import Meeting, facts
+
+
+def assert_same(actual, expected, subject):
+    """Compare two sets, and name a few of the differences."""
+    if actual != expected:
+        extra, missing = (sorted(difference, key=str)[:4] for difference in (actual - expected, expected - actual))
+        raise AssertionError(f"{subject}: unexpected {extra}, missing {missing}")
+
+
+def read_rooms(campus, before, model):
+    """Copy the server's rooms into the model, after checking all that the model predicts."""
+    model.rooms = {name: {} for name in model.sections}
+    for term in model.terms:
+        for placed in campus.sections(term):
+            name = placed.transaction_id
+            section, model.rooms[name] = model.sections[name], rooms_of(placed)
+            assert dict(placed.fit.details) == section.details, f"{name} has details {placed.fit.details}"
+            for day in {meeting.day for meeting in model.rooms[name]}:
+                assert placed.fit.seats_on(day) == section.seats[day], f"{name} has the wrong enrollment on {day}"
+    for name, section in model.sections.items():
+        rooms = model.rooms[name]
+        if rooms is before.rooms.get(name) and section is before.sections[name] and model.terms == before.terms:
+            continue
+        expected = model.meetings(name)
+        if section.is_released:  # nothing lists a past meeting that had no room
+            expected = {meeting for meeting in expected if before.rooms[name].get(meeting) or meeting in rooms}
+        assert_same(set(rooms), expected, f"the meetings of {name}")
+        assert all(len(each) <= section.room_count for each in rooms.values()), f"{name} has too many rooms"
+
+
+def check_report(effects, before, model, subject):
+    """Check that the reported effects turn the old meetings and rooms into the new ones."""
+    reported = dict(before.rooms)
+    for effect in effects:
+        name, is_all_week = effect.transaction_id, model.sections[effect.transaction_id].is_all_week
+        rooms = reported[name] = dict(reported[name])
+        removed = {(meeting, room) for room, when in effect.removed for meeting in meetings_of(when, is_all_week)}
+        for meeting in {meeting for meeting, _ in removed}:
+            old_rooms = rooms.pop(meeting, None)
+            if old_rooms is not None or not before.sections[name].is_released:
+                assert old_rooms is not None, f"{subject} removes {meeting}, which {name} did not have"
+                assert all((meeting, room) in removed for room in old_rooms), f"{subject} omits a room of {meeting}"
+        for room, to, when in effect.moved:
+            for meeting in meetings_of(when, is_all_week):
+                assert room is None or room in rooms[meeting], f"{subject} moves {name} out of another's room"
+                rooms[meeting] = (rooms[meeting] - {room}) | ({to} - {None})
+        for room, when in effect.added:
+            for meeting in meetings_of(when, is_all_week):
+                assert meeting not in before.rooms[name], f"{subject} adds {meeting}, which {name} already had"
+                rooms[meeting] = rooms.get(meeting, frozenset()) | ({room} - {None})
+    for name, rooms in model.rooms.items():
+        if reported[name] is not rooms:
+            ignores_unplaced = model.sections[name].is_released
+            actual, expected = (
+                {item for item in each.items() if item[1] or not ignores_unplaced} for each in (reported[name], rooms)
+            )
+            assert_same(actual, expected, f"{subject} for {name}")
+
+
+def check_past(before, model, stated_days):
+    """Check that meetings that are over in a running term have changed only on days that the user stated."""
+    for name, section in model.sections.items():
+        old_rooms = before.rooms.get(name, {})
+        if section.is_all_week or not model.terms[section.term].is_running(model.today):
+            continue
+        changed = {meeting.day for meeting, rooms in old_rooms.items() ^ model.rooms[name].items() if rooms}
+        changed |= {day for day, _, _ in old_rooms if before.sections[name].seats[day] != section.seats[day]}
+        past = {day for day in changed - stated_days if day < model.today}
+        assert not past, f"the past of {name} has changed on {min(past)}"
+
+
+def check_closures(campus, model, term):
+    closed = set()
+    for closure in PlacementQuery(campus.history, term).closures():
+        closed.update(*(facts(closure.room, meeting) for meeting in meetings_of(closure.when, True)))
+    assert_same(closed, model.closed_facts(term), f"the closures of {term}")
+
+
+def check_today(campus, model, term):
+    pending = pending_decisions(campus.history, term, Availability.of(campus.history, term), model.today)
+    listed = {section.transaction_id for section in pending.sections if not section.is_denied}
+    assert_same(listed, set(filter(model.needs_decision, model.active(term))), "the sections that `today` lists")
+
+
+def check_views(campus, model):
+    """Check that timetables, feeds, a replay and a restored snapshot agree with the model."""
+    owners = model.owners()
+    for term in model.terms:
+        expected = {(*fact, name) for fact, name in owners.items() if name and model.sections[name].term == term}
+        assert_same(_timetable_facts(campus, term, with_past=True), expected, f"the whole timetable of {term}")
+        upcoming = {fact for fact in _timetable_facts(campus, term, today=model.today) if fact[1] >= model.today}
+        assert_same(upcoming, {fact for fact in expected if fact[1] >= model.today}, f"the timetable of {term}")
+        assert_same(_feed_facts(campus, term), _with_whole_days(model, expected), f"the feed of {term}")
+        _check_day(campus, model, term, expected)
+        check_today(campus, model, term)
+    assert state_digest(campus.restored()) == state_digest(campus.replay.state), "a replay differs from a snapshot"
+
+
+def _timetable_facts(campus, term, **options):
+    """Return the facts of the rows that `room week`, the pages and `GET /meetings` show."""
+    found = set()
+    for row in week_of(campus.history, term, **options):
+        for meeting in meetings_of(meeting_dates(campus.history, row), False):
+            found.update((*fact, row.group) for fact in facts(row.room.id, meeting))
+    return found
+
+
+def _feed_facts(campus, term):
+    sections, found = select_sections(campus.history, term), set()
+    for section in sections.sections:
+        name = section.id.partition("-")[0]
+        for event in dated_events(sections, section):
+            for room in () if event.is_cancelled else event.rooms:
+                found.update((*fact, name) for fact in facts(room, Meeting(event.day, *event.time or (0, 1440))))
+    return found
+
+
+def _with_whole_days(model, owned_facts):
+    """A feed shows an all-week section as all-day events, even in a room that it has for only some hours."""
+    days = {(room, day, name) for room, day, _, name in owned_facts if model.sections[name].is_all_week}
+    return owned_facts | {(*fact, name) for room, day, name in days for fact in facts(room, Meeting(day, 0, 1440))}
+
+
+def _check_day(campus, model, term, expected):
+    """Check the meetings of today, as the day's page and door signs show them."""
+    found = set()
+    for day, start, end, room, section in PlacementQuery(campus.history, term).meetings_on(model.today):
+        if room is not None:
+            found.update((*fact, section.transaction_id) for fact in facts(room, Meeting(day, start, end)))
+    assert_same(found, {fact for fact in expected if fact[1] == model.today}, f"today's meetings in {term}")
