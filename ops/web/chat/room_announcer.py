@@ -10,7 +10,7 @@ import asyncio
 import re
 import time
 from collections import OrderedDict, defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -24,15 +24,20 @@ from ops.chat.bootstrap import ANNOUNCER, NOTICES, OPERATOR, ChatLocation
 from ops.cluster.sign_in_codes import web_directory
 from ops.config.directory import write_whole
 from ops.text.dates import dates_in_words
+from ops.text.effects import summary_of
 from ops.text.placements import booked_in_words
 from ops.text.requests import reason_in_words, translated_reason
 from ops.text.translations import LANGUAGES, Translations, texts_of
 from ops.web.chat.program_schedule import rooms_named
 from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.views.localization import is_unsatisfiable, release_day
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from projections.chat.group_membership import CreateGroup
+from projections.rooms.domain.effects import effect_between
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.queries.effects import booking_at
 from projections.rooms.queries.event_log import LogEvent
-from projections.rooms.queries.request_schedules import Schedule, revisions_at, schedule_of
+from projections.rooms.queries.request_schedules import Revision, revisions_at, schedule_of
 from projections.rooms.queries.requests import RequestLifecycle
 
 ANNOUNCED_TYPES: Final = ("Confirmed", "Denied", "Released", "Corrected", "TermClosed")
@@ -170,7 +175,7 @@ class RoomAnnouncer:
             return {NOTICES: say("chat.told.TermClosed", term=event.body["term"])}
         if event.type == "Corrected":
             return self._corrections(event, say)
-        assert event.request is not None, "the remaining event types in TOLD must refer to a request"
+        assert event.request is not None, "the remaining event types must refer to a request"
         lifecycle = self._follower.requests.story(event.request)
         assert lifecycle is not None, "a request in the log must be in the read model"
         room_ids = (
@@ -180,8 +185,12 @@ class RoomAnnouncer:
         )
         schedule = schedule_of(self._follower.chronicle, lifecycle.number, event.seq)
         rooms, when = self._room_names(lifecycle.term, room_ids), booked_in_words(schedule.when, say)
-        section = _section_names(lifecycle.program, [lifecycle.group])
-        line = say(f"chat.told.{event.type}", program=section, rooms=rooms, when=when)
+        key, day = event.type, release_day(event, self._follower.chronicle, say)
+        if day:
+            key = "released_from"
+        elif is_unsatisfiable(event, self._follower.chronicle):
+            key = "unsatisfiable"
+        line = say(f"chat.told.{key}", program=_titled_name(lifecycle), rooms=rooms, when=when, day=day)
         reason = reason_in_words(lifecycle.ended, say) if event.type == "Released" and lifecycle.ended else ""
         return {lifecycle.program: self._message(lifecycle.term, [line], reason, say)}
 
@@ -197,7 +206,7 @@ class RoomAnnouncer:
             for room, to, when in revision.moves:
                 groups[lifecycle.program][room, to, dates_in_words(when, say)].append(lifecycle.group)
             if revision.before.times != revision.after.times:
-                rescheduled[lifecycle.program].append(self._new_times(term, lifecycle, revision.result, say))
+                rescheduled[lifecycle.program] += self._new_times(lifecycle, revision, say)
         messages = {}
         for program in dict.fromkeys((*groups, *rescheduled)):
             changes = rescheduled[program] + [
@@ -216,12 +225,25 @@ class RoomAnnouncer:
         line = say(f"chat.told.{key}", program=sections, room=old, to=new)
         return f"{line}, {dates}" if dates else line
 
-    def _new_times(self, term: str, lifecycle: RequestLifecycle, schedule: Schedule, say: Translations) -> str:
-        rooms = self._room_names(term, [placement.room for placement in schedule.placements]) or say(
-            "placements.no_room"
-        )
-        section, when = _section_names(lifecycle.program, [lifecycle.group]), booked_in_words(schedule.when, say)
-        return say("chat.told.rescheduled", program=section, rooms=rooms, when=when)
+    def _new_times(self, lifecycle: RequestLifecycle, revision: Revision, say: Translations) -> Iterator[str]:
+        """Yield a section's new weekly times or, if only some dates changed, its cancelled and added meetings."""
+        section, schedule, term = _titled_name(lifecycle), revision.result, lifecycle.term
+        before, after = revision.before, revision.after
+        if schedule.when.calendar is None or not (before.hours and after.hours and (before.schedule or after.schedule)):
+            rooms = self._room_names(term, [room for room, _ in schedule.placements]) or say("placements.no_room")
+            yield say("chat.told.rescheduled", program=section, rooms=rooms, when=booked_in_words(schedule.when, say))
+            return
+        history = self._follower.chronicle
+        row = history.row_of(revision.request)
+        assert row is not None, "a corrected allocation must have a request"
+        effect = effect_between(booking_at(history, row, revision.seq - 1), booking_at(history, row, revision.seq))
+        for key, meetings in (("cancelled", effect.removed), ("rescheduled", effect.added)):
+            rooms_by_times = defaultdict[str, list[str]](list)
+            for room, when in meetings:
+                rooms_by_times[summary_of(when, say)] += [room] if room else []
+            for times, room_ids in rooms_by_times.items():
+                rooms = self._room_names(term, room_ids) or say("placements.no_room")
+                yield say(f"chat.told.{key}", program=section, rooms=rooms, when=times)
 
     def _message(self, term: str, lines: Sequence[str], reason: str, say: Translations) -> str:
         """Join `lines` into an announcement, adding the reason if given, and the term unless it is the current one."""
@@ -232,6 +254,12 @@ class RoomAnnouncer:
     def _room_names(self, term: str, ids: Collection[str]) -> str:
         """Format rooms for students, including their buildings."""
         return rooms_named([room for room in self._follower.chronicle.terms[term].catalog.rooms if room.id in ids])
+
+
+def _titled_name(lifecycle: RequestLifecycle) -> str:
+    """Return a section's name with its title. Anyone can join a group, so no other detail is announced."""
+    name, title = _section_names(lifecycle.program, [lifecycle.group]), (lifecycle.fit or ANY).title
+    return f"{name} ({title})" if title else name
 
 
 def _section_names(program: str, groups: Sequence[str]) -> str:

@@ -15,6 +15,7 @@ from starlette.routing import BaseRoute, Route
 from ops.terminal.options import pasteable_command
 from ops.terminal.output import XLSX
 from ops.text.dates import dates_in_words, range_in_words
+from ops.text.effects import schedule_changes_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import amendments_in_words, closure_updates_in_words, move_in_words
 from ops.text.room_ranges import shortened
@@ -22,10 +23,11 @@ from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
 from ops.web.rooms.views.downloads import file_of
-from ops.web.rooms.views.localization import KINDS, what, who
+from ops.web.rooms.views.localization import KINDS, release_day, what, who
 from ops.web.rooms.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, map_buildings
 from ops.web.server import download, page, texts_in
 from projections.rooms.domain.term_calendar import parse_date
+from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.request_schedules import Revision, closure_updates, revisions_at, schedule_of
 
@@ -158,9 +160,14 @@ async def _map_at_event(
     sentences += closure_updates_in_words(updates, say)
     sentences += _revisions_in_words(revisions, follower, say)
     sentences += _breaks_in_words(event, say)
+    sentences += _dismissals_in_words(follower, seq, say)
 
     lifecycle = None if event.request is None else follower.requests.story(event.request)
-    if lifecycle is not None and lifecycle.hours and event.type != DENIED:
+    if release_day(event, follower.chronicle, say):
+        for effect in effects_of_event(follower.chronicle, seq):
+            changed.update(room for room, _ in effect.removed if room)
+            sentences = [f"{effect.name}: {phrase}" for phrase in schedule_changes_in_words(effect, say)]
+    elif lifecycle is not None and lifecycle.hours and event.type != DENIED:
         # A room that is booked by the hour usually keeps its state, so the states do not show this change.
         rooms = [placement.room for placement in schedule_of(follower.chronicle, lifecycle.number, seq).placements]
         changed.update(rooms)
@@ -182,6 +189,13 @@ def _state_changes(follower: LogFollower, room_map: RoomMap, seq: int, say: Tran
             counts[f"log.became.{cell.state}"] += 1
             changed.add(cell.room.id)
     return changed, [say(key, count=count) for key, count in counts.items()]
+
+
+def _dismissals_in_words(follower: LogFollower, seq: int, say: Translations) -> Iterator[str]:
+    history = follower.chronicle
+    for row, dismissed_seq in history.dismissed.items():
+        if dismissed_seq == seq and (lifecycle := follower.requests.story(history.decided[row])):
+            yield say("log.dismissed", program=lifecycle.called)
 
 
 def _breaks_in_words(event: LogEvent, say: Translations) -> Iterator[str]:

@@ -20,7 +20,7 @@ from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
 from nodes.rooms.wire.schema import Res
 from ops.rooms.services.bulk_submit import BulkSubmission, rooms_now
 from ops.rooms.services.preview_mismatches import cause_of
-from ops.text.dates import meetings_in_words
+from ops.text.dates import date_in_words, meetings_in_words
 from ops.text.import_plans import section_name
 from ops.text.meeting_times import hours_in_words, listed
 from ops.text.requests import rooms_in_words
@@ -29,6 +29,7 @@ from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
 from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues, Result
 from projections.rooms.domain.meeting_times import hours_of, in_weeks, weeks_of
+from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.request_schedules import schedule_of
@@ -203,8 +204,18 @@ def what(event: LogEvent, follower: LogFollower, say: Translations) -> str:
         requested = rooms_in_words(say, lifecycle.asked_classrooms, lifecycle.asked_labs)
         when = meetings_in_words(schedule_of(follower.chronicle, lifecycle.number, event.seq).when, say)
         program = f"{lifecycle.called} ({when})" if when else lifecycle.called
-        return say(f"log.what.{event.type}", program=program, faculty=lifecycle.faculty, given=granted, asked=requested)
+        key, day = event.type, release_day(event, follower.chronicle, say)
+        if day:
+            key = "released_from"
+        elif is_unsatisfiable(event, follower.chronicle):
+            key = "unsatisfiable"
+        values = {"program": program, "faculty": lifecycle.faculty, "given": granted, "asked": requested, "day": day}
+        return say(f"log.what.{key}", **values)
     fields = {name: value for name, value in event.body.items() if value is not None}
+    if event.type == "Corrected" and not (fields["moved"] or fields["closed"] or fields["reopened"]):
+        for key in ("amended", "dismissed"):
+            if key in fields:
+                return say(f"log.what.{key}", count=fields[key], term=fields["term"], reason=fields["reason"])
     if event.type == "EpochStarted":
         return say(f"log.epochs.{fields['cause']}", server=fields["primary"])
     if event.type == "InSyncChanged":
@@ -214,6 +225,18 @@ def what(event: LogEvent, follower: LogFollower, say: Translations) -> str:
     if event.type in say.table("log.what"):
         return say(f"log.what.{event.type}", **fields)
     return say("log.other", type=event.type)
+
+
+def release_day(event: LogEvent, history: RequestHistory, say: Translations) -> str:
+    """Return the day from which a release applies, or "" for one of the whole term and for any other event."""
+    row = history.row_of(event.request) if event.type == "Released" and event.request is not None else None
+    release = None if row is None else history.dated_releases.get(row)
+    return date_in_words(parse_date(release.since), say) if release and release.at is not None else ""
+
+
+def is_unsatisfiable(event: LogEvent, history: RequestHistory) -> bool:
+    """Return whether an event denied a request that no room of its term could serve."""
+    return event.type == "Denied" and history.row_of(event.seq) in history.unsatisfiable
 
 
 def who(actor: str, follower: LogFollower, say: Translations) -> str:
