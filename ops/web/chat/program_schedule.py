@@ -6,10 +6,10 @@ import time
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta
-from itertools import groupby
+from itertools import chain, groupby, starmap
 from typing import Final, NamedTuple
 
-from ops.terminal.time_zone import local
+from ops.terminal import time_zone
 from ops.text.meeting_times import times_in_words, weeks_in_words
 from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
@@ -18,7 +18,8 @@ from ops.web.rooms.views.room_map import RoomMapBuilder
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.domain.name_matching import name_sort_key
-from projections.rooms.queries.timetable import Meeting, meeting_dates, week_of
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.timetable import Meeting, meeting_dates, requirements_of, week_of
 
 SHARE: Final = 10
 """Reloading the meetings may take at most 1/SHARE of the elapsed time."""
@@ -56,7 +57,10 @@ class ProgramScheduleCache:
     def __init__(self, follower: LogFollower, map_builder: RoomMapBuilder, programs: Iterable[str]) -> None:
         """Create the cache. `programs` lists the configured programs; others become known when they request rooms."""
         self._history, self._map_builder, self._configured = follower.chronicle, map_builder, frozenset(programs)
-        self._meetings: Mapping[str, Sequence[Meeting]] = {}
+        self._meetings: Mapping[str, Sequence[tuple[str, Meeting]]] = {}
+        """The terms and weekly meetings of each program."""
+        self._terms: Sequence[Sequence[str]] = ()
+        """The terms that apply today and on each of the next seven days."""
         self._read_seq = -1
         self._read_again_s = 0.0
         self._now = date.min, 0
@@ -80,40 +84,50 @@ class ProgramScheduleCache:
     def _build(self, group: str, say: Translations) -> ProgramSchedule | None:
         if not self.is_program(group):
             return None
-        meetings = filter(None, map(self._next_occurrence, self._meetings.get(group, ())))
-        return ProgramSchedule(self._map_builder.usual, *_split_days(_from_now(meetings, *self._now, say)))
+        meetings = filter(None, starmap(self._next_occurrence, self._meetings.get(group, ())))
+        days = _from_now(self._history, meetings, *self._now, say)
+        return ProgramSchedule(self._terms[0][0], *_split_days(days))
 
-    def _next_occurrence(self, meeting: Meeting) -> Meeting | None:
-        """Return None if, by the term's dates, a meeting is not in this room the next time that its hour comes."""
-        sort_key, (today, minute) = meeting_dates(self._history, meeting), self._now
+    def _next_occurrence(self, term: str, meeting: Meeting) -> Meeting | None:
+        """Return None if a meeting is not in this room the next time that its hour comes."""
+        when, (today, minute) = meeting_dates(self._history, meeting), self._now
         ahead = _days_ahead(meeting, today, minute)
-        if sort_key.calendar is None or ahead is None:
+        if term not in self._terms[ahead or 0]:
+            return None
+        if when.calendar is None or ahead is None:
             return meeting
-        takes_place = today + timedelta(ahead) in {occurrence.day for occurrence in sort_key.occurrences()}
+        takes_place = today + timedelta(ahead) in {occurrence.day for occurrence in when.occurrences()}
         return meeting._replace(weeks=0) if takes_place else None
 
     def _refresh(self) -> None:
-        moment = local(time.time_ns() // 1_000)
-        minute = 60 * moment.hour + moment.minute
-        now = moment.date(), minute - minute % SLOT_MINUTES  # classes start and end only on slot boundaries
+        moment = time_zone.now()
+        today, minute = moment.date(), 60 * moment.hour + moment.minute
+        now = today, minute - minute % SLOT_MINUTES  # classes start and end only on slot boundaries
+        is_new_day = today != self._now[0]
         if now != self._now:
             self._now = now
             self._cache.clear()
         now_s = time.monotonic()
-        if self._read_seq == self._history.seq or now_s < self._read_again_s:
-            return
-        self._read_seq = self._history.seq
-        term, by_program = self._map_builder.usual, defaultdict(list)
-        if term in self._history.terms and self._history.terms[term].closed_seq is None:
-            for meeting in week_of(self._history, term):
-                if not meeting.waits:
-                    by_program[meeting.program].append(meeting)
+        if is_new_day or (self._read_seq != self._history.seq and now_s >= self._read_again_s):
+            self._read_meetings(today)
+            self._cache.clear()
+            self._read_again_s = now_s + SHARE * (time.monotonic() - now_s)
+
+    def _read_meetings(self, today: date) -> None:
+        history, by_program = self._history, defaultdict(list)
+        self._read_seq = history.seq
+        self._terms = [self._map_builder.terms_on(today + timedelta(ahead)) for ahead in range(len(DAYS) + 1)]
+        for term in dict.fromkeys(chain.from_iterable(self._terms)):
+            if term in history.terms and history.terms[term].closed_seq is None:
+                for meeting in week_of(history, term, today=today):
+                    if not meeting.waits:
+                        by_program[meeting.program].append((term, meeting))
         self._meetings = by_program
-        self._cache.clear()
-        self._read_again_s = now_s + SHARE * (time.monotonic() - now_s)
 
 
-def _from_now(meetings: Iterable[Meeting], today: date, minute: int, say: Translations) -> Iterator[ScheduleDay]:
+def _from_now(
+    history: RequestHistory, meetings: Iterable[Meeting], today: date, minute: int, say: Translations
+) -> Iterator[ScheduleDay]:
     """Yield a schedule for the next seven days, starting today at `minute` (minutes since midnight).
 
     Rooms held all week are listed after today's remaining classes. Classes that have already ended today come last, as
@@ -124,7 +138,7 @@ def _from_now(meetings: Iterable[Meeting], today: date, minute: int, say: Transl
         by_day[_days_ahead(meeting, today, minute)].append(meeting)
     for ahead in (0, None, *range(1, len(DAYS) + 1)):
         if ahead in by_day:
-            yield ScheduleDay(_heading(today, ahead, say), _lines(by_day[ahead], say))
+            yield ScheduleDay(_heading(today, ahead, say), _lines(history, by_day[ahead], say))
 
 
 def _days_ahead(meeting: Meeting, today: date, minute: int) -> int | None:
@@ -143,7 +157,7 @@ def _heading(today: date, ahead: int | None, say: Translations) -> str:
 
 
 def _split_days(days: Iterable[ScheduleDay]) -> tuple[Sequence[ScheduleDay], Sequence[ScheduleDay]]:
-    """Split a schedule into its first AT_ONCE lines, which are shown immediately, and the collapsed remainder."""
+    """Split a schedule into its first VISIBLE_LINES lines, which are shown immediately, and the collapsed remainder."""
     visible, collapsed, lines_left = [], [], VISIBLE_LINES
     for name, lines in days:
         count = max(0, lines_left - 1)
@@ -155,20 +169,21 @@ def _split_days(days: Iterable[ScheduleDay]) -> tuple[Sequence[ScheduleDay], Seq
     return visible, collapsed
 
 
-def _lines(meetings: Iterable[Meeting], say: Translations) -> Sequence[ScheduleLine]:
+def _lines(history: RequestHistory, meetings: Iterable[Meeting], say: Translations) -> Sequence[ScheduleLine]:
     """Return one line per meeting time and section, listing all its rooms."""
 
-    def sort_key(meeting: Meeting) -> tuple[int, int, str, int]:
-        return meeting.start, meeting.end, meeting.group, meeting.weeks
+    def sort_key(meeting: Meeting) -> tuple[int, int, str, int, str]:
+        return meeting.start, meeting.end, meeting.group, meeting.weeks, requirements_of(history, meeting).title
 
     lines = []
-    for (start, end, group, weeks), same_line in groupby(sorted(meetings, key=sort_key), sort_key):
+    for (start, end, group, weeks, title), same_line in groupby(sorted(meetings, key=sort_key), sort_key):
         members = list(same_line)
         times = "" if members[0].day is None else times_in_words(start, end)
         if weeks:
             times = say("chat.rooms.weeks", times=times, weeks=weeks_in_words(weeks))
         rooms = rooms_named([meeting.room for meeting in members])
-        lines.append(ScheduleLine(times, rooms, group and say("chat.rooms.group", group=group)))
+        section = group and say("chat.rooms.group", group=group)
+        lines.append(ScheduleLine(times, rooms, ", ".join(filter(None, (section, title)))))
     return lines
 
 

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import datetime as dt
-import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from itertools import chain
 from typing import Annotated, Final, NamedTuple
 
 from msgspec import Meta, Struct
 
-from ops.terminal.time_zone import local, with_zone
+from ops.terminal import time_zone
 from ops.web.api.endpoints import Endpoint, Input, Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import bad_field, not_found
-from ops.web.api.reading.common_parameters import Term, TermState, select_term
+from ops.web.api.reading.common_parameters import TermState, select_term
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import SLOT_MINUTES
 from projections.rooms.domain.name_matching import spelling
@@ -30,16 +30,19 @@ Moment = Annotated[dt.datetime, Meta(tz=True)]
 class DayQuery(Input):
     room: Name
     date: Annotated[dt.date | None, Meta(description="By default, today in the cluster's time zone.")] = None
-    term: Term = None
+    term: Annotated[Name | None, Meta(description="By default, the terms that contain the date.")] = None
 
 
-class DayMeeting(Struct):
+class DayMeeting(Struct, omit_defaults=True):
     start: Moment
     end: Moment
     program: str
     group: str | None
     faculty: str
     also: Annotated[Sequence[str], Meta(description="The names of cross-listed sections.")]
+    term: str
+    seats: Annotated[int | None, Meta(description="The enrollment on that date; omitted if none was given.")] = None
+    title: Annotated[str | None, Meta(description="The detail `title`; omitted if there is none.")] = None
 
 
 class Day(Struct):
@@ -47,15 +50,15 @@ class Day(Struct):
     date: dt.date
     now: Annotated[DayMeeting | None, Meta(description="The meeting in progress, whatever `date` is.")]
     next: Annotated[DayMeeting | None, Meta(description="The next meeting to start within seven days from now.")]
-    classes: Annotated[list[DayMeeting], Meta(description="The meetings on `date`.")]
+    classes: Annotated[list[DayMeeting], Meta(description="The meetings on `date`, as they took place if it is past.")]
+    term: Annotated[str, Meta(description="The term of `date`. Meetings of overlapping terms are included.")]
 
 
 class _CachedDay(NamedTuple):
-    """A computed response, which is valid until the next time slot or an event that affects one of `rooms`."""
+    """A computed response, which is valid until the next time slot or an event that affects one of the rooms."""
 
     day: Day
-    term: str
-    rooms: Sequence[str]
+    rooms_by_term: Mapping[str, Sequence[str]]
     seq: int
     slot: float
 
@@ -68,17 +71,43 @@ class _DayCache:
         self._latest: dict[tuple[object, ...], _CachedDay] = {}
 
     async def day(self, query: DayQuery) -> Day:
-        key, now_s = (query.term, query.room, query.date), time.time()
-        slot = now_s // (60 * SLOT_MINUTES)  # meetings and days begin and end only between slots
-        sign, changes = self._latest.get(key), self._api.follower.campus.changes
-        if sign is None or sign.slot != slot or changes.since(sign.seq, sign.term, sign.rooms) != set():
-            term = await select_term(self._api, query.term)
-            room = _room(term, query.room)
-            day = _day(self._api.history, term, room.id, query.date, local(int(now_s * 1_000_000)))
+        key, now = (query.term, query.room, query.date), time_zone.now()
+        slot = now.timestamp() // (60 * SLOT_MINUTES)  # meetings and days begin and end only between slots
+        sign = self._latest.get(key)
+        if sign is None or sign.slot != slot or self._is_outdated(sign):
+            day, rooms_by_term = await self._compute(query, now)
             if len(self._latest) >= _CACHED_MAX:
                 self._latest.clear()
-            sign = self._latest[key] = _CachedDay(day, term.name, room.parts or (room.id,), term.seq, slot)
+            sign = self._latest[key] = _CachedDay(day, rooms_by_term, self._api.history.seq, slot)
         return sign.day
+
+    def _is_outdated(self, sign: _CachedDay) -> bool:
+        changes = self._api.follower.campus.changes
+        return any(changes.since(sign.seq, term, rooms) != set() for term, rooms in sign.rooms_by_term.items())
+
+    async def _compute(self, query: DayQuery, now: dt.datetime) -> tuple[Day, Mapping[str, Sequence[str]]]:
+        """Return the response, and the single rooms of each term that it depends on."""
+        api, today = self._api, now.date()
+        date, next_days = query.date or today, [today + dt.timedelta(days) for days in range(_AHEAD.days + 1)]
+        terms_by_day = {day: [query.term] if query.term else api.room_maps.terms_on(day) for day in (date, *next_days)}
+        terms = [await select_term(api, name) for name in dict.fromkeys(chain.from_iterable(terms_by_day.values()))]
+        rooms = [(term, room) for term in terms if (room := _room(term, query.room))]
+        if not rooms:
+            raise not_found("room", query.room)
+        meetings = []
+        for term, room in rooms:
+            days = {day for day, names in terms_by_day.items() if term.name in names}
+            meetings += _meetings(api.history, term, room, days, today)
+        meetings.sort(key=lambda meeting: (meeting.start, meeting.end))
+        day = Day(
+            room=rooms[0][1].id,
+            date=date,
+            now=next((meeting for meeting in meetings if meeting.start <= now < meeting.end), None),
+            next=next((meeting for meeting in meetings if now < meeting.start <= now + _AHEAD), None),
+            classes=[meeting for meeting in meetings if meeting.start.date() == date],
+            term=terms[0].name,
+        )
+        return day, {term.name: room.parts or (room.id,) for term, room in rooms}
 
 
 async def get_day(call: Call, parameters: DayQuery) -> Day:
@@ -88,38 +117,35 @@ async def get_day(call: Call, parameters: DayQuery) -> Day:
     return await call.api.service(_DayCache).day(parameters)
 
 
-def _day(history: RequestHistory, term: TermState, room: str, date: dt.date | None, now: dt.datetime) -> Day:
-    today, day = now.date(), date or now.date()
+def _meetings(
+    history: RequestHistory, term: TermState, room: Room, days: set[dt.date], today: dt.date
+) -> list[DayMeeting]:
+    """Return a term's meetings in a room on some days, of which at most one lies outside the coming week."""
     if not term.is_opened:
-        return Day(room, day, None, None, [])
+        return []
     placements = PlacementQuery(history, term.name)
-    upcoming = [_meeting(history, meeting) for meeting in placements.meetings_in(room, today, today + _AHEAD)]
-    classes = (
-        upcoming if day == today else [_meeting(history, meeting) for meeting in placements.meetings_in(room, day, day)]
-    )
-    return Day(
-        room, day,
-        now=next((meeting for meeting in upcoming if meeting.start <= now < meeting.end), None),
-        next=next((meeting for meeting in upcoming if now < meeting.start <= now + _AHEAD), None),
-        classes=[meeting for meeting in classes if meeting.start.date() == day],
+    meetings = placements.meetings_in(room.id, today, today + _AHEAD)
+    for day in days:
+        if not today <= day <= today + _AHEAD:
+            meetings += placements.meetings_in(room.id, day, day)
+    return [_meeting(history, term.name, meeting) for meeting in meetings if meeting.day in days]
+
+
+def _meeting(history: RequestHistory, term: str, meeting: DatedMeeting) -> DayMeeting:
+    section, requirements = meeting.section, meeting.section.fit
+    start, end = time_zone.local_interval(meeting.day, meeting.start, meeting.end)
+    return DayMeeting(
+        start, end, section.program, group=requirements.group or None, faculty=history.faculties[section.faculty_id],
+        also=requirements.also, term=term, seats=requirements.seats_on(meeting.day) or None,
+        title=requirements.title or None,
     )  # fmt: skip
 
 
-def _meeting(history: RequestHistory, meeting: DatedMeeting) -> DayMeeting:
-    midnight, section = dt.datetime.combine(meeting.day, dt.time()), meeting.section
-    start, end = (with_zone(midnight + dt.timedelta(minutes=minute)) for minute in (meeting.start, meeting.end))
-    faculty = history.faculties[section.faculty_id]
-    return DayMeeting(start, end, section.program, section.fit.group or None, faculty, section.fit.also)
-
-
-def _room(term: TermState, text: str) -> Room:
+def _room(term: TermState, text: str) -> Room | None:
     """Return a single or joined room by its id, however it is spelled."""
     key = spelling(text)
     match = next((room for room in term.rooms if room.id == text), None)
-    match = match or next((room for room in term.rooms if spelling(room.id) == key), None)
-    if match is None:
-        raise not_found("room", text)
-    return match
+    return match or next((room for room in term.rooms if spelling(room.id) == key), None)
 
 
 ENDPOINTS: Final = (Endpoint("GET", "/day", get_day, errors=(404,)),)

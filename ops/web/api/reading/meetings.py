@@ -3,32 +3,38 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from datetime import date
 from functools import lru_cache
 from typing import Annotated, Any, Final
 
-from msgspec import Meta, Struct
+from msgspec import Meta, Struct, field
 from starlette.responses import Response
 
 from ops.rooms.services.calendar_sections import TermSections, select_sections
-from ops.rooms.services.timetable import APPENDED_COLUMNS, TimetableFilters, timetable_row
+from ops.rooms.services.timetable import TimetableFilters, timetable_row
+from ops.terminal.time_zone import today
 from ops.text.translations import texts_of
 from ops.web.api.endpoints import Endpoint, Input, Name
 from ops.web.api.handler_context import ApiContext, Call
-from ops.web.api.problems import ApiError
+from ops.web.api.problems import ApiError, bad_field
 from ops.web.api.reading.common_parameters import (
     LIMIT_DEFAULT,
     AsOf,
+    Details,
     Limit,
     NextPage,
     Position,
     Term,
+    TermState,
     next_page,
     select_filters,
     select_term,
 )
 from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.rooms.views.feed_cache import MEDIA_TYPE, load_calendar_writer
-from projections.rooms.queries.timetable import Meeting, week_of
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.timetable import Meeting, meeting_dates, requirements_of, week_of
+from projections.rooms.queries.upcoming import running_day
 
 _CACHED_MAX: Final = 8
 
@@ -41,12 +47,16 @@ class CalendarQuery(Input):
 
 
 class MeetingQuery(CalendarQuery):
+    first: Annotated[date | None, Meta(description="Describe the term from this day on; by default, today.")] = field(
+        default=None, name="from"
+    )
+    whole_term: Annotated[bool, Meta(description="Include past meetings, also those of released sections.")] = False
     as_of: AsOf = None
     after: Annotated[Position, Meta(description="The number of rows to skip.")] = 0
     limit: Limit = LIMIT_DEFAULT
 
 
-class MeetingRow(Struct):
+class MeetingRow(Struct, omit_defaults=True):
     """A weekly meeting. `day`, `start` and `end` are null if the room is allocated for the whole week."""
 
     day: str | None
@@ -61,6 +71,7 @@ class MeetingRow(Struct):
     weeks: str | None
     also: str | None
     dates: str | None
+    details: Details = None
 
 
 class MeetingPage(Struct):
@@ -78,27 +89,58 @@ class _TimetableCache:
         self.meetings = lru_cache(_CACHED_MAX)(self._compute)
         self.workers = ForkedWorkerPool()
 
-    def _compute(self, term: str, seq: int, filters: TimetableFilters) -> Sequence[Meeting]:
-        return week_of(self._history, term, seq, **filters._asdict())
+    def _compute(
+        self, term: str, seq: int, filters: TimetableFilters, first: date | None, with_past: bool
+    ) -> Sequence[Meeting]:
+        history = self._history
+        meetings = week_of(history, term, seq, **filters._asdict(), today=first, with_past=with_past)
+        calendar = history.terms[term].calendar_at(seq)
+        if not with_past or first is None or calendar is None or not calendar.has_past(first):
+            return meetings
+        days = calendar.days(first)  # a released section may have ended before that day
+        return [meeting for meeting in meetings if meeting_dates(history, meeting, seq).times.overlaps(days)]
 
 
 async def list_meetings(call: Call, parameters: MeetingQuery) -> MeetingPage:
     """List weekly meetings by day and time, as `aulario room week` does.
 
-    All pages show the state after the same event. A closed term is shown in its final state.
+    A running term is described from today on. All pages show the state after the same event, from the same day. A
+    closed term is shown in its final state.
     """
     api = call.api
+    if parameters.whole_term and parameters.first:
+        raise bad_field("whole_term", "give either `from` or `whole_term`")
     term = await select_term(api, parameters.term, parameters.as_of)
     filters = select_filters(api, term, parameters.room, parameters.building, parameters.program)
     if not term.is_opened:
         return MeetingPage(term.name, term.seq, None, [])
     seq = min(term.seq, api.history.terms[term.name].last_seq or term.seq)
-    meetings, end = api.service(_TimetableCache).meetings(term.name, seq, filters), parameters.after + parameters.limit
-    optional: dict[str, Any] = dict.fromkeys(APPENDED_COLUMNS)
-    page = meetings[parameters.after : end]
-    rows = [MeetingRow(**optional | timetable_row(api.history, meeting, texts_of("en"), seq)) for meeting in page]
-    next_url = next_page(call, term=term.name, as_of=term.seq, after=end) if end < len(meetings) else None
+    first = None if parameters.whole_term else _first_day(parameters.first, term, is_closed=seq < term.seq)
+    with_past = first is None or first < today()
+    meetings = api.service(_TimetableCache).meetings(term.name, seq, filters, first, with_past)
+    end, next_url = parameters.after + parameters.limit, None
+    if end < len(meetings):
+        scope = {"whole_term": "true"} if first is None else {"from": first}
+        next_url = next_page(call, term=term.name, as_of=term.seq, after=end, **scope)
+    rows = [_row(api.history, meeting, seq) for meeting in meetings[parameters.after : end]]
     return MeetingPage(term.name, term.seq, next_url, rows)
+
+
+def _first_day(stated: date | None, term: TermState, *, is_closed: bool) -> date | None:
+    """Return the day from which a term is described, or None for all of it. Raises a 422."""
+    if stated is None:
+        return None if is_closed else running_day(term.calendar, today())
+    if term.calendar is None:
+        raise bad_field("from", f"term {term.name} has no dates")
+    if stated not in term.calendar:
+        raise bad_field("from", f"{stated} is not within the term, {term.calendar.first} to {term.calendar.last}")
+    return stated
+
+
+def _row(history: RequestHistory, meeting: Meeting, seq: int) -> MeetingRow:
+    cells = timetable_row(history, meeting, texts_of("en"), seq)
+    fields: dict[str, Any] = {name: cells.get(name) for name in MeetingRow.__struct_fields__}
+    return MeetingRow(**fields | {"details": dict(requirements_of(history, meeting, seq).details) or None})
 
 
 async def get_calendar(call: Call, parameters: CalendarQuery) -> Response:

@@ -6,16 +6,16 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Annotated, Final, Literal, cast
 
-from msgspec import Meta, Struct
+from msgspec import Meta, Struct, field
 
 from es.name_validation import ID_MAX
-from ops.terminal.time_zone import utc
+from ops.terminal.time_zone import today, utc
 from ops.web.api.endpoints import Endpoint, Input, Name
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import not_found
-from ops.web.api.reading.common_parameters import LIMIT_DEFAULT, Limit, NextPage, Position, next_page
+from ops.web.api.reading.common_parameters import LIMIT_DEFAULT, Details, Limit, NextPage, Position, next_page
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
-from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.requirements import ANY, dated_span_text
 from projections.rooms.history.store import CLOSED, CONFIRMED, HELD
 from projections.rooms.queries.requests import RequestLifecycle
 
@@ -26,12 +26,15 @@ class RequestFilters(Input):
     term: Annotated[Name | None, Meta(description="By default, all terms.")] = None
     faculty: Annotated[int, Meta(ge=0, le=ID_MAX)] | None = None
     program: Annotated[Name, Meta(description="Any part of a program's or section's name.")] | None = None
+    text: Annotated[Name, Meta(description="Any part of a name or of a detail.")] | None = None
     result: Result | None = None
     before: Annotated[Position, Meta(description="Only requests with a smaller `seq`.")] | None = None
     limit: Limit = LIMIT_DEFAULT
 
 
-class RequestRow(Struct):
+class RequestRow(Struct, omit_defaults=True):
+    """A request. The fields from `from` on are omitted if they have no value."""
+
     seq: Annotated[int, Meta(description="The event that decided the request.")]
     id: Annotated[str, Meta(description="The transaction id.")]
     faculty_id: int
@@ -40,11 +43,16 @@ class RequestRow(Struct):
     group: str | None
     term: str
     result: Result
-    rooms: Annotated[Sequence[str], Meta(description="The current rooms, or the last ones if the term is closed.")]
-    hours: list[str]
+    rooms: Annotated[Sequence[str], Meta(description="The rooms from today on, or the last ones if it is over.")]
+    hours: Annotated[list[str], Meta(description="The latest weekly hours.")]
     weeks: list[str]
     seats: int | None
     decided: Annotated[datetime, Meta(tz=True)]
+    first: Annotated[str | None, Meta(description="The first day of a series.")] = field(default=None, name="from")
+    until: Annotated[str | None, Meta(description="The last day of a series.")] = None
+    dates: Annotated[list[str] | None, Meta(description="Meetings given by date, or moved to another time.")] = None
+    cancelled: Annotated[Sequence[str] | None, Meta(description="The days on which a series does not meet.")] = None
+    details: Details = None
 
 
 class RequestPage(Struct):
@@ -62,7 +70,7 @@ async def list_requests(call: Call, parameters: RequestFilters) -> RequestPage:
     matches = search(
         faculty_ids=None if faculty is None else [faculty], program=parameters.program,
         term=parameters.term and api.term(parameters.term), results=[parameters.result] if parameters.result else None,
-        before=parameters.before, limit=limit + 1,
+        before=parameters.before, limit=limit + 1, text=parameters.text, today=today(),
     )  # fmt: skip
     if not matches and parameters.program and not search(program=parameters.program, limit=1):
         raise not_found("program", parameters.program)
@@ -77,7 +85,9 @@ def _row(request: RequestLifecycle) -> RequestRow:
         request.group or None, request.term, cast(Result, request.result),
         rooms=request.rooms if request.result in (HELD, CONFIRMED, CLOSED) else (),
         hours=hour_texts(requirements.hours), weeks=week_texts(requirements.weeks), seats=requirements.seats or None,
-        decided=utc(request.decided.ts_us),
+        decided=utc(request.decided.ts_us), first=requirements.first or requirements.since or None,
+        until=requirements.last or None, dates=list(map(dated_span_text, requirements.dates)) or None,
+        cancelled=requirements.cancelled or None, details=dict(requirements.details) or None,
     )  # fmt: skip
 
 

@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import time
-from collections.abc import Sequence
-from datetime import timedelta
+from collections.abc import Iterator, Sequence
+from datetime import date, timedelta
 from functools import lru_cache
 from typing import Annotated, Final, Literal, cast
 
 from msgspec import Meta, Struct
 
-from ops.terminal.time_zone import local
+from ops.terminal import time_zone
 from ops.text.translations import texts_of
 from ops.web.api.endpoints import Endpoint, Input, Name
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import bad_field
-from ops.web.api.reading.common_parameters import AsOf, Term, TermState, select_filters, select_term
+from ops.web.api.reading.common_parameters import AsOf, TermState, select_filters, select_term
 from ops.web.rooms.views.time_input import times_typed
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.meeting_times import Hours
@@ -29,7 +28,10 @@ State = Literal["free", "held", "taken", "shared", "closed"]
 
 
 class RoomQuery(Input):
-    term: Term = None
+    term: Annotated[
+        Name | None,
+        Meta(description="By default, the term of the searched date, or else the configured one."),
+    ] = None
     building: Name | None = None
     kind: Kind | None = None
     seats: Annotated[int, Meta(ge=1, le=SEATS_MAX, description="At least this many seats.")] | None = None
@@ -55,25 +57,25 @@ class RoomList(Struct):
 
 
 class _RoomStateCache:
-    """The room states of recent calls. They are keyed by event, so they are never outdated."""
+    """The room states of recent calls. They are keyed by event and day, so they are never outdated."""
 
     def __init__(self, api: ApiContext) -> None:
         self._history = api.history
         self._states = lru_cache(_CACHED_MAX)(room_states)
 
-    def of(self, term: TermState, hours: Hours = ()) -> list[RoomState]:
+    def of(self, term: TermState, hours: Hours = (), today: date | None = None) -> list[RoomState]:
         if not term.is_opened:
             return [RoomState(room, FREE) for room in term.rooms]
-        return self._states(self._history, term.name, term.seq, hours)
+        return self._states(self._history, term.name, term.seq, hours, today)
 
 
 async def list_rooms(call: Call, parameters: RoomQuery) -> RoomList:
     """List the rooms of a term, or search for free ones."""
-    term = await select_term(call.api, parameters.term, parameters.as_of)
+    term = await select_term(call.api, parameters.term or _default_term(call.api, parameters), parameters.as_of)
     building = select_filters(call.api, term, building=parameters.building).building
     rooms = [
         RoomRow(room.id, room.building, cast(Kind, room.kind), room.seats or None, room.labels, cast(State, state))
-        for room, state, *_ in _states(call.api.service(_RoomStateCache), term, parameters)
+        for room, state, *_ in _states(call.api, term, parameters)
         if building in (None, room.building) and parameters.kind in (None, room.kind)
         and room.seats >= (parameters.seats or 0)
         and (parameters.has is None or has_feature(parameters.has, room.id, room.building, room.labels))
@@ -81,26 +83,43 @@ async def list_rooms(call: Call, parameters: RoomQuery) -> RoomList:
     return RoomList(term.name, term.seq, rooms)
 
 
-def _states(states: _RoomStateCache, term: TermState, parameters: RoomQuery) -> list[RoomState]:
+def _default_term(api: ApiContext, parameters: RoomQuery) -> str:
+    if parameters.free_for is not None:
+        return api.room_maps.terms_on(time_zone.today())[0]
+    return api.room_maps.term_for(parameters.free_at or "")
+
+
+def _states(api: ApiContext, term: TermState, parameters: RoomQuery) -> list[RoomState]:
+    states, today = api.service(_RoomStateCache), time_zone.today()
     if parameters.free_for is None and parameters.free_at is None:
-        return states.of(term)
-    times = [] if parameters.free_for is None else _from_now(parameters.free_for, term)
+        return states.of(term, today=today)
+    searches = [] if parameters.free_for is None else list(_from_now(api, term, parameters.free_for))
     if parameters.free_at is not None:
         time_input = times_typed(parameters.free_at, term.calendar, texts_of("en"))
         if not time_input.hours:
             raise bad_field("free_at", time_input.problem or "expected times such as MO 08:00-09:50")
-        times.append(time_input.times)
-    occupied = {state.room.id for hours in times for state in states.of(term, hours) if state.state != FREE}
+        searches.append((term, time_input.times))
+    occupied = set[str]()
+    for searched_term, hours in searches:
+        occupied.update(state.room.id for state in states.of(searched_term, hours, today) if state.state != FREE)
     # Outside the term's dates there are no times to check, but a closed room is still closed.
     available = (state.room for state in states.of(term) if state.state != CLOSED and state.room.id not in occupied)
     return [RoomState(room, FREE) for room in available]
 
 
-def _from_now(minutes: int, term: TermState) -> list[Hours]:
-    now_us = time.time_ns() // 1_000
-    start, end = (local(moment_us).replace(tzinfo=None) for moment_us in (now_us, now_us + minutes * 60_000_000))
+def _from_now(api: ApiContext, term: TermState, minutes: int) -> Iterator[tuple[TermState, Hours]]:
+    """Yield the next minutes as hours of `term` and, since they may lie outside its dates, of the other open terms."""
+    now = time_zone.now()
+    later = time_zone.local(int(now.timestamp() + 60 * minutes) * 1_000_000)
+    start = now.replace(tzinfo=None)
     # When clocks are set back, the local end can precede the start.
-    return list(hours_between(start, max(end, start + timedelta(minutes=1)), term.calendar))
+    end = max(later.replace(tzinfo=None), start + timedelta(minutes=1))
+    terms = [term]
+    for other in api.history.terms.values() if term.calendar else ():
+        if other.name != term.name and other.closed_seq is None and (calendar := other.calendar_at(term.seq)):
+            terms.append(TermState(other.name, term.seq, True, other.catalog_at(term.seq).offered, calendar))
+    for searched_term in terms:
+        yield from ((searched_term, hours) for hours in hours_between(start, end, searched_term.calendar))
 
 
 ENDPOINTS: Final = (Endpoint("GET", "/rooms", list_rooms, errors=(404, 409)),)

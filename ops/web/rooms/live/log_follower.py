@@ -25,6 +25,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogReader
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.room_status import RoomStatusQuery
+from projections.rooms.queries.room_uses import overlapping_terms
 
 FRESH_S: Final = 1.5
 """The read model counts as stale after this long without an update.
@@ -247,4 +248,6 @@ class LogFollower:
             if event is not None and event.type in TERM_EVENTS and event.body:  # other applications' bodies are empty
                 terms.add(dict(event.body)["term"])
                 has_term_event = True
+        for name in list(terms):  # terms with overlapping dates share their rooms
+            terms.update(other.name for other in overlapping_terms(history, history.terms[name], history.seq))
         return HistoryUpdate(history.seq, terms, requests, has_term_event)

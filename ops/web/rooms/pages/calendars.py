@@ -81,7 +81,8 @@ def routes(directory: Path, follower: LogFollower, map_builder: RoomMapBuilder) 
             BUILDING: {cell.room.building for cell in room_map.cells},
         }
         for kind, name in names.items():
-            if not sections.sections and name not in known_names.get(kind, ()):
+            is_joined_room = kind == ROOM and bool(map_builder.parts_of(room_map.term, name))
+            if not (sections.sections or is_joined_room or name in known_names.get(kind, ())):
                 raise HTTPException(404, texts_in(request)("week.none_such", name=name))
         return _Selection(room_map.term, names, sections)
 

@@ -15,6 +15,7 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.rooms import principals
+from ops.terminal.time_zone import today
 from ops.text.dates import meetings_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import placements_in_words
@@ -27,7 +28,8 @@ from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
-from projections.rooms.domain.meeting_times import hour_texts, week_texts
+from projections.rooms.domain.meeting_times import hour_texts, in_weeks, week_texts
+from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import ANY, dated_span_text
 from projections.rooms.history.store import (
     CONFIRMED,
@@ -40,7 +42,7 @@ from projections.rooms.history.store import (
     RequestHistory,
 )
 from projections.rooms.queries.explanations import reason_of
-from projections.rooms.queries.request_schedules import Schedule, revisions_of, schedule_of
+from projections.rooms.queries.request_schedules import Schedule, past_placements_of, revisions_of, schedule_of
 from projections.rooms.queries.requests import RequestLifecycle
 from projections.rooms.queries.shortfalls import shortfall_of
 
@@ -95,7 +97,8 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         before = params.get("antes", "")
         faculties = dict(sorted(history.faculties.items(), key=lambda item: item[1]))
         search = partial(
-            requests.search, program=filters["programa"], term=filters["periodo"] or None, limit=SHOWN + 1,
+            requests.search, text=filters["programa"], today=today(),
+            term=filters["periodo"] or None, limit=SHOWN + 1,
             faculty_ids=[int(filters["facultad"])] if filters["facultad"] in map(str, faculties) else None,
         )  # fmt: skip
         results = [filters["resultado"]] if filters["resultado"] in RESULTS else None
@@ -128,10 +131,10 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
 
     async def request_page(request: Request) -> Response:
         say, number = texts_in(request), request.path_params["number"]
-        lifecycle = requests.story(number)
+        lifecycle = requests.story(number, today())
         if lifecycle is None:
             raise HTTPException(404, say("request.none_such", number=number))
-        reason = reason_of(history, number)
+        requirements, reason = lifecycle.fit or ANY, reason_of(history, number)
         shortfall = shortfall_of(history, number, reason)
         competitors = [_row(history, other, say) for other in map(requests.story, shortfall.competitors) if other]
         schedule, revisions = schedule_of(history, number), revisions_of(history, number)
@@ -146,11 +149,11 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             request,
             "rooms/request.html",
             lifecycle=lifecycle,
-            when=hours_in_words(lifecycle.hours, say),
+            when=hours_in_words(in_weeks(requirements.hours, requirements.weeks), say),
             meets=meetings_in_words(schedule.when, say),
-            headline=_headline(lifecycle, schedule, say),
-            placements=_split_rooms(lifecycle, schedule, say),
-            too_small=list(_too_small(history, lifecycle, schedule, say)),
+            headline=_headline(lifecycle, schedule_of(history, number, today=today()), say),
+            placements=_split_rooms(lifecycle, schedule, say) or _past_rooms(history, number, say),
+            too_small=list(_too_small(history, lifecycle, say)),
             steps=list(steps(history, lifecycle, say)),
             buildings=() if lifecycle.result == RELEASED else list(_by_building(follower, lifecycle)),
             competitors=competitors,
@@ -204,7 +207,7 @@ def _is_number(text: str) -> bool:
 def _row(history: RequestHistory, lifecycle: RequestLifecycle, say: Translations) -> RequestListRow:
     requested_rooms, schedule = (
         rooms_in_words(say, lifecycle.asked_classrooms, lifecycle.asked_labs),
-        schedule_of(history, lifecycle.number),
+        schedule_of(history, lifecycle.number, today=today()),
     )
     result, when = say(f"request.results.{lifecycle.result}"), meetings_in_words(schedule.when, say)
     rooms = _split_rooms(lifecycle, schedule, say) or [shortened(lifecycle.rooms) or say("placements.no_room")]
@@ -224,6 +227,11 @@ def _split_rooms(lifecycle: RequestLifecycle, schedule: Schedule, say: Translati
     return placements_in_words(schedule.placements, schedule.unplaced, say) if is_shown else []
 
 
+def _past_rooms(history: RequestHistory, number: int, say: Translations) -> list[str]:
+    """Return the rooms and dates of the meetings that took place before a release."""
+    return placements_in_words(past_placements_of(history, number), None, say)
+
+
 def _headline(lifecycle: RequestLifecycle, schedule: Schedule, say: Translations) -> str:
     key = f"request.headlines.{lifecycle.result}"
     if lifecycle.result == CONFIRMED and schedule.unplaced is not None:
@@ -233,14 +241,17 @@ def _headline(lifecycle: RequestLifecycle, schedule: Schedule, say: Translations
     return say(key, program=lifecycle.called, count=len(lifecycle.rooms))
 
 
-def _too_small(
-    history: RequestHistory, lifecycle: RequestLifecycle, schedule: Schedule, say: Translations
-) -> Iterator[str]:
-    """Yield a sentence for each current room that has fewer seats than the enrollment."""
-    students, used = (lifecycle.fit or ANY).seats, {room for room, when in schedule.placements if when.times}
-    for room in history.terms[lifecycle.term].catalog.rooms if lifecycle.result == CONFIRMED else ():
-        if room.id in used and 0 < room.seats < students:
-            yield say("placements.over_capacity", room=room.id, seats=room.seats, students=students)
+def _too_small(history: RequestHistory, lifecycle: RequestLifecycle, say: Translations) -> Iterator[str]:
+    """Yield a sentence for each room that has fewer seats than the enrollment of its remaining meetings."""
+    if lifecycle.result != CONFIRMED:
+        return
+    catalog = history.terms[lifecycle.term].catalog
+    for room_id, when in schedule_of(history, lifecycle.number, today=today()).placements:
+        times = when.times if when.calendar is None else when.times & when.calendar.days(today()) or when.times
+        seats = catalog.rooms[catalog.ids.index(room_id)].seats
+        students = seats_during(lifecycle.fit or ANY, times, when.calendar)
+        if times and 0 < seats < students:
+            yield say("placements.over_capacity", room=room_id, seats=seats, students=students)
 
 
 def _by_building(follower: LogFollower, lifecycle: RequestLifecycle) -> Iterator[RoomsInBuilding]:

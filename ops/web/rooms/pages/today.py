@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Sequence
 from datetime import date, datetime, timedelta
 from functools import partial
@@ -15,7 +14,7 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
-from ops.terminal.time_zone import local
+from ops.terminal import time_zone
 from ops.text.dates import date_in_words
 from ops.text.meeting_times import times_in_words
 from ops.text.today import term_in_words
@@ -45,22 +44,22 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
     def select_day(request: Request, now: datetime) -> tuple[Overview, DayAvailability]:
         """Return the overview of the requested term, and the availability on the requested date."""
         params, say = request.query_params, texts_in(request)
-        term = params.get("periodo") or current_term(history, now.date(), map_builder.usual)
+        try:
+            day = parse_date(params["fecha"]) if params.get("fecha") else None
+        except InvalidDates:
+            raise HTTPException(400, say("today.bad_date", text=params["fecha"][:20])) from None
+        term = params.get("periodo") or current_term(history, day or now.date(), map_builder.usual)
         if term not in map_builder.terms():
             raise HTTPException(404, say("rooms.no_term", term=term))
         overview = cache.get(term, now.date(), request.app.state.site.hub.place)
-        if not params.get("fecha"):
+        if day is None:
             return overview, overview.day
-        try:
-            day = parse_date(params["fecha"])
-        except InvalidDates:
-            raise HTTPException(400, say("today.bad_date", text=params["fecha"][:20])) from None
         if day != nearest_day(overview.calendar, day):
             raise HTTPException(404, say("today.outside", date=str(day), term=term))
         return overview, cache.day(overview.availability, day)
 
     async def start(request: Request) -> Response:
-        now, say, person = local(time.time_ns() // 1_000), texts_in(request), person_of(request)
+        now, say, person = time_zone.now(), texts_in(request), person_of(request)
         overview, day = select_day(request, now)
         faculty_ids, params = own_faculties(person), request.query_params
         number = max(_number(params.get("pagina", "")) or 1, 1)
@@ -88,7 +87,7 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
 
     async def free(request: Request) -> Response:
         say, params = texts_in(request), request.query_params
-        overview, day = select_day(request, local(time.time_ns() // 1_000))
+        overview, day = select_day(request, time_zone.now())
         hour, name = _number(params.get("hora", "")), params.get("edificio") or None
         row = next((candidate for candidate in (day.total, *day.buildings) if candidate.building == name), None)
         if row is None or hour is None or hour not in row.free:

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import time
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
@@ -28,7 +27,7 @@ from ops.rooms.services.timetable import (
     timetable_row,
     unplaced_notes,
 )
-from ops.terminal.time_zone import local
+from ops.terminal import time_zone
 from ops.text.meeting_times import duration_in_words
 from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
@@ -58,6 +57,7 @@ from projections.rooms.queries.timetable import (
     TimetableExtent,
     further_names,
     programs_in,
+    requirements_of,
     week_of,
 )
 
@@ -123,21 +123,23 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         kind = next((name for name in ABOUT if params.get(name)), None)
         if kind is None:
             return search_page(request, room_map, params.get("de", "").strip())
-        name, now_us = params[kind], time.time_ns() // 1_000
-        cells = [cell for cell in room_map.cells if name == (cell.room.id if kind == ROOM else cell.room.building)]
-        meetings = week_of(
-            history, room_map.term, room=name if kind == ROOM else None, building=name if kind == BUILDING else None,
-            program=name if kind == PROGRAM else None,
-        ) if room_map.has_begun else ()  # fmt: skip
+        name, now = params[kind], time_zone.now()
+        rooms = map_builder.parts_of(room_map.term, name) or (name,)  # a joined room gets a sheet for each part
+        cells = [
+            cell for cell in room_map.cells if (cell.room.id in rooms if kind == ROOM else cell.room.building == name)
+        ]
+        subjects = rooms if kind == ROOM else (name,)
+        meetings = [meeting for subject in subjects for meeting in _meetings(history, room_map, {kind: subject})]
         if not (meetings if kind == PROGRAM else cells):
             raise HTTPException(404, say("week.none_such", name=name))
-        extent, today = hours_drawn(map_builder.extent(room_map.term)), local(now_us).weekday()
+        extent, today = hours_drawn(map_builder.extent(room_map.term)), now.weekday()
         bookings = (
             map_builder.bookings(room_map, {meeting.room.id for meeting in meetings}) if room_map.calendar else {}
         )
         shared: dict[str, Any] = {
             "room_map": room_map, "name": name, "extent": extent, "duration_classes": duration_classes,
             "address": _address(room_map, map_builder, kind, name), "also": partial(further_names, history),
+            "title_of": lambda meeting: requirements_of(history, meeting).title,
             "notes": partial(_notes, history, room_map, say),
             "footnotes_of": partial(_footnotes, bookings, say),
         }  # fmt: skip
@@ -161,11 +163,21 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         is_room = kind == ROOM and not room_map.is_over
         corrections = corrections_of(person_of(request), cells[0], room_map.closures()) if is_room else ()
         return page(
-            request, "rooms/week.html", sheets=sheets, first=today, date=day_of(now_us), buildings=buildings,
-            is_program=kind == PROGRAM, corrections=corrections, **shared,
+            request, "rooms/week.html", sheets=sheets, first=today, date=day_of(int(now.timestamp()) * 1_000_000),
+            buildings=buildings, is_program=kind == PROGRAM, corrections=corrections, **shared,
         )  # fmt: skip
 
     return [Route(PATH, week), *_download_routes(follower, map_builder)]
+
+
+def _meetings(history: RequestHistory, room_map: RoomMap, filters: Mapping[str, str | None]) -> Sequence[Meeting]:
+    """Return the meetings that match the query parameters in `filters`: from today on or, outside the term, all."""
+    if not room_map.has_begun:
+        return ()
+    return week_of(
+        history, room_map.term, room=filters.get(ROOM), building=filters.get(BUILDING), program=filters.get(PROGRAM),
+        today=room_map.today, with_past=room_map.today is None,
+    )  # fmt: skip
 
 
 def _footnotes(
@@ -181,9 +193,9 @@ def _notes(history: RequestHistory, room_map: RoomMap, say: Translations, kind: 
     """Return the breaks, and the limited closures of a room or building or a program's meetings without a room."""
     breaks = break_notes(room_map.calendar, say)
     if kind == PROGRAM:
-        return breaks + unplaced_notes(history, room_map.term, name, say)
+        return breaks + unplaced_notes(history, room_map.term, name, say, room_map.today)
     rooms = {cell.room.id for cell in room_map.cells if name == (cell.room.id if kind == ROOM else cell.room.building)}
-    return breaks + closure_notes(history, room_map.term, rooms, say)
+    return breaks + closure_notes(history, room_map.term, rooms, say, room_map.today)
 
 
 def _address(room_map: RoomMap, map_builder: RoomMapBuilder, kind: str, name: str) -> str:
@@ -256,17 +268,13 @@ def _download_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequ
 
     def select_meetings(request: Request) -> tuple[str, Sequence[Meeting]]:
         """Return the file name and the meetings for the room, program, building or whole term in the query string."""
-        room_map, filters = (
-            asked_plan(request, map_builder),
-            {name: request.query_params.get(name) or None for name in ABOUT},
-        )
-        meetings = week_of(
-            follower.chronicle, room_map.term, room=filters[ROOM], building=filters[BUILDING], program=filters[PROGRAM]
-        ) if room_map.has_begun else ()  # fmt: skip
+        room_map = asked_plan(request, map_builder)
+        filters = {name: request.query_params.get(name) or None for name in ABOUT}
+        meetings = _meetings(follower.chronicle, room_map, filters)
         known_names = {name for cell in room_map.cells for name in (cell.room.id, cell.room.building)}
         names = [name for name in filters.values() if name is not None]
         for name in names:
-            if not meetings and name not in known_names:
+            if not (meetings or name in known_names or map_builder.parts_of(room_map.term, name)):
                 raise HTTPException(404, texts_in(request)("week.none_such", name=name))
         return " ".join((*names, room_map.term)), meetings
 

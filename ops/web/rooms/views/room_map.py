@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
+from datetime import date
 from functools import lru_cache, partial
 from itertools import groupby
 from operator import itemgetter
@@ -17,8 +18,10 @@ from starlette.requests import Request
 
 from es.name_validation import plain
 from nodes.config.cluster import ClusterConfig
+from nodes.imports.single_date import names_date
 from nodes.rooms.catalog_file import configured_calendars, configured_catalog
 from ops.rooms.services.term_dates import calendar_of
+from ops.terminal import time_zone
 from ops.text.dates import requested_in_words
 from ops.text.placements import closure_in_words
 from ops.text.requests import rooms_in_words
@@ -31,10 +34,12 @@ from projections.rooms.domain.catalog import CLASSROOM, LAB, Room
 from projections.rooms.domain.limits import ROOMS_MAX
 from projections.rooms.domain.meeting_times import Hours, weeks_in
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.request_schedules import Booking, bookings_of, limited_closures, schedule_of
 from projections.rooms.queries.room_status import FREE, HELD, SHARED, TAKEN, RoomState
 from projections.rooms.queries.timetable import TimetableExtent, opening_of
+from projections.rooms.queries.upcoming import running_day
 
 MOBILE = "mobile"
 """A display-only state for a classroom that serves as a lab."""
@@ -85,6 +90,7 @@ class RoomMap(NamedTuple):
     - `has_begun`: whether the term has been opened; until then, the map shows the configured rooms
     - `is_over`: whether the term is closed; the map then shows the final state
     - `hours`: if set, states refer to these times, and a room that is occupied then but not all week is SHARED
+    - `today`: if set, the term is running, and the map describes it from this day on
     """
 
     term: str
@@ -93,6 +99,7 @@ class RoomMap(NamedTuple):
     is_over: bool = False
     hours: Hours = ()
     calendar: TermCalendar | None = None
+    today: date | None = None
 
     def closures(self) -> list[RoomClosure]:
         """Return the closures that cover only some dates or hours."""
@@ -127,6 +134,27 @@ class RoomMapBuilder:
             return configured
         return next((name for name, term in reversed(opened.items()) if term.closed_seq is None), configured)
 
+    def terms_on(self, day: date) -> list[str]:
+        """Return the terms that answer a question about a date: those that contain it, or else the default term.
+
+        Closed terms count only for past dates.
+        """
+        return terms_on(self._follower.chronicle, day, self.usual, with_closed=day < time_zone.today()) or [self.usual]
+
+    def term_for(self, times: str) -> str:
+        """Return the first open term that contains the dates of a search, or else the default term."""
+        opened = [name for name, term in reversed(self._follower.chronicle.terms.items()) if term.closed_seq is None]
+        for term in (self.usual, *opened) if names_date(times.strip()) else ():
+            if times_typed(times, self.calendar(term), texts_of("en")).hours:
+                return term
+        return self.usual
+
+    def parts_of(self, term: str, room: str) -> Sequence[str]:
+        """Return the parts of a joined room, or nothing for any other name."""
+        term_history = self._follower.chronicle.terms.get(term)
+        catalog = self._catalog if term_history is None else term_history.catalog
+        return next((candidate.parts for candidate in catalog.offered if candidate.id == room), ())
+
     def terms(self) -> Sequence[str]:
         """Return the names of all terms, newest last."""
         return list(dict.fromkeys((*self._follower.chronicle.terms, *reversed(self._configured))))
@@ -136,27 +164,40 @@ class RoomMapBuilder:
         return calendar_of(self._follower.chronicle, term, self._calendars)
 
     def plan(self, term: str, seq: int | None = None, hours: Hours = ()) -> RoomMap:
-        """Return a term's room map, now or as of event `seq`, for all week or for `hours`. Raises KeyError."""
+        """Return a term's room map, from today or as of event `seq`, for all week or for `hours`. Raises KeyError."""
         if term not in self._follower.chronicle.terms and term not in self._configured:
             raise KeyError(term)
         self._displayed_terms.add(term)
-        return self._plan(term, seq, hours, self._follower.chronicle.seq)
+        return self._plan(term, seq, hours, self._today(term) if seq is None else None, self._follower.chronicle.seq)
+
+    def _today(self, term: str) -> date | None:
+        """Return the day from which a term is shown, or None unless it is open and running."""
+        term_history = self._follower.chronicle.terms.get(term)
+        is_open = term_history is not None and term_history.closed_seq is None
+        return running_day(self.calendar(term), time_zone.today()) if is_open else None
 
     def extent(self, term: str) -> TimetableExtent | None:
         """Return the extent of a grid that fits all of a term's meetings (see `opening_of`)."""
         return self._extent(term, self._follower.chronicle.seq)
 
-    def _build(self, term: str, seq: int | None, hours: Hours, _newest: int) -> RoomMap:
+    def _build(self, term: str, seq: int | None, hours: Hours, today: date | None, _newest: int) -> RoomMap:
         if term in self._follower.chronicle.terms:
             is_over = seq is None and self._follower.chronicle.terms[term].closed_seq is not None
-            cells = self._cells(self._rooms(term, seq, hours), limited_closures(self._follower.chronicle, term, seq))
-            return RoomMap(term, cells, True, is_over, hours, self.calendar(term))
+            closures = limited_closures(self._follower.chronicle, term, seq, None if weeks_in(hours) else today)
+            cells = self._cells(self._rooms(term, today, seq, hours), closures)
+            return RoomMap(term, cells, True, is_over, hours, calendar=self.calendar(term), today=today)
         cells = [RoomCell(room, FREE, False, None, None) for room in self._catalog.single]
         return RoomMap(term, cells, has_begun=False, hours=hours, calendar=self.calendar(term))
 
     def bookings(self, room_map: RoomMap, rooms: Collection[str] | None = None) -> Mapping[str, Sequence[Booking]]:
-        """Return all bookings of each occupied room, or of those among `rooms`, in weekly order."""
-        return bookings_of(self._follower.chronicle, room_map.term, rooms) if room_map.has_begun else {}
+        """Return the bookings of each occupied room, or of those among `rooms`, in weekly order.
+
+        Past meetings are included only if the map is for stated dates.
+        """
+        if not room_map.has_begun:
+            return {}
+        today = None if weeks_in(room_map.hours) else room_map.today
+        return bookings_of(self._follower.chronicle, room_map.term, rooms, today=today, with_past=today is None)
 
     def has_sample_rooms(self, term: str) -> bool:
         """Return whether the term still uses the sample rooms, so that pages can prompt an operator to replace them."""
@@ -176,7 +217,7 @@ class RoomMapBuilder:
 
         Adjacent rooms that look the same are run-length encoded, which keeps the update to a few hundred bytes.
         """
-        rooms = self._rooms(term)
+        rooms = self._rooms(term, self._today(term))
         runs = []
         for (state, request, is_mobile), run in groupby(rooms, key=itemgetter(*_LOOK)):
             runs.append([len(list(run)), state, is_mobile, ", ".join(self._owner(request) or ())])
@@ -193,14 +234,15 @@ class RoomMapBuilder:
         if (term_history := history.terms.get(term)) is None:
             return 0
         closures = [
-            (closure.room, closure.when.times, closure.seq) for closure in limited_closures(history, term).values()
+            (closure.room, closure.when.times, closure.seq)
+            for closure in limited_closures(history, term, today=self._today(term)).values()
         ]
         return crc32(repr((term_history.relisted_seqs, term_history.dated_seqs, closures)).encode())
 
-    def _rooms(self, term: str, seq: int | None = None, hours: Hours = ()) -> Sequence[RoomState]:
+    def _rooms(self, term: str, today: date | None, seq: int | None = None, hours: Hours = ()) -> Sequence[RoomState]:
         """Return the room states as of event `seq`; by default the current states, or the final ones if closed."""
         closed_seq = self._follower.chronicle.terms[term].closed_seq
-        rooms = self._follower.campus.rooms(term, closed_seq - 1 if seq is None and closed_seq else seq, hours)
+        rooms = self._follower.campus.rooms(term, closed_seq - 1 if seq is None and closed_seq else seq, hours, today)
         return [room._replace(state=SHARED) if self._is_shared(room) else room for room in rooms] if hours else rooms
 
     def _is_shared(self, room: RoomState) -> bool:
@@ -331,7 +373,7 @@ def _headline(counts: Mapping[tuple[str, str], int], say: Translations) -> Marku
 def asked_plan(request: Request, map_builder: RoomMapBuilder) -> RoomMap:
     """Return the room map for the term and meeting times in the query string. An unknown term raises a 404."""
     params, say = request.query_params, texts_in(request)
-    term = params.get("periodo", map_builder.usual)
+    term = params["periodo"] if "periodo" in params else map_builder.term_for(params.get("cuando", ""))
     try:
         return map_builder.plan(
             term, hours=times_typed(params.get("cuando", ""), map_builder.calendar(term), say).times

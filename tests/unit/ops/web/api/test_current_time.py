@@ -1,8 +1,6 @@
 """Routes whose responses depend on the clock, in a time zone other than UTC."""
 
 import asyncio
-import time
-from datetime import datetime
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -35,11 +33,8 @@ def call_at(campus, tmp_path, monkeypatch):
         for batch in campus.batches:
             if batch.first_seq > api.history.seq:
                 api.history.apply(batch)
-        now_s = datetime.fromisoformat(moment).replace(tzinfo=ZONE).timestamp()
-        with monkeypatch.context() as patch:
-            patch.setattr(time, "time", lambda: now_s)
-            patch.setattr(time, "time_ns", lambda: int(now_s) * 10**9)
-            return asyncio.run(handler(Call(api, None, None), parameters))
+        monkeypatch.setenv("AULARIO_NOW", moment)
+        return asyncio.run(handler(Call(api, None, None), parameters))
 
     return call_at
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
-from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -86,7 +85,7 @@ def test_schedule_starts_with_the_current_class(
     follow(driver, follower)
 
     def days_at(hour: int, minute: int) -> tuple[Sequence[ScheduleDay], Sequence[ScheduleDay]]:
-        monkeypatch.setattr(module, "local", lambda _: datetime(2025, 8, 4, hour, minute, tzinfo=UTC))
+        monkeypatch.setenv("AULARIO_NOW", f"2025-08-04 {hour:02}:{minute:02}")
         schedule = rooms.of("Sistemas", texts_of("en"))
         assert schedule is not None
         return schedule.now, schedule.later

@@ -15,12 +15,21 @@ from nodes.rooms.wire.schema import InvalidMessage, Res, fields_of, server_answe
 from nodes.transport.encoding import DEPTH_MAX, Encoding
 from ops.text.translations import texts_of
 from ops.web.rooms.views.localization import in_words
-from projections.rooms.commands import Change, Correct, OpenTerm, ReasonCode, SetTermDates
+from projections.rooms.commands import (
+    Change,
+    Correct,
+    CorrectPlacements,
+    OpenTerm,
+    PlacementChange,
+    ReasonCode,
+    SetTermDates,
+)
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import hours_of, weeks_of
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
 from tests.unit.nodes.rooms.faculty.test_core import Faculty, only
+from tests.unit.rooms.decisions import test_dated_bookings
 from tests.unit.rooms.decisions.test_dates import MO_WE, Campus
 from tests.unit.rooms.driver import Driver, request
 
@@ -137,9 +146,26 @@ def test_refused_term_dates_are_translated():
     assert conflict == "Exam y Algebra usarían A-1 a la vez el 2026-09-07 a las 09:00."
 
 
+def refused_by_other_bookings():
+    campus = test_dated_bookings.Campus()
+    campus.book("algebra", seats=15)
+    campus.book("exam", hours=(), dates=(("2027-04-08", 480, 600),))
+    campus.set_dates("summer", "2027-04-05", "2027-05-28")
+    campus.book("botany", term="summer", seats=35)
+    move = CorrectPlacements("c", "spring", ANA, "test", changes=(PlacementChange(1, "algebra", "A1", "A2"),))
+    return [reply(campus, command) for command in (move, SetTermDates("d", "spring", ANA, last="2027-04-06"))]
+
+
+def test_refusals_that_name_other_bookings_are_translated():
+    other_term, dropped = (in_words(res.reason, SPANISH) for res in refused_by_other_bookings())
+    assert all(value in other_term for value in ("A2", "periodo summer", "2027-04-05"))
+    assert "exam" in dropped and "2027-04-08" in dropped
+
+
 def test_every_reason_code_is_documented_with_its_values():
     page = (REPOSITORY / "docs" / "clients.md").read_text(encoding="utf-8")
-    reasons = [refusal[1:3] for refusal in REFUSALS] + [(res.reason.code, res.reason.values) for res in refused_dates()]
+    replies = *refused_dates(), *refused_by_other_bookings()
+    reasons = [refusal[1:3] for refusal in REFUSALS] + [(res.reason.code, res.reason.values) for res in replies]
     assert {code for code, _ in reasons} == set(ReasonCode)
     for code, values in reasons:
         [row] = (line for line in page.splitlines() if line.startswith(f"| `{code}` |"))

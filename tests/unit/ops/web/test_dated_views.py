@@ -1,0 +1,253 @@
+"""The reading routes, pages and chat in a running term: past meetings, overlapping terms and details."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import re
+from dataclasses import replace
+from html import unescape
+from urllib.parse import quote, urlsplit
+
+import pytest
+
+from nodes.config.cluster import one_host
+from ops.chat.bootstrap import ChatLocation
+from ops.cluster.sign_in_codes import new_code
+from ops.text.translations import texts_of
+from ops.web.api import app as api_app
+from ops.web.api.handler_context import ApiContext
+from ops.web.api.tokens import READ_ONLY
+from ops.web.authentication import UserSessions
+from ops.web.chat.program_schedule import ProgramScheduleCache
+from ops.web.chat.room_announcer import ANNOUNCED_TYPES, RoomAnnouncer
+from ops.web.rooms import app as rooms_app
+from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.views.room_map import RoomMapBuilder
+from ops.web.server import build
+from projections.rooms.commands import CloseTerm, Release
+from projections.rooms.domain.catalog import Catalog, Room
+from projections.rooms.domain.meeting_times import hours_of
+from tests.unit.rooms.decisions import test_dated_bookings
+from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR, TERM, TODAY, Campus, on
+
+DETAILS = (("instructor", "Noether <i>"), ("title", "Rings"))
+
+
+class Site:
+    """The pages and the API, called in this process, over the log of a `Campus`."""
+
+    def __init__(self, campus, directory):
+        self.campus, self.directory = campus, directory
+        self.config = config = replace(
+            one_host(directory, cluster_id="campus", faculties=1), term=TERM, security="none"
+        )
+        self.follower = LogFollower(config)
+        parts = [app.part(config, directory, self.follower) for app in (rooms_app, api_app)]
+        people = UserSessions(config, directory)
+        self.app, _ = build(parts, people)
+        self.headers = {
+            "host": "localhost",
+            "accept-language": "en",
+            "cookie": f"aulario-http={people.sign_in(new_code(directory, ''))}",
+            "authorization": f"Bearer {ApiContext(config, directory, self.follower).tokens.create('t', [READ_ONLY])}",
+        }
+
+    def read_log(self):
+        history = self.follower.chronicle
+        for batch in self.campus.batches:
+            if batch.first_seq > history.seq:
+                history.apply(batch)
+
+    def get(self, url, status=200):
+        self.read_log()
+        path, query = urlsplit(url)[2:4]
+        scope = {
+            "type": "http", "method": "GET", "scheme": "http", "path": path, "raw_path": path.encode(),
+            "query_string": quote(query, safe="=&%").encode(), "server": ("localhost", 80),
+            "headers": [(name.encode(), value.encode()) for name, value in self.headers.items()],
+        }  # fmt: skip
+        messages = []
+
+        async def send(message):
+            messages.append(message)
+
+        asyncio.run(self.app(scope, asyncio.Queue().get, send))
+        text = b"".join(message.get("body", b"") for message in messages).decode()
+        assert messages[0]["status"] == status, text
+        return text
+
+    def api(self, url, status=200):
+        return json.loads(self.get(f"/api{url}", status))
+
+    def text(self, url):
+        return " ".join(unescape(re.sub(r"<[^>]*>", " ", self.get(url))).split())
+
+    def classes(self, room, day):
+        return [(row["group"], row.get("seats")) for row in self.api(f"/day?room={room}&date={day}")["classes"]]
+
+    def free(self, query):
+        answer = self.api(f"/rooms?{query}")
+        return answer["term"], [room["room"] for room in answer["rooms"]]
+
+    def announcement(self):
+        self.read_log()
+        location = ChatLocation(self.config, self.directory, self.directory)
+        announcer = RoomAnnouncer(self.follower, RoomMapBuilder(self.follower, self.config), location)
+        [event] = self.follower.log.events(types=ANNOUNCED_TYPES, limit=1)
+        [spanish] = announcer._translated(event).values()
+        return announcer.in_language(spanish, "en")
+
+
+@pytest.fixture(autouse=True)
+def set_clock(monkeypatch):
+    monkeypatch.setattr(ApiContext, "require_current_data", lambda _: None)  # no process follows a log here
+    monkeypatch.setattr("ops.web.rooms.live.log_verification.LogVerifier.renew", lambda _: None)
+    monkeypatch.setenv("AULARIO_NOW", f"{TODAY} 09:00")
+    return lambda moment: monkeypatch.setenv("AULARIO_NOW", moment)
+
+
+@pytest.fixture
+def campus():
+    campus = Campus()
+    campus.book("algebra", seats=15, details=DETAILS)
+    return campus
+
+
+@pytest.fixture
+def site(campus, tmp_path):
+    return Site(campus, tmp_path)
+
+
+def release(campus):
+    campus.do(Release("algebra", 1, OPERATOR, "ended", since=TODAY))
+
+
+def grow(campus):
+    campus.move("algebra", "A1", "A2", FROM_TODAY)
+    campus.amend("algebra", FROM_TODAY, seats=35)
+
+
+def test_day_keeps_the_room_and_enrollment_of_past_meetings(campus, site, set_clock):
+    grow(campus)
+    assert (site.classes("A1", "2027-03-15"), site.classes("A2", "2027-03-15")) == ([], [("algebra", 35)])
+    for change in (lambda: None, lambda: release(campus), lambda: campus.do(CloseTerm(TERM, OPERATOR))):
+        change()
+        assert (site.classes("A1", "2027-03-08"), site.classes("A2", "2027-03-08")) == ([("algebra", 15)], [])
+    assert site.classes("A2", "2027-03-15") == []
+
+
+def test_lists_describe_today_onward_unless_asked_for_the_past(campus, site):
+    def rows(query=""):
+        return [(row["room"], row["seats"], row["weeks"]) for row in site.api(f"/meetings?{query}")["meetings"]]
+
+    grow(campus)
+    assert rows() == [("A2", 35, None)]
+    assert site.api("/requests")["requests"][0]["rooms"] == ["A2"]
+    assert [room["state"] for room in site.api("/rooms")["rooms"]] == ["free", "shared", "free"]
+    assert rows("whole_term=true") == [("A1", 15, "1-3"), ("A2", 35, "4, 6-7")]
+    release(campus)
+    assert rows() == rows("from=2027-03-09") == []
+    assert rows("whole_term=true") == rows("from=2027-03-08") == [("A1", 15, "1-3")]
+    assert site.free("free_at=2027-03-08 08:00-09:00") == (TERM, ["A2", "A3"])
+    assert "not within the term" in site.api("/meetings?from=2027-05-01", 422)["detail"]
+
+
+def test_pages_of_meetings_keep_their_day_across_midnight(campus, site, set_clock):
+    campus.book("exam", hours=(), dates=((TODAY, 600, 660),))
+    campus.book("zoology", hours=hours_of(["FR 08:00-09:00"]))
+    next_url = site.api("/meetings?limit=2")["next"]
+    set_clock("2027-03-11")
+    assert [row["group"] for row in json.loads(site.get(next_url))["meetings"]] == ["zoology"]
+
+
+def test_cached_answers_change_with_the_day(campus, site, set_clock):
+    campus.book("exam", hours=(), dates=((TODAY, 600, 660),), seats=60)
+    schedules = ProgramScheduleCache(site.follower, RoomMapBuilder(site.follower, site.config), [])
+
+    def mentions_exam():
+        return [
+            site.api("/rooms")["rooms"][2]["state"] == "shared", "exam" in site.get("/api/meetings"),
+            "exam" in site.get("/api/day?room=A3"), "exam" in site.get("/aulas/semana?aula=A3"),
+            "room classroom shared" in site.get("/aulas").partition("aula=A2")[2],
+            "exam" in str(schedules.of("Sistemas", texts_of("en"))),
+        ]  # fmt: skip
+
+    assert mentions_exam() == [True] * 6
+    set_clock("2027-03-11 09:00")
+    assert mentions_exam() == [False] * 6
+
+
+def test_questions_about_a_date_use_the_terms_that_contain_it(campus, site, set_clock):
+    campus.set_dates("summer", "2027-04-05", "2027-05-28")
+    campus.book("botany", term="summer", hours=hours_of(["MO 10:00-12:00"]), seats=15)
+    assert [name for name, _ in site.classes("A1", "2027-04-05")] == ["algebra", "botany"]
+    assert site.free("free_at=2027-04-05 10:00-11:00") == (TERM, ["A2", "A3"])
+    assert site.free("free_at=May 3 10-11") == ("summer", ["A2", "A3"])
+    assert "<option selected>summer" in site.get("/aulas?cuando=May 3 10-11")
+    assert "periodo=summer&fecha=2027-05-03" in site.get("/hoy?fecha=2027-05-03")
+    set_clock("2027-04-09 12:00")
+    assert site.api("/day?room=A1")["next"]["term"] == "summer"
+    set_clock("2027-05-03 10:30")
+    sign = site.api("/day?room=A1")
+    assert (sign["term"], sign["now"]["group"]) == ("summer", "botany")
+    assert site.free("free_for=30") == ("summer", ["A2", "A3"])
+    assert site.free(f"free_for=30&term={TERM}") == (TERM, ["A2", "A3"])
+    assert site.api("/rooms")["term"] == TERM
+
+
+def test_details_are_searchable_but_public_views_show_only_the_title(site):
+    [request] = site.api("/requests?text=noether")["requests"]
+    assert request["details"] == site.api("/meetings")["meetings"][0]["details"] == dict(DETAILS)
+    assert site.api("/requests?text=hilbert")["requests"] == []
+    assert "Noether &lt;i&gt;" in site.get(f"/solicitudes/{request['seq']}")
+    assert "algebra" in site.text("/solicitudes?programa=noether")
+    schedule = ProgramScheduleCache(site.follower, RoomMapBuilder(site.follower, site.config), [])
+    for public in (
+        site.get("/api/day?room=A1&date=2027-03-15"), site.get("/aulas/semana?aula=A1"), site.announcement(),
+        str(schedule.of("Sistemas", texts_of("en"))),
+    ):  # fmt: skip
+        assert "Rings" in public and "Noether" not in public
+
+
+def test_log_and_chat_describe_cancellations_releases_and_unsatisfiable_rows(campus, site):
+    campus.amend("algebra", on("2027-03-15"), dates=(("2027-03-16", 540, 600),))
+    assert site.announcement().splitlines() == [
+        "algebra (Rings) does not meet March 15, 8:00–10:00",
+        "algebra (Rings) now meets March 16, 9:00–10:00: A1",
+        "Reason: test",
+    ]
+    assert "no longer meets March 15, 8:00–10:00" in site.text("/registro")
+    release(campus)
+    assert site.announcement() == "algebra (Rings) no longer meets from March 10\nReason: ended"
+    assert "no longer uses one classroom from March 10" in site.text("/registro")
+    campus.book("choir", seats=500, origin=(("key", "choir"),))
+    assert site.announcement().startswith("No room is suitable for choir")
+    campus.correct(dismisses=((1, "choir"),))
+    log = site.text("/registro")
+    assert "no room of the term is suitable" in log and "Sistemas choir no longer waits for a room" in log
+
+
+def test_no_page_shows_weeks_beyond_the_term(campus, site):
+    campus.book("late", hours=hours_of(["TU 08:00-10:00"]), since=TODAY, skips_breaks=True)
+    campus.amend("algebra", FROM_TODAY, hours=hours_of(["MO 09:00-11:00"]))
+    campus.amend("algebra", on("2027-03-15"), cancels=True)
+    campus.correct(closes=("A3",), **FROM_TODAY)
+    requests = [f"/solicitudes/{row['seq']}" for row in site.api("/requests")["requests"]]
+    events = [f"/registro?evento={seq}" for seq in range(1, site.follower.chronicle.seq + 1)]
+    for url in (
+        "/hoy", "/aulas?aula=A1", "/aulas?aula=A3&cuando=Mo 9-10", "/aulas/tabla", "/aulas/semana?aula=A1",
+        "/aulas/semana?edificio=A", "/aulas/semana?programa=Sistemas", "/aulas/semana.csv", "/solicitudes", "/reparto",
+        "/api/meetings", "/api/meetings?whole_term=true", *requests, *events,
+    ):  # fmt: skip
+        assert not re.search(r"\b\d+[-–]53\b|\b\d+\+", site.text(url)), url
+
+
+def test_joined_room_has_a_timetable_and_a_calendar(monkeypatch, tmp_path):
+    rooms = [Room(name, "classroom", "A", 30) for name in ("A1", "A2")]
+    joined = Room("A1+A2", "classroom", "A", 60, parts=("A1", "A2"))
+    monkeypatch.setattr(test_dated_bookings, "ROOMS", Catalog.listed([*rooms, joined]))
+    site = Site(Campus(), tmp_path)
+    site.campus.book("large", seats=55)
+    for url in ("/api/meetings?room=", "/api/calendar.ics?room=", "/aulas/semana?aula=", "/aulas/semana.ics?aula="):
+        assert "large" in site.get(f"{url}A1%2BA2")
