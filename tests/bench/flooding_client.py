@@ -148,8 +148,8 @@ class Flood:
 
 def _of_kind(settings: Settings, caller: Caller) -> Iterator[bytes]:
     if settings.kind != REQUESTS:
-        return _garbage(settings.target.principal)
-    principal = settings.target.principal
+        return _garbage(settings.target.own)
+    principal = settings.target.own
     requests = [
         caller.request(f"{settings.run}-{principal}-{_ROUND.decode()}-{number}", f"flood-{principal}", 1, 0)
         for number in range(1 if caller.is_program else ARRAY_MESSAGES_MAX)

@@ -20,15 +20,15 @@ from nodes.transport.sockets import Context, Socket, SocketSecurity
 class Target:
     """A port of a cluster: that of server `name`, or the programs' port of faculty `name`.
 
-    The paths in `config_file` are relative to `root`. `principal` is the caller, such as `faculty:3`, `program:1/2`,
+    The paths in `config_file` are relative to `root`. `own` is the caller, such as `faculty:3`, `program:1/2`,
     or `program:1/*` for all programs of a faculty.
     """
 
     config_file: str
     root: str
-    port: str
+    door: str
     name: str
-    principal: str
+    own: str
 
 
 class Caller:
@@ -36,9 +36,9 @@ class Caller:
 
     def __init__(self, target: Target, context: Context | None = None) -> None:
         self.context: Context = context or sockets.context()
-        self.is_program = target.port == PROGRAMS
+        self.is_program = target.door == PROGRAMS
         config = load(Path(target.config_file), {}, {}, root=Path(target.root))
-        principal = principals.principal(target.principal)
+        principal = principals.principal(target.own)
         self.faculty_id, _, program_id = principal.name.partition("/")
         self.security: SocketSecurity = security_of(config, principal)
         if self.is_program:
