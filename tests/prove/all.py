@@ -33,6 +33,7 @@ PROOFS: Final = {
     "failing_calls": Proof("python -m tests.crash.failing_calls --count", 400),
     "failing_disks": Proof("python -m tests.crash.failing_disks --count", 200),
     "hostile_frames": Proof("python -m tests.property.hostile_frames --count", 50_000),
+    "bookings": Proof("python -m tests.property.bookings.histories --count", 100_000),
     "failing_servers": Proof("python -m tests.links.failing_servers --count", 56),
     "kill_primary": Proof("aulario drill kill-primary --cycles", 300),
     "kill_primary_one_round_trip": Proof("aulario drill kill-primary --one-round-trip --cycles", 100),

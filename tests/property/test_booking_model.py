@@ -1,0 +1,21 @@
+"""Random operations on dated bookings agree with a naive model. `tests.property.bookings.histories` runs many more."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from tests.property.bookings.histories import HISTORY_LENGTH, WEIGHTS, History, play
+
+SEEDS = range(20)
+
+
+def test_operations_do_what_the_model_predicts_and_report_it():
+    succeeded = Counter()
+    for seed in SEEDS:
+        history = History(seed)
+        try:
+            succeeded += play(history, HISTORY_LENGTH)
+        except Exception as error:
+            error.add_note("\n".join((f"seed {seed}:", *history.log)))
+            raise
+    assert set(succeeded) == set(WEIGHTS), "some kinds of operation never succeed, so they are not tested"
