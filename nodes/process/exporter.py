@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import io
 import json
+import math
 import sys
 import time
 from collections.abc import Callable, Mapping
@@ -27,7 +28,7 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from socket import SHUT_RDWR, SO_REUSEADDR, SOL_SOCKET
 from socket import socket as tcp_socket
-from threading import BoundedSemaphore, Thread
+from threading import BoundedSemaphore, Lock, Thread
 from types import MappingProxyType
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
@@ -78,6 +79,30 @@ def registry_of(*collectors: Collector) -> CollectorRegistry:
     return registry
 
 
+class _SharedMetrics:
+    """Collect the metrics once for all scrapes that are waiting.
+
+    A process that resumes after a pause finds many abandoned scrapes in its backlog. Collecting for each of them would
+    occupy every connection while the process is busy catching up.
+    """
+
+    def __init__(self, registry: CollectorRegistry) -> None:
+        self._registry = registry
+        self._lock = Lock()
+        self._text = b""
+        self._collection_began_s = -math.inf
+
+    def text(self) -> bytes:
+        """Return metrics whose collection began after this call did."""
+        requested_s = time.monotonic()
+        with self._lock:
+            if self._collection_began_s <= requested_s:
+                began_s = time.monotonic()
+                self._text = generate_latest(self._registry)
+                self._collection_began_s = began_s
+            return self._text
+
+
 class HttpExporter:
     """Serve one process's HTTP endpoints from construction until `close`.
 
@@ -107,7 +132,7 @@ class HttpExporter:
         self.documents = documents
         self._status = status
         self._version = version()
-        self._registry = registry
+        self._metrics = _SharedMetrics(registry)
         self._ready = ready
         self._live = live
         self._primary = primary
@@ -135,7 +160,7 @@ class HttpExporter:
             return HTTPStatus.BAD_REQUEST, TEXT, f"{error}\n".encode()
         match parts.path:
             case "/metrics":
-                return HTTPStatus.OK, CONTENT_TYPE_LATEST, generate_latest(self._registry)
+                return HTTPStatus.OK, CONTENT_TYPE_LATEST, self._metrics.text()
             case "/status":
                 status = {**self._status(), "version": self._version}
                 return HTTPStatus.OK, JSON, json.dumps(status, ensure_ascii=False, default=str).encode()

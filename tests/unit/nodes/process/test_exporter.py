@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import json
 import socket
+import time
 from collections.abc import Iterator
-from contextlib import suppress
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
 from http.client import HTTPConnection
+from itertools import count
 from typing import Any
 
 import pytest
@@ -181,3 +184,19 @@ def test_silent_connections_are_closed_even_beyond_the_connection_limit(exporter
     finally:
         for connection in silent_connections:
             connection.close()
+
+
+def test_waiting_scrapes_share_one_collection_and_later_ones_get_new_values() -> None:
+    collections = count(1)
+
+    def collect_slowly() -> int:
+        time.sleep(0.1)
+        return next(collections)
+
+    registry = CollectorRegistry()
+    Gauge("collection", "The number of this collection.", registry=registry).set_function(collect_slowly)
+    with closing(HttpExporter("127.0.0.1", 0, status=dict[str, Any], registry=registry)) as exporter:
+        with ThreadPoolExecutor(CONNECTIONS_MAX) as pool:
+            bodies = {body for _, _, body in pool.map(exporter.answer, ["/metrics"] * CONNECTIONS_MAX)}
+        assert len(bodies) < CONNECTIONS_MAX
+        assert exporter.answer("/metrics")[2] not in bodies
