@@ -7,6 +7,7 @@ from pathlib import Path
 
 import click
 
+from es.log.directory_lock import holder_of
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.key_management import allow_key, make_keys, revoke_keys
 from nodes.keys.principals import WITNESS
@@ -17,6 +18,7 @@ from ops.config.application_lookup import kinds_of
 from ops.config.directory import config_path, next_config
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import directory_option
+from ops.terminal.wrapping import echo
 
 
 @click.command("replace-witness")
@@ -39,6 +41,9 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
     local_servers = [server for server in config.servers if server.data.exists()]
     if not local_servers:
         raise CommandExit(f"no server data found in {directory.absolute()}: run this on a server's machine", REFUSED)
+    for server in local_servers:
+        if (pid := holder_of(server.data)) is not None:
+            raise CommandExit(f"server {server.name} is running as process {pid}; stop all servers first", REFUSED)
     if not config_path(new).exists():
         _create_directory(new, config, directory, witness_only=witness_only)
     witness = next_config(new.absolute()).witness
@@ -49,11 +54,12 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
             _allow(config.keys, stored.public)
     known_names = known_servers(witness.data)
     missing = [server.name for server in config.servers if server.name not in known_names]
-    location = f"the machine of server {missing[0]}: this command" if missing else (
-        "the new machine, as its cluster's directory: aulario witness --rebuild"
-    )  # fmt: skip
-    saved = " and ".join(f"server {name}" for name in known_names)
-    click.echo(f"{new}: saved the state of {saved}; next, on {location}")
+    saved = ", ".join(f"server {name}" for name in known_names)
+    echo(f"{new}: saved the state of {saved}")
+    if missing:
+        echo(f"next: copy {new} to the machine of server {missing[0]}, and run this command there")
+    else:
+        echo(f"next: make {new} the cluster directory of the new machine, and run `aulario witness --rebuild` there")
 
 
 def _create_directory(new: Path, config: ClusterConfig, directory: Path, *, witness_only: bool) -> None:

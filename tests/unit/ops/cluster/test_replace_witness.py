@@ -1,0 +1,24 @@
+"""`aulario replace-witness` on a machine that has both servers."""
+
+from __future__ import annotations
+
+import os
+
+from es.log.directory_lock import DirectoryLock
+from ops.lab.scratch_directory import free_base_port
+from tests.unit.ops.command import aulario
+
+
+def test_nothing_is_created_until_the_servers_are_stopped(tmp_path):
+    cluster, new = tmp_path / "cluster", tmp_path / "new"
+    assert aulario("init", "--dir", cluster, "--faculties", 1, "--base-port", free_base_port()).returncode == 0
+    lock = DirectoryLock(cluster / "server-b")
+    try:
+        refused = aulario("replace-witness", new, "--dir", cluster)
+    finally:
+        lock.release()
+    assert refused.returncode == 1
+    assert f"server b is running as process {os.getpid()}; stop all servers first" in refused.stderr
+    assert not new.exists()
+
+    assert "saved the state of server a, server b" in aulario("replace-witness", new, "--dir", cluster).stdout
