@@ -24,7 +24,7 @@ from es.errors import LogContradicted, LogDamaged, LogMissing
 from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
-from nodes.config.cluster import BASE_PORTS, ClusterConfig
+from nodes.config.cluster import BASE_PORTS, CHAT, ClusterConfig
 from nodes.config.file import load, render
 from nodes.keys.allow_list import AllowList
 from nodes.keys.public_keys import allowed_directory, load_public, save_allowed
@@ -33,7 +33,7 @@ from nodes.replication.signed_checkpoints import files as checkpoint_files
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
 from ops.backups.web_files import print_feeds_and_tokens, read_web_backup, restore_feeds, write_web_backup
 from ops.config.application_lookup import kinds_of, principals_of
-from ops.config.directory import config_in_force, config_path, write_whole
+from ops.config.directory import config_in_force, config_path, is_cluster, write_whole
 from ops.config.sample_faculties import faculty_names
 from ops.log.audit import broken_rules
 from ops.log.backup_directory import COMPLETE, LOG, PROGRAMS, ROOMS, SIGNERS, BackupCompletionMarker, read_marker
@@ -43,6 +43,7 @@ from ops.log.subprocess_reader import from_child
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, CommandExit
 from ops.terminal.options import DIRECTORY, directory_option, pasteable_command, pasteable_option
 from ops.terminal.output import count
+from ops.terminal.wrapping import echo
 
 BATCHES_AT_ONCE: Final = 1_000
 
@@ -76,6 +77,8 @@ def backup(target: Path, directory: Path) -> None:
     write_whole(target / COMPLETE, json.dumps(complete._asdict()))
     flush_directory(target)
     click.echo(f"{target}: {count(complete.seq, 'event')}, complete")
+    if is_cluster(directory / CHAT):
+        echo(f"note: the backup does not include the chat in {directory / CHAT}", err=True)
 
 
 @click.command()
