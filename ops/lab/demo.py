@@ -39,7 +39,7 @@ from projections.rooms.history.latency import FinalReply
 
 SETTLED_WITHIN_S = 10.0
 COUNTED = {"ACCEPTED": "accepted", "DENIED": "denied", "CANCELED": "canceled"}
-COLUMNS = ("faculty", "pattern", "accepted", "classrooms", "labs", "mobile", "mean ms")
+COLUMNS = ("faculty", "pattern", "accepted", "classrooms", "labs", "mobile", "avg ms")
 
 
 @click.command()
@@ -213,11 +213,11 @@ def _rows(stage: LoadDriver) -> Iterator[dict[str, Any]]:
         granted = [allocation for allocation in stage.journal.accepted if allocation.faculty_id == faculty.id]
         statuses = _statuses(faculty_results)
         yield {
-            "faculty": f"{faculty.id} {faculty.name}",
+            "faculty": faculty.name,
             "pattern": faculty.pattern,
             "accepted": f"{statuses['accepted']} of {len(faculty_results)}",
             "classrooms": sum(len(allocation.classrooms) for allocation in granted),
             "labs": sum(len(allocation.labs) for allocation in granted),
             "mobile": sum(len(allocation.mobile) for allocation in granted),
-            "mean ms": round(sum(results.us for results in faculty_results) / 1_000 / len(faculty_results), 1),
+            "avg ms": round(sum(results.us for results in faculty_results) / 1_000 / len(faculty_results), 1),
         }

@@ -6,6 +6,7 @@ import errno
 import gc
 import sys
 from collections.abc import Callable, Mapping
+from io import StringIO
 from typing import NoReturn
 
 import click
@@ -113,7 +114,9 @@ def _exit_code_of(command: Callable[[], object]) -> int:
     except click.Abort:
         return INTERRUPTED
     except click.ClickException as error:
-        error.show()
+        message = StringIO()
+        error.show(message)
+        echo(message.getvalue().removesuffix("\n"), err=True)
         return error.exit_code
     except Exception as error:
         known_ending = ending(error)

@@ -50,16 +50,31 @@ class _CommaSeparatedSet(click.ParamType):  # type: ignore[type-arg]  # not gene
 @click.option(
     "--one-round-trip", is_flag=True, help="Accept proposals in advance; run only the workloads that request rooms."
 )
-@click.option("--mutant", type=click.Choice(list(MUTANTS)), help="Run with one protocol rule deliberately broken.")
+@click.option(
+    "--mutant",
+    type=click.Choice(list(MUTANTS)),
+    metavar="NAME",
+    help="Run with one protocol rule deliberately broken. Give an unknown NAME to list the names.",
+)
 @click.option("--mutants", "search_mutants", is_flag=True, help="Run every mutant and report what detects it.")
 @click.option(
     "--jobs", default=os.cpu_count() or 1, show_default=True, type=click.IntRange(1), help="Number of worker processes."
 )
 @click.option("--trace", is_flag=True, help="Print each schedule's trace; skip hand-written schedules and shrinking.")
 @click.option(
-    "--without", default="", type=_CommaSeparatedSet(click.IntRange(1)), help="Skip the faults with these numbers."
+    "--without",
+    default="",
+    type=_CommaSeparatedSet(click.IntRange(1)),
+    metavar="N,...",
+    help="Skip the faults with these numbers.",
 )
-@click.option("--calm", default="", type=_CommaSeparatedSet(click.Choice(RATES)), help="Set these fault rates to zero.")
+@click.option(
+    "--calm",
+    default="",
+    type=_CommaSeparatedSet(click.Choice(RATES)),
+    metavar="RATE,...",
+    help=f"Set these fault rates to zero: {', '.join(RATES)}.",
+)
 @click.option("--draw", default=0, type=click.IntRange(0), help="Extra seed for message delays and losses.")
 @click.option("--coverage", is_flag=True, help="Also print event counts and the fault situations never reached.")
 @output_option(TABLE, JSON)
