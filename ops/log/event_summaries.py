@@ -20,6 +20,9 @@ COLUMNS = ("seq", "time", "epoch", "actor", "type", "what")
 ROOM_LISTS = ("classrooms", "labs", "mobile")
 OMITTED_FIELDS = frozenset(("policy", "catalog_id", "faculty_id", "program_id", "schedule"))
 
+Transaction = tuple[int, str]
+"""A faculty id and a transaction id. Two faculties may use the same transaction id."""
+
 
 def with_calendars(exporter: EventExporter, batch: Batch) -> Iterator[dict[str, Any]]:
     """Yield a batch's exported events, each with the dates of its term under `calendar`."""
@@ -45,25 +48,69 @@ def row(event: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def brief_row(event: Mapping[str, Any], short_ids: Mapping[str, str]) -> dict[str, Any]:
+def brief_row(
+    event: Mapping[str, Any], short_ids: Mapping[str, str], courses: Mapping[Transaction, str]
+) -> dict[str, Any]:
     """Return an event's row for a terminal, where a request is reduced to its id, course, times and rooms."""
     cells = row(event) | {"time": time_text(event["ts"])}
     body, calendar = event["body"], event.get("calendar")
     if not isinstance(body, dict):
         return cells
-    words = [short_ids[body["transaction_id"]]] if "transaction_id" in body else []
     if "asked" in body:
-        words.append(_request(body))
-    else:
-        omitted = ("transaction_id", "term") if "changes" in body else ("transaction_id",)
-        fields = {name: value for name, value in body.items() if name not in omitted}
-        words.append(", ".join(_words(fields, calendar)))
-    return cells | {"what": " ".join(words).rstrip()}
+        return cells | {"what": f"{short_ids[body['transaction_id']]} {_request(body)}"}
+    subject = _subject(transactions_of(event), short_ids, courses)
+    details = ", ".join(_words(_brief_fields(body), calendar))
+    return cells | {"what": ": ".join(filter(None, (subject, details)))}
+
+
+def transactions_of(event: Mapping[str, Any]) -> list[Transaction]:
+    """Return the transactions that an event concerns. A correction may concern several."""
+    body = event["body"]
+    if not isinstance(body, dict):
+        return []
+    parts = [body, *body.get("changes", ()), *body.get("amendments", ()), *body.get("dismissed", ())]
+    transactions = [(part["faculty_id"], part["transaction_id"]) for part in parts if "transaction_id" in part]
+    return list(dict.fromkeys(transactions))
+
+
+def courses_in(events: Iterable[Mapping[str, Any]]) -> dict[Transaction, str]:
+    """Return the course of each transaction that has a Reserved or Denied event among `events`."""
+    courses = {}
+    for event in events:
+        body = event["body"]
+        if isinstance(body, dict) and "asked" in body:
+            courses[body["faculty_id"], body["transaction_id"]] = _course(body)
+    return courses
+
+
+def _subject(transactions: list[Transaction], short_ids: Mapping[str, str], courses: Mapping[Transaction, str]) -> str:
+    if not transactions:
+        return ""
+    first, *others = transactions
+    _, transaction_id = first
+    subject = f"{short_ids[transaction_id]} {courses.get(first, '')}".rstrip()
+    return f"{subject} and {len(others)} more" if others else subject
+
+
+def _brief_fields(body: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a body without its transaction ids, which the row's subject replaces."""
+    fields = {name: value for name, value in body.items() if name != "transaction_id"}
+    if "changes" in body:  # a correction
+        del fields["term"]
+        fields["amendments"] = [amendment | {"transaction_id": None} for amendment in body.get("amendments", ())]
+        fields["dismissed"] = None
+        fields["dismissals"] = len(body.get("dismissed", ()))
+        fields["reason"] = fields.pop("reason")  # last, because a long row is truncated at its end
+    return fields
+
+
+def _course(body: Mapping[str, Any]) -> str:
+    return f"{body['program']} {body.get('group') or ''}".rstrip()
 
 
 def _request(body: Mapping[str, Any]) -> str:
     """Describe a Reserved or Denied event."""
-    parts = [f"{body['program']} {body.get('group') or ''}".rstrip()]
+    parts = [_course(body)]
     parts += _meeting_times(body)
     rooms = shortened([room for name in ROOM_LISTS for room in body.get(name, ())])
     requested = [count(number, kind.removesuffix("s")) for kind, number in body["asked"].items() if number]

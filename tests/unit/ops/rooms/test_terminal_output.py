@@ -14,6 +14,7 @@ from ops.lab.scratch_directory import free_base_port
 from ops.log.event_summaries import with_calendars
 from ops.log.event_table import follow_events
 from ops.log.reader import committed
+from projections.rooms.commands import Amendment, CorrectPlacements, Release
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.meeting_times import hours_of
 from projections.rooms.domain.requirements import Requirements
@@ -102,3 +103,29 @@ def test_following_the_log_prints_one_header_and_one_line_per_event(cluster):
     assert header.split() == ["seq", "time", "type", "what"]
     assert [int(row.split()[0]) for row in rows] == [event["seq"] for chunk in chunks for event in chunk]
     assert max(map(len, rows)) <= 100 and any(re.search(SYSTEMS_LINE, row) for row in rows)
+    assert any(re.search("Confirmed +74978b80 Ingeniería de Sistemas$", row) for row in rows)
+
+
+def test_log_tail_names_the_course_of_a_request_that_precedes_the_printed_events(tmp_path):
+    assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
+    driver = Driver(RoomsMachine(default_catalog()))
+    driver.begin_epoch()
+    requirements = Requirements(20, hours=hours_of(["MO 08:00-10:00"]))
+    driver.allocate(ALGEBRA, 1, 0, fit=requirements, program="Algebra", program_id=1, term="2025-2")
+    amendment = Amendment(1, ALGEBRA, seats=21)
+    driver.do(CorrectPlacements("c1", "2025-2", "operator:ana", "late", amendments=(amendment,)))
+    driver.do(Release(ALGEBRA, 1, "operator:ana", "canceled"))
+    with closing(LmdbLog.open(tmp_path / "server-a")) as log:
+        log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
+
+    lines = aulario_in_terminal("log", "tail", tmp_path / "server-a", "-n", 3)
+    confirmed, corrected, released = (line for line in lines if line[:1].isdigit())
+    assert re.search("Confirmed +362546fd Algebra$", confirmed)
+    assert re.search("Corrected +362546fd Algebra: amended seats 21", corrected)
+    assert re.search("Released +362546fd Algebra: reason canceled$", released)
+
+
+def test_a_long_usage_error_is_wrapped(cluster):
+    lines = aulario_in_terminal("log", "tail", "no such directory " * 8, cwd=cluster.parent, exit_status=2)
+    assert "does not exist" in " ".join(lines)
+    assert max(map(len, lines)) <= 100
