@@ -47,11 +47,7 @@ def with_exact_dates(
     rounded = occupied(calendar, rounded, skips_breaks)
     if is_series:
         first, last = max(min(days), calendar.first), min(max(days), calendar.last)
-        # A course for the whole term states only the days that matter, so that it can begin today and follow the term.
-        if requirements.weeks or rounded - calendar.days(first):
-            requirements = requirements._replace(first=str(first))
-        if requirements.weeks or rounded - calendar.days(None, last):
-            requirements = requirements._replace(last=str(last))
+        requirements = _with_bounds(requirements, first, last, rounded, calendar)
         rounded &= calendar.days(first, last)
     # If no weekday matches its date, the row has a warning, and its weekday counts.
     if rounded == wanted or not all(_has_meeting(row, calendar) for row in rows if row.is_single_date):
@@ -61,6 +57,21 @@ def with_exact_dates(
     if len(dates) > DATES_MAX or (is_series and requirements.term_start):  # a list would not skip later breaks
         return requirements, False
     return requirements._replace(first="", last="", skips_breaks=False, dates=dates), True
+
+
+def _with_bounds(
+    requirements: Requirements, first: date, last: date, times: Times, calendar: TermCalendar
+) -> Requirements:
+    """Give a series its first and last day.
+
+    A course for the whole term gets only those that exclude some of its `times`, so that it can begin today and follow
+    the term's last day.
+    """
+    if requirements.weeks or times - calendar.days(first):
+        requirements = requirements._replace(first=str(first))
+    if requirements.weeks or times - calendar.days(None, last):
+        requirements = requirements._replace(last=str(last))
+    return requirements
 
 
 def _has_meeting(row: RowSchedule, calendar: TermCalendar) -> bool:

@@ -303,9 +303,11 @@ def _print_preview(
 
 def _print_requests(parsed_file: RequestImport, preview: ListPreview | None, faculties: Mapping[int, str]) -> None:
     """Print the table of requests, without the sections that the plan has already listed as lacking a room."""
-    rows = [_row(request, faculties) for request in parsed_file.requests]
-    for row, request in zip(rows, parsed_file.requests if preview is None else preview.wishes, strict=True):
-        row["dates"] = _dates(request.fit or ANY, preview and preview.calendar) or None
+    booked_requests, calendar = (parsed_file.requests, None) if preview is None else (preview.wishes, preview.calendar)
+    rows = [
+        _row(request, faculties, _dates(booked_request.fit, calendar))
+        for request, booked_request in zip(parsed_file.requests, booked_requests, strict=True)
+    ]
     if preview is not None:
         rows = [
             {**row, "current": preview_row.had, "room": _previewed_result(preview_row)}
@@ -325,7 +327,7 @@ def _skipped_row(row: SkippedRow) -> Mapping[str, Any]:
     return {"line": row.row.line, "program": row.program, "group": row.group, "hours": row.typed, "why": reasons}
 
 
-def _row(request: ImportedRequest, faculties: Mapping[int, str]) -> dict[str, Any]:
+def _row(request: ImportedRequest, faculties: Mapping[int, str], dates: str) -> dict[str, Any]:
     requirements = request.fit or ANY
     seats, needs, preferences, hours, group, weeks, *_ = requirements
     return {
@@ -333,13 +335,13 @@ def _row(request: ImportedRequest, faculties: Mapping[int, str]) -> dict[str, An
         "group": group or None, "classrooms": request.classrooms, "labs": request.labs, "seats": seats or None,
         "hours": hours_in_short(hours) or None, "weeks": ", ".join(week_texts(weeks)) or None,
         "needs": ", ".join(needs) or None, "wishes": ", ".join(preferences) or None,
-        "also": ", ".join(requirements.also) or None,
+        "dates": dates or None, "also": ", ".join(requirements.also) or None,
     }  # fmt: skip
 
 
-def _dates(requirements: Requirements, calendar: TermCalendar | None) -> str:
+def _dates(requirements: Requirements | None, calendar: TermCalendar | None) -> str:
     """Return the dates of an event, or the first and last meeting of a series that is limited to some weeks."""
-    times = booked_times(requirements, calendar) if weeks_in(requirements.times) else None
+    times = booked_times(requirements, calendar) if weeks_in((requirements or ANY).times) else None
     days = list(dict.fromkeys(str(meeting.day) for meeting in times.occurrences())) if times else []
     return ", ".join(days) if len(days) <= _LISTED_DATES_MAX else f"{days[0]}..{days[-1]}"
 

@@ -7,9 +7,10 @@ from functools import cache, reduce
 from operator import and_
 
 from projections.rooms.domain.catalog import Catalog, positions_in
-from projections.rooms.domain.meeting_times import in_weeks, spans_of
+from projections.rooms.domain.meeting_times import Hours, in_weeks, spans_of
 from projections.rooms.domain.name_matching import spelling
-from projections.rooms.domain.term_calendar import requested_times
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import TermCalendar, requested_times
 from projections.rooms.planning.lower_bound import HallSet, hall_sets
 from projections.rooms.planning.partial_assignment import Assignment
 from projections.rooms.planning.plan_types import FullSlot
@@ -40,7 +41,23 @@ def _to_full_slot(problem: PlanningProblem, catalog: Catalog, hall_set: HallSet)
     """Describe a Hall set, with the whole period during which all its sections meet."""
     members, moment = list(positions_in(hall_set.sections)), problem.slot_times[hall_set.slot]
     member_requirements = [problem.sections[member].fit for member in members]
-    member_times = [requested_times(problem.calendar, requirements.times) for requirements in member_requirements]
+    common_needs = set.intersection(
+        *({spelling(need) for need in requirements.needs} for requirements in member_requirements)
+    )
+    new_sections = [member for member in members if member not in problem.homes]
+    return FullSlot(
+        hours=_common_period(member_requirements, moment, problem.calendar),
+        rooms=catalog.names(tuple(sorted(problem.positions[room] for room in positions_in(hall_set.rooms)))),
+        sections=new_sections,
+        allocated=len(members) - len(new_sections),
+        seats=min(requirements.seats for requirements in member_requirements),
+        needs=[need for need in member_requirements[0].needs if spelling(need) in common_needs],
+    )
+
+
+def _common_period(member_requirements: Sequence[Requirements], moment: int, calendar: TermCalendar | None) -> Hours:
+    """Return the period around `moment` in which all these sections meet, with its weeks if any of them names some."""
+    member_times = [requested_times(calendar, requirements.times) for requirements in member_requirements]
     common_weeks = reduce(and_, (times.weeks_during(moment, moment + 1) for times in member_times))
     overlapping_meetings = [
         (start, end)
@@ -52,15 +69,4 @@ def _to_full_slot(problem: PlanningProblem, catalog: Catalog, hall_set: HallSet)
         requirements.weeks or requirements.first or requirements.last for requirements in member_requirements
     )
     period = max(start for start, _ in overlapping_meetings), min(end for _, end in overlapping_meetings)
-    common_needs = set.intersection(
-        *({spelling(need) for need in requirements.needs} for requirements in member_requirements)
-    )
-    new_sections = [member for member in members if member not in problem.homes]
-    return FullSlot(
-        hours=in_weeks(period, common_weeks if is_limited else 0),
-        rooms=catalog.names(tuple(sorted(problem.positions[room] for room in positions_in(hall_set.rooms)))),
-        sections=new_sections,
-        allocated=len(members) - len(new_sections),
-        seats=min(requirements.seats for requirements in member_requirements),
-        needs=[need for need in member_requirements[0].needs if spelling(need) in common_needs],
-    )
+    return in_weeks(period, common_weeks if is_limited else 0)

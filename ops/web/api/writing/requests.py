@@ -150,10 +150,6 @@ def _calendar(api: ApiContext, term: str) -> TermCalendar | None:
 def _requirements(body: RoomRequest, calendar: TermCalendar | None) -> Requirements:
     if body.weeks and not body.hours:
         raise bad_field("weeks", "weeks need hours")
-    if body.on and (body.first or body.until):
-        raise bad_field("on", "cannot be combined with from or until")
-    if body.whole_term and (body.first or body.on):
-        raise bad_field("whole_term", "cannot be combined with from or on")
     requirements = Requirements(
         seats=body.seats,
         needs=valid_names("needs", body.needs),
@@ -164,6 +160,14 @@ def _requirements(body: RoomRequest, calendar: TermCalendar | None) -> Requireme
         dates=parse_dates("dates", body.dates or ()),
         details=parse_details("details", body.details),
     )
+    return _with_days(requirements, body, calendar)
+
+
+def _with_days(requirements: Requirements, body: RoomRequest, calendar: TermCalendar | None) -> Requirements:
+    if body.on and (body.first or body.until):
+        raise bad_field("on", "cannot be combined with from or until")
+    if body.whole_term and (body.first or body.on):
+        raise bad_field("whole_term", "cannot be combined with from or on")
     first, last = body.first or body.on, body.until or body.on
     try:
         return with_days(requirements, calendar, first, last, whole_term=body.whole_term)
