@@ -15,7 +15,7 @@ from projections.rooms.commands import CorrectPlacements
 from projections.rooms.correction_results import closures_after
 from projections.rooms.decisions import corrections, requested_changes, term_dates
 from projections.rooms.domain import placements
-from projections.rooms.domain.meeting_times import in_weeks
+from projections.rooms.domain.meeting_times import in_weeks, weeks_in
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.export import EventExporter
@@ -31,7 +31,7 @@ from projections.rooms.queries.undo import inverse_of
 from projections.rooms.queries.utilization import UtilizationQuery
 from projections.rooms.state import write_model
 from projections.rooms.state.term import Term
-from tests.unit.rooms.dated_histories import HOURS, OPERATOR, TERM, WEEKS, DatedHistory
+from tests.unit.rooms.dated_histories import HOURS, OPERATOR, TERM, WEEKS, DatedHistory, RunningTermHistory
 
 SEEDS = range(12)
 STEPS = 50
@@ -58,9 +58,12 @@ def check_models_agree(dated_history):
         room_ids = (room_state.room.id for room_state in status.rooms(TERM, hours=hours) if room_state.state == state)
         return term.catalog.mask(map(term.catalog.ids.index, room_ids))
 
-    assert rooms(SHARED, ()) == term.timetable.rooms
+    # The status shows a released room as free unless dates are named, and one that another term uses as shared.
+    past_rooms = term.catalog.mask(placement.room for past in term.past.values() for placement in past.placements)
+    assert not (rooms(SHARED, ()) ^ term.timetable.rooms) & ~past_rooms & ~term.taken_by_neighbors(Times.of(()))
     for hours in ((), *HOURS, *(in_weeks(HOURS[1], weeks) for weeks in WEEKS[:3])):
-        assert rooms(FREE, hours) == term.free_at(hours) == restored.inventory.terms[TERM].free_at(hours)
+        assert term.free_at(hours) == restored.inventory.terms[TERM].free_at(hours)
+        assert not (rooms(FREE, hours) ^ term.free_at(hours)) & ~(0 if weeks_in(hours) else past_rooms)
 
 
 def check_queries(dated_history):
@@ -113,28 +116,28 @@ def check_undo(dated_history, snapshot_before):
     assert snapshot_of(dated_history.history) == snapshot_before
 
 
-def check_history(seed):
+def check_history(seed, history_type=DatedHistory):
     """Play a history and check it. Return the number of accepted commands of each kind."""
-    dated_history, counts = DatedHistory(seed).play(1), Counter()
+    dated_history, counts = history_type(seed).play(1), Counter()
     for step in range(STEPS):
         command, snapshot_before = dated_history.next_command(), snapshot_of(dated_history.history)
         fully_placed = {section.request for section in dated_history.sections() if section.unplaced is None}
         decision = dated_history.do(command)
-        if isinstance(decision, Accepted) and isinstance(command, CorrectPlacements):
-            counts["amended" if command.amendments else "limited" if command.at else "whole"] += 1
+        if isinstance(decision, Accepted) and isinstance(command, CorrectPlacements) and command.term == TERM:
+            counts["amended" if command.amendments else "limited" if command.at or command.first else "whole"] += 1
             assert dated_history.do(command).answer == decision.answer
             if command.amendments and not command.exact:
                 assert fully_placed <= {
                     section.request for section in dated_history.sections() if section.unplaced is None
                 }
-            if step % 3 == 0:
+            if step % 3 == 0 and not command.dismisses:
                 check_undo(dated_history, snapshot_before)
                 counts["undone"] += 1
         if step % 10 == 9:
             check_models_agree(dated_history)
-    assert check_rooms(dated_history.driver.batches) == []
+    assert check_rooms(dated_history.driver.batches, across_terms=True) == []
     check_queries(dated_history)
-    return counts
+    return counts + Counter(f"{entry.type} {entry.version}" for entry in dated_history.driver.events())
 
 
 def test_random_histories_are_consistent():
@@ -142,10 +145,16 @@ def test_random_histories_are_consistent():
     assert min(counts[kind] for kind in ("amended", "limited", "whole", "undone")) >= len(SEEDS)
 
 
+def test_random_histories_of_running_terms_are_consistent():
+    counts = sum((check_history(seed, RunningTermHistory) for seed in SEEDS[:4]), Counter())
+    assert all(counts[kind] for kind in ("Reserved 6", "Denied 6", "Released 2", "Corrected 3", "undone"))
+
+
 @pytest.mark.prove
+@pytest.mark.parametrize("history_type", [DatedHistory, RunningTermHistory])
 @pytest.mark.parametrize("first", range(12, 412, 100))
-def test_many_random_histories_are_consistent(first):
-    assert sum(map(check_history, range(first, first + 100)), Counter())["undone"]
+def test_many_random_histories_are_consistent(first, history_type):
+    assert sum((check_history(seed, history_type) for seed in range(first, first + 100)), Counter())["undone"]
 
 
 def _skip_breaks_always(calendar, times, class_days_only=False):

@@ -25,7 +25,7 @@ from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.undo import UndoRefused, inverse_of
 from tests.unit.rooms.driver import Driver
 
-TERM, OPERATOR = "2026-2", "operator:ana"
+TERM, OTHER_TERM, OPERATOR = "2026-2", "2026-2 short", "operator:ana"
 ROOMS = (
     Room("A1", "classroom", "A", 30), Room("A2", "classroom", "A", 40), Room("A3", "classroom", "A", 70),
     Room("B1", "classroom", "B", 50, kept_for=(OwningFaculty(2, "F2"),)), Room("B2", "classroom", "B", 30),
@@ -64,7 +64,7 @@ class DatedHistory:
             self.driver.do(Answer(command.transaction_id, command.faculty_id, accept=True))
         for batch in self.driver.batches[batch_count:]:
             self.history.apply(batch)
-            if batch.entries[-1].type == "Corrected":
+            if batch.entries[-1].type == "Corrected" and command.term == TERM:
                 self.corrections.append(batch.last_seq)
         return decision
 
@@ -78,11 +78,14 @@ class DatedHistory:
     def next_command(self):
         if not self.sections():
             return self._request()
-        kinds = {
+        weights = self._weights()
+        return self.random.choices(list(weights), list(weights.values()))[0]()
+
+    def _weights(self):
+        return {
             self._request: 5, self._dates: 3, self._close: 4, self._reopen: 1, self._move: 4, self._amend: 3,
             self._undo: 2, self._release: 0.5, self._relist: 0.5,
         }  # fmt: skip
-        return self.random.choices(list(kinds), list(kinds.values()))[0]()
 
     def _request(self):
         choice = self.random.choice
@@ -170,3 +173,97 @@ class DatedHistory:
     def _relist(self):
         removed_room = self.random.choice(["A3", "B2", "A1+A2", None])
         return OpenTerm(self.new_id(), TERM, tuple(room for room in ROOMS if room.id != removed_room), OPERATOR)
+
+
+class RunningTermHistory(DatedHistory):
+    """A history in which days pass, commands name dates, and a second term overlaps the first."""
+
+    def __init__(self, seed):
+        super().__init__(seed)
+        self.today = MONDAY - timedelta(2)
+        self.driver = Driver(RoomsMachine(Catalog.listed(ROOMS), today=lambda _: self.today))
+        for term, first in ((TERM, self.random.choice([0, 0, 2, -1])), (OTHER_TERM, self.random.choice([6, 7, 15]))):
+            if self.random.random() < 0.85:
+                self.do(SetTermDates(self.new_id(), term, OPERATOR, str(MONDAY + timedelta(first)), "2026-10-09"))
+
+    def next_command(self):
+        self.today += timedelta(self.random.choice([0, 0, 1, 2]))
+        return super().next_command()
+
+    def _weights(self):
+        return super()._weights() | {
+            self._amend_dates: 6, self._release: 1.5, self._dismiss: 0.5, self._change_other_term: 3, self._dates: 2,
+        }  # fmt: skip
+
+    def _day(self):
+        """Return a Monday or a Wednesday, on which most requests meet."""
+        return str(MONDAY + timedelta(self.random.choice([0, 2]), weeks=self.random.randrange(6)))
+
+    def _meetings(self):
+        starts = self.random.choices([8 * 60, 9 * 60, 14 * 60], k=self.random.choice([1, 1, 3]))
+        return tuple(sorted({(self._day(), start, start + 90) for start in starts}))
+
+    def _days(self):
+        day, (first, last) = self._day(), sorted((self._day(), self._day()))
+        scopes = [
+            {},
+            {},
+            {},
+            {"first": day},
+            {"first": day, "last": day},
+            {"first": first, "last": last},
+            {"last": day},
+        ]
+        return {"since": str(self.today)} | self.random.choice(scopes)
+
+    def _request(self):
+        command, choice = super()._request(), self.random.choice
+        if self.random.random() < 0.2:
+            return command  # as an older release sends it
+        requirements = (command.fit or ANY)._replace(
+            skips_breaks=choice([True, True, False]),
+            term_start=str(MONDAY),
+            details=choice([(), (("title", "Genética"),)]),
+            **self._days() if command.fit and command.fit.hours else {"since": str(self.today)},
+        )
+        if self.random.random() < 0.2:
+            requirements = requirements._replace(hours=(), weeks=0, first="", last="", dates=self._meetings())
+        if self.random.random() < 0.15:
+            requirements = requirements._replace(origin=(("row", "7"),), seats=choice([25, 500]))
+        return command._replace(fit=requirements)
+
+    def _correction(self, **fields):
+        if self.random.random() < 0.2:
+            return super()._correction(**fields)
+        return super()._correction(**{"at": None} | self._days() | fields)
+
+    def _close(self):
+        rooms = self.random.sample(self.history.terms[TERM].catalog.ids, self.random.choice([1, 1, 2]))
+        changes = tuple(
+            PlacementChange(section.faculty_id, section.transaction_id, placement.room, None)
+            for section in self.sections() for placement in section.placements if placement.room in rooms
+        )  # fmt: skip
+        return self._correction(closes=tuple(rooms), changes=changes)
+
+    def _amend_dates(self):
+        choice, section = self.random.choice, self.random.choice(self.sections())
+        values = choice([
+            {"cancels": True}, {"dates": self._meetings()}, {"first": self._day()}, {"last": self._day()},
+            {"skips_breaks": choice([True, False])}, {"seats": choice([20, 45])}, {"hours": choice(HOURS)},
+            {"details": (("note", choice(["", "Quiz"])),)},
+        ])  # fmt: skip
+        return self._correction(at=None, amendments=(Amendment(section.faculty_id, section.transaction_id, **values),))
+
+    def _release(self):
+        return super()._release()._replace(since=str(self.today), by_import=self.random.random() < 0.2)
+
+    def _dismiss(self):
+        denied = [(entry.body[0], entry.request_id) for entry in self.driver.events("Denied")]
+        return self._correction(dismisses=(self.random.choice(denied),)) if denied else self._request()
+
+    def _change_other_term(self):
+        make_command = self.random.choice([self._request, self._request, self._request, self._reopen, self._dates])
+        command = make_command()._replace(term=OTHER_TERM)
+        if isinstance(command, CorrectPlacements) and self.random.random() < 0.6:
+            return command._replace(closes=command.reopens, reopens=())
+        return command
