@@ -163,6 +163,7 @@ def test_the_grid_does_not_offer_closed_hours(campus):
 ])  # fmt: skip
 def test_the_chat_schedule_has_the_rooms_of_the_next_seven_days(campus, today, rooms):
     cache = ProgramScheduleCache(SimpleNamespace(chronicle=campus.history), SimpleNamespace(usual=TERM), ())
-    cache._now = today, 0
-    meetings = filter(None, map(cache._next_occurrence, week_of(campus.history, TERM, program="Algebra")))
+    cache._now, cache._terms = (today, 0), [[TERM]] * 8
+    timetable = week_of(campus.history, TERM, program="Algebra")
+    meetings = filter(None, (cache._next_occurrence(TERM, meeting) for meeting in timetable))
     assert Counter(meeting.room.id for meeting in meetings) == rooms

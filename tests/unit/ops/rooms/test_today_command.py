@@ -26,7 +26,7 @@ def today(tmp_path_factory):
     log.close()
 
     def run(*options):
-        process = aulario("today", "--dir", directory, *options)
+        process = aulario("today", "--dir", directory, *options, environ={"AULARIO_NOW": "2026-07-01"})
         assert process.returncode == 0, process.stderr
         return process.stdout
 
