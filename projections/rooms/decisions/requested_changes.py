@@ -322,7 +322,7 @@ class RequestedChanges:
             if is_lab and classrooms == _granted_count(section):
                 raise CorrectionRefused(commands.BAD_FIELD, f"{section.label} needs a classroom, not a lab")
             times_with_all_classrooms = _times_with_rooms(classroom_levels, classrooms)
-            as_lab = is_lab or (classrooms < _granted_count(section) and times_with_all_classrooms.overlaps(times))
+            as_lab = is_lab or times_with_all_classrooms.overlaps(times)
             step.move = step.move._replace(as_lab=as_lab)
             levels = coverage([times], levels)
             classroom_levels = classroom_levels if as_lab else coverage([times], classroom_levels)

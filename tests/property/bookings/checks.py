@@ -5,12 +5,14 @@ from __future__ import annotations
 from es.log.snapshot import state_digest
 from ops.rooms.services.calendar_events import dated_events
 from ops.rooms.services.calendar_sections import select_sections
+from ops.rooms.services.timetable import timetable_row
+from ops.text.translations import texts_of
 from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.pending_decisions import pending_decisions
 from projections.rooms.queries.placements import PlacementQuery
-from projections.rooms.queries.timetable import meeting_dates, week_of
-from tests.property.bookings.campus import meetings_of, rooms_of
-from tests.property.bookings.model import Meeting, facts
+from projections.rooms.queries.timetable import week_of
+from tests.property.bookings.campus import WEEKDAYS, meetings_of, rooms_of
+from tests.property.bookings.model import ALL_WEEK, Meeting, facts, weekly
 
 
 def assert_same(actual, expected, subject):
@@ -96,26 +98,39 @@ def check_today(campus, model, term):
 
 
 def check_views(campus, model):
-    """Check that timetables, feeds, a replay and a restored snapshot agree with the model."""
+    """Check that timetables, the API's rows, feeds, a replay and a restored snapshot agree with the model."""
     owners = model.owners()
     for term in model.terms:
         expected = {(*fact, name) for fact, name in owners.items() if name and model.sections[name].term == term}
-        assert_same(_timetable_facts(campus, term, with_past=True), expected, f"the whole timetable of {term}")
-        upcoming = {fact for fact in _timetable_facts(campus, term, today=model.today) if fact[1] >= model.today}
-        assert_same(upcoming, {fact for fact in expected if fact[1] >= model.today}, f"the timetable of {term}")
+        assert_same(_timetable_facts(campus, model, term, with_past=True), expected, f"the whole timetable of {term}")
+        upcoming = _timetable_facts(campus, model, term, today=model.today)
+        assert_same(_from_today(model, upcoming), _from_today(model, expected), f"the timetable of {term}")
         assert_same(_feed_facts(campus, term), _with_whole_days(model, expected), f"the feed of {term}")
         _check_day(campus, model, term, expected)
         check_today(campus, model, term)
     assert state_digest(campus.restored()) == state_digest(campus.replay.state), "a replay differs from a snapshot"
 
 
-def _timetable_facts(campus, term, **options):
-    """Return the facts of the rows that `room week`, the pages and `GET /meetings` show."""
-    found = set()
-    for row in week_of(campus.history, term, **options):
-        for meeting in meetings_of(meeting_dates(campus.history, row), False):
-            found.update((*fact, row.group) for fact in facts(row.room.id, meeting))
+def _from_today(model, owned_facts):
+    return {fact for fact in owned_facts if fact[1] >= model.today}
+
+
+def _timetable_facts(campus, model, term, **options):
+    """Return the facts of the rows that `room week`, the pages and `GET /meetings` show, read from their cells."""
+    found, dates = set(), model.terms[term]
+    for meeting in week_of(campus.history, term, **options):
+        row = timetable_row(campus.history, meeting, texts_of("en"))
+        days = dates.days(skips_breaks=model.sections[row["group"]].skips_breaks)
+        if row["weeks"]:
+            ranges = [[int(week) for week in text.split("-")] for text in row["weeks"].split(", ")]
+            days = [day for day in days if any(weeks[0] <= dates.week_of(day) <= weeks[-1] for weeks in ranges)]
+        hours = [(WEEKDAYS.index(row["day"]), _minutes(row["start"]), _minutes(row["end"]))] if row["day"] else ALL_WEEK
+        found.update((*fact, row["group"]) for each in weekly(hours, days) for fact in facts(row["room"], each))
     return found
+
+
+def _minutes(clock):
+    return int(clock[:2]) * 60 + int(clock[3:])
 
 
 def _feed_facts(campus, term):

@@ -85,8 +85,8 @@ class Scope:
         """Return the days to which a change applies, for a section or else for a closure."""
         first = self.first
         if first is None and self.today and term.is_running(self.today):
-            is_divided = section is None or (not section.is_all_week and section.has_met(term, self.today))
-            first = self.today if is_divided else None
+            is_whole = section and not self.hours and (section.is_all_week or not section.has_met(term, self.today))
+            first = None if is_whole else self.today
         if first == term.first and self.last is None:
             first = None
         return days_between(first, self.last)

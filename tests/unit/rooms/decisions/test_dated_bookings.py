@@ -316,3 +316,17 @@ def test_shorter_term_is_refused_for_an_exam_that_has_lost_its_room(campus):
     campus.book("exam", dates=(("2027-04-08", 480, 600),))
     campus.move("exam", "A1", "", {})
     assert campus.set_dates(TERM, None, "2027-04-02").reason.code == "DATES_DROPPED"
+
+
+def test_room_that_another_term_has_closed_can_be_closed_but_not_used(running):
+    running.set_dates("short", "2027-04-04", "2027-05-01")
+    running.correct("short", closes=("A2",))
+    assert "it is closed in term short" in running.move("algebra", "A1", "A2", FROM_TODAY).reason
+    assert isinstance(running.correct(closes=("A2",), **FROM_TODAY), TermChangeResult)
+
+
+def test_new_hours_for_a_list_of_dates_must_cover_its_weekdays(campus):
+    campus.book("talks", dates=(("2027-03-15", 480, 600), ("2027-03-30", 480, 600)))
+    assert "other weekdays" in campus.amend("talks", FROM_TODAY, hours=hours_of(["MO 10:00-12:00"])).reason
+    campus.amend("talks", FROM_TODAY, hours=hours_of(["MO 10:00-12:00", "TU 10:00-12:00"]))
+    assert campus.meetings("talks") == ["03-15 10:00 A1", "03-30 10:00 A1"]

@@ -357,6 +357,16 @@ def test_faculty_cannot_extend_its_use_of_another_facultys_restricted_room(at):
     assert [placement.room for placement in campus.query.sections[0].placements] == ["A-1"]
 
 
+def test_faculty_cannot_add_the_breaks_to_its_use_of_another_facultys_restricted_room():
+    campus = Campus(40)
+    restricted_room = Room("B-1", "classroom", "B", 40, kept_for=(OwningFaculty(2, "Law"),))
+    campus.do(OpenTerm("open", TERM, (*campus.machine.settings.catalog.rooms, restricted_room), ANA))
+    campus.book("Algebra", *MO_WE)
+    campus.correct(changes=(Change(1, "Algebra", "A-1", "B-1"),))
+    campus.correct(actor="faculty:1", amendments=(Amendment(1, "Algebra", weeks=weeks_of(["1-3"])),))
+    assert [placement.room for placement in campus.query.sections[0].placements] == ["A-1"]
+
+
 def test_corrections_of_a_faculty_cannot_use_up_the_transaction_quota():
     campus = Campus(40, 40)
     campus.machine.settings = replace(campus.machine.settings, bounds=Quotas(transactions_max=20))
