@@ -62,7 +62,7 @@ def test_a_door_sign_shows_the_meetings_of_each_date(api, campus):
 
     assert classes("a-102", MONDAY) == [{
         "start": f"{MONDAY}T08:00:00Z", "end": f"{MONDAY}T10:00:00Z", "program": "Statics", "group": "01",
-        "faculty": api.cluster.config.faculty(1).name, "also": [],
+        "faculty": api.cluster.config.faculty(1).name, "also": [], "term": campus.term, "seats": 55,
     }]  # fmt: skip
     assert classes("A-102", HOLIDAY) == classes("A-102", PAINTING) == classes("A-102", MONDAY + timedelta(35)) == []
     meetings = api.get("/meetings", term=campus.term, program="Statics")["meetings"]

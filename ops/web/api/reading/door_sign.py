@@ -89,25 +89,31 @@ class _DayCache:
         """Return the response, and the single rooms of each term that it depends on."""
         api, today = self._api, now.date()
         date, next_days = query.date or today, [today + dt.timedelta(days) for days in range(_AHEAD.days + 1)]
-        terms_by_day = {day: [query.term] if query.term else api.room_maps.terms_on(day) for day in (date, *next_days)}
-        terms = [await select_term(api, name) for name in dict.fromkeys(chain.from_iterable(terms_by_day.values()))]
-        rooms = [(term, room) for term in terms if (room := _room(term, query.room))]
+        names_by_day = {day: [query.term] if query.term else api.room_maps.terms_on(day) for day in (date, *next_days)}
+        default = query.term or api.room_maps.usual
+        rooms: dict[str, tuple[TermState, Room]] = {}
+        for name in dict.fromkeys((*chain.from_iterable(names_by_day.values()), default)):
+            term = await select_term(api, name)
+            if room := _room(term, query.room):
+                rooms[name] = term, room
         if not rooms:
             raise not_found("room", query.room)
+        # A term that lacks the room says nothing about it.
+        terms_by_day = {day: list(filter(rooms.get, names)) or [default] for day, names in names_by_day.items()}
         meetings = []
-        for term, room in rooms:
+        for term, room in rooms.values():
             days = {day for day, names in terms_by_day.items() if term.name in names}
             meetings += _meetings(api.history, term, room, days, today)
         meetings.sort(key=lambda meeting: (meeting.start, meeting.end))
         day = Day(
-            room=rooms[0][1].id,
+            room=next(room.id for _, room in rooms.values()),
             date=date,
             now=next((meeting for meeting in meetings if meeting.start <= now < meeting.end), None),
             next=next((meeting for meeting in meetings if now < meeting.start <= now + _AHEAD), None),
             classes=[meeting for meeting in meetings if meeting.start.date() == date],
-            term=terms[0].name,
+            term=terms_by_day[date][0],
         )
-        return day, {term.name: room.parts or (room.id,) for term, room in rooms}
+        return day, {term.name: room.parts or (room.id,) for term, room in rooms.values()}
 
 
 async def get_day(call: Call, parameters: DayQuery) -> Day:

@@ -18,6 +18,7 @@ from ops.web.api.reading.common_parameters import AsOf, TermState, select_filter
 from ops.web.rooms.views.time_input import times_typed
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.name_matching import spelling
 from projections.rooms.queries.room_search import has_feature, hours_between, room_states
 from projections.rooms.queries.room_status import CLOSED, FREE, RoomState
 
@@ -84,9 +85,15 @@ async def list_rooms(call: Call, parameters: RoomQuery) -> RoomList:
 
 
 def _default_term(api: ApiContext, parameters: RoomQuery) -> str:
-    if parameters.free_for is not None:
-        return api.room_maps.terms_on(time_zone.today())[0]
-    return api.room_maps.term_for(parameters.free_at or "")
+    """Return the term of the searched date that has the searched building, or else the configured term."""
+    if parameters.free_for is None:
+        return api.room_maps.term_for(parameters.free_at or "")
+    for name in api.room_maps.terms_on(time_zone.today()):
+        term = api.history.terms.get(name)
+        buildings = {spelling(room.building) for room in term.catalog.single} if term else set()
+        if parameters.building is None or spelling(parameters.building) in buildings:
+            return name
+    return api.room_maps.usual
 
 
 def _states(api: ApiContext, term: TermState, parameters: RoomQuery) -> list[RoomState]:

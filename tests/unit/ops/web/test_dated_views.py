@@ -25,7 +25,7 @@ from ops.web.rooms import app as rooms_app
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import build
-from projections.rooms.commands import CloseTerm, Release
+from projections.rooms.commands import CloseTerm, OpenTerm, Release
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import hours_of
 from tests.unit.rooms.decisions import test_dated_bookings
@@ -251,3 +251,11 @@ def test_joined_room_has_a_timetable_and_a_calendar(monkeypatch, tmp_path):
     site.campus.book("large", seats=55)
     for url in ("/api/meetings?room=", "/api/calendar.ics?room=", "/aulas/semana?aula=", "/aulas/semana.ics?aula="):
         assert "large" in site.get(f"{url}A1%2BA2")
+
+
+def test_room_that_the_term_of_the_date_lacks_is_answered_from_the_configured_term(campus, site, set_clock):
+    campus.do(OpenTerm("open", "summer", (Room("B1", "classroom", "B", 20),), OPERATOR))
+    campus.set_dates("summer", "2027-05-03", "2027-05-28")
+    set_clock("2027-05-03 10:30")
+    assert [site.api(f"/day?room={room}")["term"] for room in ("A1", "B1")] == [TERM, "summer"]
+    assert [site.free(f"free_for=30&building={building}")[0] for building in "AB"] == [TERM, "summer"]
