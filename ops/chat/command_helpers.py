@@ -40,7 +40,8 @@ def run(doing: Coroutine[Any, Any, Found]) -> Found:
     try:
         return asyncio.run(doing)
     except RequestFailed as failed:
-        message = f"{failed.code}: {failed.reason}" if failed.reason else failed.code
+        reason = failed.reason or ("the chat cannot serve this request right now" if failed.may_pass else "")
+        message = f"{failed.code}: {reason}" if reason else failed.code
         raise CommandExit(message, UNREACHABLE if failed.may_pass else REFUSED) from None
 
 
