@@ -108,6 +108,9 @@ def serve(directory: Path, parent: int | None) -> None:
     data = directory / "nats"
     data.mkdir(exist_ok=True)
     address = ":".join(map(str, _address(config)))
+    # NATS opens its store before it binds its port, so a second server would open the files of the running one.
+    if why_silent(config) is None:
+        raise CommandExit(f"{address} is already in use; `aulario up` may be running this NATS server", REFUSED)
     write_whole(data / "nats.conf", CONFIGURATION.format(place=address))
     program = program_path()
     os.execv(program, [program, "--config", str(data / "nats.conf"), "--store_dir", str(data)])
