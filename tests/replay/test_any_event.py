@@ -19,7 +19,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.replay import VerifiedReplay
 from tests.replay.live_history import LivePrimary
 from tests.unit.rooms.histories import LABELLED
-from tests.unit.rooms.term_histories import CHANGES, NEW_ID, NEW_REQUESTS, STEPS
+from tests.unit.rooms.term_histories import CHANGES, DATED_CHANGES, NEW_ID, NEW_REQUESTS, STEPS, TERM_DATES
 
 CURRENT = AllocationFilter(None, None, None, None, include_ended=False)
 
@@ -30,9 +30,10 @@ def correction(number, *changes):
 
 # Most corrections in STEPS are refused, so some that usually succeed are mixed in.
 MOVES = st.builds(correction, st.integers(0, 1_000), CHANGES)
-HISTORIES = st.tuples(st.lists(NEW_REQUESTS | MOVES, min_size=4, max_size=10), STEPS, st.lists(MOVES, max_size=4)).map(
-    lambda parts: [step for part in parts for step in part]
-)
+HISTORIES = st.tuples(
+    st.lists(TERM_DATES, max_size=2), st.lists(NEW_REQUESTS | MOVES, min_size=4, max_size=10), STEPS,
+    st.lists(MOVES | DATED_CHANGES, max_size=4),
+).map(lambda parts: [step for part in parts for step in part])  # fmt: skip
 MOVE_AND_MOVE_BACK = [
     Reserve(NEW_ID, 1, "F", 1, "P", "2025-2", 1, 0, partial=False),
     *(correction(number, Change(0, "", "", room)) for number, room in enumerate(("A2", "A1", "A2"))),
