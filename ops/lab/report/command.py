@@ -136,7 +136,8 @@ def _print(data: dict[str, Any], language: str, output: str, only_table3: bool) 
         click.echo(words["no_timings"])
     if only_table3:
         return
-    click.echo()
+    if data["loads"]:
+        click.echo()
     _print_table(tables.legs(data, words), words["legs"])
     _print_table(tables.recoveries(data, words), words["recovery"])
     _print_table(tables.steps(data, words), words["stress"])
