@@ -124,7 +124,7 @@ def test_the_rest_of_a_list_is_planned_again_if_a_room_is_taken_meanwhile(api, w
         follower, newest = LogFollower(api.cluster.config), writer.last_seq()
         await follower.start(lambda _: None)
         try:
-            while follower.chronicle.seq < newest:
+            while follower.history.seq < newest:
                 await asyncio.sleep(0.05)
             call = Call(ApiContext(api.cluster.config, api.directory, follower), None, token)
             return await Overtaken(call, writer.term, rows, {1}, keeps=False, is_preview=False).run()

@@ -33,7 +33,7 @@ class ApiContext:
 
     def __init__(self, config: ClusterConfig, directory: Path, follower: LogFollower) -> None:
         self.config, self.directory, self.follower = config, directory, follower
-        self.history = follower.chronicle
+        self.history = follower.history
         self.room_maps = RoomMapBuilder(follower, config)
         self.configured_rooms = configured_catalog(config).offered
         self.commands = CommandSender(config, follower, WRITE_WAIT_S)
@@ -60,7 +60,7 @@ class ApiContext:
     def term(self, name: str | None) -> str:
         """Return an opened or configured term, by default the current one. Raises a 404."""
         if name is None:
-            return self.room_maps.usual
+            return self.room_maps.default_term
         if name not in self.room_maps.terms():
             raise not_found("term", name)
         return name

@@ -56,7 +56,7 @@ class ProgramScheduleCache:
 
     def __init__(self, follower: LogFollower, map_builder: RoomMapBuilder, programs: Iterable[str]) -> None:
         """Create the cache. `programs` lists the configured programs; others become known when they request rooms."""
-        self._history, self._map_builder, self._configured = follower.chronicle, map_builder, frozenset(programs)
+        self._history, self._map_builder, self._configured = follower.history, map_builder, frozenset(programs)
         self._meetings: Mapping[str, Sequence[tuple[str, Meeting]]] = {}
         """The terms and weekly meetings of each program."""
         self._terms: Sequence[Sequence[str]] = ()

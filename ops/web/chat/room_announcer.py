@@ -92,7 +92,7 @@ class RoomAnnouncer:
         sender, operator = await self._connect(sockets)
         try:
             while True:
-                last_seq = self._follower.chronicle.seq
+                last_seq = self._follower.history.seq
                 if last_seq > announced_seq:
                     events = self._follower.log.events(types=ANNOUNCED_TYPES, limit=LATE_MAX)
                     for event in reversed([event for event in events if event.seq > announced_seq]):
@@ -183,12 +183,12 @@ class RoomAnnouncer:
             if event.type == "Confirmed"
             else lifecycle.rooms
         )
-        schedule = schedule_of(self._follower.chronicle, lifecycle.number, event.seq)
+        schedule = schedule_of(self._follower.history, lifecycle.number, event.seq)
         rooms, when = self._room_names(lifecycle.term, room_ids), booked_in_words(schedule.when, say)
-        key, day = event.type, release_day(event, self._follower.chronicle, say)
+        key, day = event.type, release_day(event, self._follower.history, say)
         if day:
             key = "released_from"
-        elif is_unsatisfiable(event, self._follower.chronicle):
+        elif is_unsatisfiable(event, self._follower.history):
             key = "unsatisfiable"
         line = say(f"chat.told.{key}", program=_titled_name(lifecycle), rooms=rooms, when=when, day=day)
         reason = reason_in_words(lifecycle.ended, say) if event.type == "Released" and lifecycle.ended else ""
@@ -200,7 +200,7 @@ class RoomAnnouncer:
         groups: defaultdict[str, defaultdict[tuple[str, str | None, str], list[str]]]
         groups = defaultdict(lambda: defaultdict(list))  # sections by program and by (old room, new room, dates)
         rescheduled = defaultdict[str, list[str]](list)
-        for revision in revisions_at(self._follower.chronicle, event.seq):
+        for revision in revisions_at(self._follower.history, event.seq):
             lifecycle = self._follower.requests.story(revision.request)
             assert lifecycle is not None, "a corrected allocation must have a request"
             for room, to, when in revision.moves:
@@ -233,7 +233,7 @@ class RoomAnnouncer:
             rooms = self._room_names(term, [room for room, _ in schedule.placements]) or say("placements.no_room")
             yield say("chat.told.rescheduled", program=section, rooms=rooms, when=booked_in_words(schedule.when, say))
             return
-        history = self._follower.chronicle
+        history = self._follower.history
         row = history.row_of(revision.request)
         assert row is not None, "a corrected allocation must have a request"
         effect = effect_between(booking_at(history, row, revision.seq - 1), booking_at(history, row, revision.seq))
@@ -247,13 +247,13 @@ class RoomAnnouncer:
 
     def _message(self, term: str, lines: Sequence[str], reason: str, say: Translations) -> str:
         """Join `lines` into an announcement, adding the reason if given, and the term unless it is the current one."""
-        header = [] if term == self._map_builder.usual else [say("chat.told.term", term=term)]
+        header = [] if term == self._map_builder.default_term else [say("chat.told.term", term=term)]
         footer = [say("chat.told.reason", reason=translated_reason(reason, say))] if reason else []
         return "\n".join([*header, *lines, *footer])
 
     def _room_names(self, term: str, ids: Collection[str]) -> str:
         """Format rooms for students, including their buildings."""
-        return rooms_named([room for room in self._follower.chronicle.terms[term].catalog.rooms if room.id in ids])
+        return rooms_named([room for room in self._follower.history.terms[term].catalog.rooms if room.id in ids])
 
 
 def _titled_name(lifecycle: RequestLifecycle) -> str:

@@ -95,7 +95,7 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
         ],
         running=running,
         freshness=lambda: _freshness(follower),
-        read_seq=lambda: follower.chronicle.seq,
+        read_seq=lambda: follower.history.seq,
         search="/aulas",
         own_people=FEED_PATH,
     )

@@ -90,7 +90,7 @@ class _DayCache:
         api, today = self._api, now.date()
         date, next_days = query.date or today, [today + dt.timedelta(days) for days in range(_AHEAD.days + 1)]
         names_by_day = {day: [query.term] if query.term else api.room_maps.terms_on(day) for day in (date, *next_days)}
-        default = query.term or api.room_maps.usual
+        default = query.term or api.room_maps.default_term
         rooms: dict[str, tuple[TermState, Room]] = {}
         for name in dict.fromkeys((*chain.from_iterable(names_by_day.values()), default)):
             term = await select_term(api, name)

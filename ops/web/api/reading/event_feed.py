@@ -65,7 +65,7 @@ class EventFeed:
     """Serve the events that `follower` has applied. Create it before the follower starts. It is idle until read."""
 
     def __init__(self, follower: LogFollower, data_dirs: Sequence[Path]) -> None:
-        self._history, self._data_dirs = follower.chronicle, list(data_dirs)
+        self._history, self._data_dirs = follower.history, list(data_dirs)
         self._recent: OrderedDict[int, bytes] = OrderedDict()
         """Encoded batches by their first event."""
         self._windows: list[_Window] = []

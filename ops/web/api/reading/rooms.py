@@ -93,7 +93,7 @@ def _default_term(api: ApiContext, parameters: RoomQuery) -> str:
         buildings = {spelling(room.building) for room in term.catalog.single} if term else set()
         if parameters.building is None or spelling(parameters.building) in buildings:
             return name
-    return api.room_maps.usual
+    return api.room_maps.default_term
 
 
 def _states(api: ApiContext, term: TermState, parameters: RoomQuery) -> list[RoomState]:

@@ -83,7 +83,7 @@ def displayed_seq(form: FormData, follower: LogFollower) -> int:
 
     Raises HTTPException if the read model does not have that event.
     """
-    posted_seq, newest = str(form.get("visto", "")), follower.chronicle.seq
+    posted_seq, newest = str(form.get("visto", "")), follower.history.seq
     if not posted_seq:
         return newest
     if not (posted_seq.isdecimal() and len(posted_seq) <= len(str(newest)) and int(posted_seq) <= newest):

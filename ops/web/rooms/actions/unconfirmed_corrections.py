@@ -73,7 +73,7 @@ class CorrectionPreviews:
     """Preview corrections, and store them and their conflicts under keys that appear in URLs."""
 
     def __init__(self, config: ClusterConfig, follower: LogFollower) -> None:
-        self._config, self._history = config, follower.chronicle
+        self._config, self._history = config, follower.history
         self.pending: Uploads[PendingCorrection] = Uploads()
         self._conflicts: Uploads[Sequence[ConcurrentChange]] = Uploads()
 

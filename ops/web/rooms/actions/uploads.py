@@ -9,7 +9,7 @@ from typing import Final, Generic, NamedTuple, TypeVar
 
 from nodes.imports.files.diagnostics import WARNINGS, Diagnostic
 from ops.text.translations import texts_of
-from ops.web.rooms.views.localization import told
+from ops.web.rooms.views.localization import diagnostics_in_words
 
 UPLOADS_MAX: Final = 50
 """Beyond this number the oldest entry is evicted, and its file must be uploaded again."""
@@ -52,5 +52,5 @@ class FileReview(NamedTuple):
 
     def warnings(self, language: str) -> Sequence[str]:
         """Return the translated notes that the user should see first."""
-        sentences = told([note for note in self.notes if note.code in WARNINGS], texts_of(language))
+        sentences = diagnostics_in_words([note for note in self.notes if note.code in WARNINGS], texts_of(language))
         return [f"{sentence[:1].upper()}{sentence[1:]}" for sentence in sentences]

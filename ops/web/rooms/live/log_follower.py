@@ -94,11 +94,11 @@ class LogFollower:
 
     def __init__(self, config: ClusterConfig) -> None:
         self._servers = config.servers
-        self.chronicle = _newest_snapshot(config)
-        self._begins_after = self.chronicle.head
-        self.campus = RoomStatusQuery(self.chronicle)
-        self.requests = RequestQuery(self.chronicle)
-        self.log = EventLogReader(self.chronicle)
+        self.history = _newest_snapshot(config)
+        self._begins_after = self.history.head
+        self.campus = RoomStatusQuery(self.history)
+        self.requests = RequestQuery(self.history)
+        self.log = EventLogReader(self.history)
         self._on_change: Callable[[HistoryUpdate], None]
         self._is_stopping = threading.Event()
         self._threads: list[threading.Thread] = []
@@ -136,19 +136,19 @@ class LogFollower:
         """Wait until the read model includes event `seq`, for at most READ_WITHIN_S seconds."""
         with suppress(TimeoutError):
             async with asyncio.timeout(READ_WITHIN_S):
-                while self.chronicle.seq < seq:
+                while self.history.seq < seq:
                     await asyncio.sleep(0.02)
 
     async def hash_of(self, seq: int) -> str | None:
         """Return the hex hash of the batch containing event `seq`, as in receipts, or None if it is not read yet."""
-        return self.chronicle.hash_of(seq).hex() if 1 <= seq <= self.chronicle.seq else None
+        return self.history.hash_of(seq).hex() if 1 <= seq <= self.history.seq else None
 
     def has_caught_up(self) -> bool:
         """Return whether every readable log has been read to its end once. A stopped server's log ends too early."""
         if not self._has_caught_up:
             names = {server.name for server in self._servers if (server.data / DATA_FILE).exists()}
             ends = [self._ends.get(name) for name in names - self._errors.keys() - self._diverged_at.keys()]
-            self._has_caught_up = bool(ends) and all(end is not None and end <= self.chronicle.seq for end in ends)
+            self._has_caught_up = bool(ends) and all(end is not None and end <= self.history.seq for end in ends)
         return self._has_caught_up
 
     def freshness(self) -> FollowerStatus:
@@ -156,8 +156,8 @@ class LogFollower:
         return FollowerStatus(
             is_live=time.monotonic() - self._live_s < FRESH_S,
             since_us=self._live_us,
-            seq=self.chronicle.seq,
-            end_seq=max(self.chronicle.seq, *self._ends.values(), 0),
+            seq=self.history.seq,
+            end_seq=max(self.history.seq, *self._ends.values(), 0),
             differ_at_seq=min(self._diverged_at.values(), default=None),
             troubles=dict(self._errors),
         )
@@ -203,7 +203,7 @@ class LogFollower:
         return time.thread_time() - began_s
 
     async def _on_update(self, name: str, update: LogUpdate) -> None:
-        known_seq = self.chronicle.seq
+        known_seq = self.history.seq
         if self._unknown_event_error is None and name not in self._diverged_at:
             try:
                 self._read(name, update.batches)
@@ -215,14 +215,14 @@ class LogFollower:
             self._errors.pop(name, None)
         else:
             self._errors[name] = error_text
-        if update.is_all and update.end_seq >= self.chronicle.seq and self._unknown_event_error is None:
+        if update.is_all and update.end_seq >= self.history.seq and self._unknown_event_error is None:
             self._live_s, self._live_us = time.monotonic(), time.time_ns() // 1_000
-        if self.chronicle.seq > known_seq:
+        if self.history.seq > known_seq:
             self._on_change(self._change_after(known_seq))
 
     def _read(self, name: str, batches: Collection[bytes]) -> None:
         """Apply new batches, and compare known batches with those already applied. Raises UnknownEvent."""
-        history = self.chronicle
+        history = self.history
         for data in batches:
             stamp = stamp_of(data)
             if stamp.last_seq > history.seq:
@@ -238,7 +238,7 @@ class LogFollower:
             return
 
     def _change_after(self, seq: int) -> HistoryUpdate:
-        history = self.chronicle
+        history = self.history
         rows = history.rows_after(seq)
         terms = {history.wish_of(row).term for row in rows}
         requests = {history.decided[row] for row in rows}

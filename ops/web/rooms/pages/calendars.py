@@ -37,7 +37,7 @@ from ops.web.rooms.actions.commands import operator_of
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.downloads import attached
 from ops.web.rooms.views.feed_cache import MEDIA_TYPE, FeedCache, load_calendar_writer
-from ops.web.rooms.views.room_map import RoomMapBuilder, asked_plan
+from ops.web.rooms.views.room_map import RoomMapBuilder, map_for_request
 from ops.web.server import long_page, page, site_of, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.domain.term_calendar import InvalidDates
@@ -70,10 +70,10 @@ class _Selection(NamedTuple):
 
 def routes(directory: Path, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the calendar page, the download and the feeds of the cluster in `directory`."""
-    history, feed_cache = follower.chronicle, FeedCache(follower.chronicle)
+    history, feed_cache = follower.history, FeedCache(follower.history)
 
     def select(request: Request) -> _Selection:
-        room_map = asked_plan(request, map_builder)
+        room_map = map_for_request(request, map_builder)
         names = {kind: name for kind, key in _PARAMETERS.items() if (name := request.query_params.get(key))}
         sections = select_sections(history, room_map.term, **names) if room_map.has_begun else TermSections(None, ())
         known_names = {

@@ -46,7 +46,7 @@ from ops.web.rooms.actions.unconfirmed_corrections import (
     PendingCorrection,
 )
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.localization import in_words, refused_at, what
+from ops.web.rooms.views.localization import event_in_words, in_words, refused_at
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import OVERTAKEN, CorrectPlacements
@@ -119,8 +119,8 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
         if isinstance(answer, TermChangeReply):
             pending.command, pending.result_seq = command, answer.receipt.seq if answer.receipt else 0
             pending.ignored_today = ignored_day_note(message, answer) is not None
-            if pending.result_seq <= follower.chronicle.seq:  # otherwise the preview stays, which was applied exactly
-                pending.sections = applied_effects(follower.chronicle, command, pending.result_seq, today())
+            if pending.result_seq <= follower.history.seq:  # otherwise the preview stays, which was applied exactly
+                pending.sections = applied_effects(follower.history, command, pending.result_seq, today())
             return RedirectResponse(url, 303)
         assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"
         pending.is_sent = answer is None
@@ -136,7 +136,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
 
     async def undo(request: Request) -> Response:
         seq, say, operator = request.path_params["seq"], texts_in(request), operator_of(person_of(request))
-        event = follower.log.event(seq) if 0 < seq <= follower.chronicle.seq else None
+        event = follower.log.event(seq) if 0 < seq <= follower.history.seq else None
         if event is None or event.type != Corrected.__name__:
             raise HTTPException(404, say("preview.no_correction", seq=str(seq)))
         if operator is None:
@@ -144,11 +144,13 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
         origin = CorrectionOrigin(UNDO, f"{seq} ({event.body['reason']})", f"/registro?evento={seq}")
         reason = say("preview.reasons.undo", seq=str(seq))
         try:
-            command = inverse_of(follower.chronicle, seq, str(uuid4()), str(operator), reason)
+            command = inverse_of(follower.history, seq, str(uuid4()), str(operator), reason)
         except UndoRefused as refusal:
             later_event = follower.log.event(refusal.conflict or seq)
             assert later_event is not None, "the conflict is an event of the same history"
-            problem = say("preview.undo_conflict", seq=str(later_event.seq), event=what(later_event, follower, say))
+            problem = say(
+                "preview.undo_conflict", seq=str(later_event.seq), event=event_in_words(later_event, follower, say)
+            )
             return _impossible(request, origin, problem, later_event.seq)
         return await preview(request, origin, command)
 
@@ -159,7 +161,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
         if (actor := speaker_for(person_of(request), lifecycle)) is None:
             raise HTTPException(403)
         origin = CorrectionOrigin(FIND_ROOM, lifecycle.called, f"/solicitudes/{number}")
-        section = PlacementQuery(follower.chronicle, lifecycle.term).section(number)
+        section = PlacementQuery(follower.history, lifecycle.term).section(number)
         if section is None or section.unplaced is None:
             return _impossible(request, origin, say("preview.lacks_none", section=lifecycle.called))
         base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), say("preview.reasons.find_room"))

@@ -34,7 +34,7 @@ from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.correction_choices import room_choices
 from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD, form_scope, scope_context
 from ops.web.rooms.views.localization import refused_at
-from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder, asked_plan, map_buildings
+from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder, map_buildings, map_for_request
 from ops.web.rooms.views.time_input import hours_typed
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
@@ -59,10 +59,10 @@ def routes(
 ) -> Sequence[BaseRoute]:
     """Return the routes of the correction form."""
     selections: Uploads[Sequence[str]] = Uploads()
-    history = follower.chronicle
+    history = follower.history
 
     async def choose(request: Request) -> Response:
-        requested_map, say, fields = asked_plan(request, map_builder), texts_in(request), request.query_params
+        requested_map, say, fields = map_for_request(request, map_builder), texts_in(request), request.query_params
         action_name, selected_rooms = (
             fields.get("accion", ""),
             selections.get(fields.get("elegidas", "")) or fields.getlist("aula"),

@@ -53,7 +53,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
         return lifecycle
 
     def calendar_for(lifecycle: RequestLifecycle) -> TermCalendar | None:
-        return calendar_of(follower.chronicle, lifecycle.term, {})
+        return calendar_of(follower.history, lifecycle.term, {})
 
     def render_form(request: Request, lifecycle: RequestLifecycle, typed: Mapping[str, str], **errors: str) -> Response:
         requirements, calendar = lifecycle.fit or ANY, calendar_for(lifecycle)
@@ -76,7 +76,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
             return render_form(request, lifecycle, typed, inscritos=say("amend.bad_enrollment", most=SEATS_MAX))
         if times.problem:
             return render_form(request, lifecycle, typed, cuando=times.problem)
-        current = current_booking(follower.chronicle, lifecycle.faculty_id, lifecycle.transaction_id)
+        current = current_booking(follower.history, lifecycle.faculty_id, lifecycle.transaction_id)
         is_rescheduled = times.text not in ("", _editable_times(requirements, calendar_for(lifecycle), say)) and (
             times.times != requirements.times if times.dates else times.hours != requirements.hours
         )

@@ -21,7 +21,7 @@ from ops.web.rooms.actions.commands import operator_of
 from ops.web.rooms.actions.import_archive import FileStore, StoredFile
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.downloads import attached
-from ops.web.rooms.views.localization import refused, told
+from ops.web.rooms.views.localization import diagnostics_in_words, refused
 from ops.web.server import download, texts_in
 from ops.web.sessions import person_of
 
@@ -45,12 +45,12 @@ def routes(config: ClusterConfig, follower: LogFollower, store: FileStore) -> Se
         stored, file = loaded
         if not may_download(person_of(request), stored):
             raise HTTPException(403)
-        if stored.term not in follower.chronicle.terms:
+        if stored.term not in follower.history.terms:
             raise HTTPException(404, say("rooms.no_term", term=stored.term))
         try:
             result = file_with_rooms(
-                file.data, TermRequests(follower.chronicle, stored.term), config.faculty_names(),
-                file.options, say, lambda diagnostic: told([diagnostic], say)[0],
+                file.data, TermRequests(follower.history, stored.term), config.faculty_names(),
+                file.options, say, lambda diagnostic: diagnostics_in_words([diagnostic], say)[0],
             )  # fmt: skip
         except InvalidImportFile as invalid:
             raise HTTPException(400, f"{stored.name}: {refused(invalid, say)}") from None

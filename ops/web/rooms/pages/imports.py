@@ -67,7 +67,7 @@ from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.import_columns import REQUEST_FILES, ColumnChooser
 from ops.web.rooms.views import localization
-from ops.web.rooms.views.localization import held, mismatches_in_words, refused, told, why_halted
+from ops.web.rooms.views.localization import diagnostics_in_words, held, mismatches_in_words, refused, why_halted
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, site_of, texts_in
 from ops.web.sessions import person_of
@@ -123,7 +123,7 @@ class SectionRow(NamedTuple):
 
 def left_out_row(row: SkippedRow, say: Translations) -> SectionRow:
     """Build the table row for an input row that could not be parsed, with the reason."""
-    sentences = told([remark._replace(lines=(), sheet=None) for remark in row.why], say)
+    sentences = diagnostics_in_words([remark._replace(lines=(), sheet=None) for remark in row.why], say)
     why = " ".join(f"{sentence[:1].upper()}{sentence[1:]}." for sentence in sentences)
     return SectionRow(row.row.line, row.program, row.group, row.seats, row.typed, None, why=why)
 
@@ -256,8 +256,8 @@ def section_page(
     return page(
         request, "rooms/sections.html", job=job, parts=group_by_result(rows), **_file_summary(job, say),
         new=sum(not (row.is_known or row.is_refused) for row in rows), done=done, is_busy=False,
-        halted=why_halted(submission, follower.chronicle, say) if submission and submission.is_halted else (),
-        differing=mismatches_in_words(submission, follower.chronicle, say) if submission else (),
+        halted=why_halted(submission, follower.history, say) if submission and submission.is_halted else (),
+        differing=mismatches_in_words(submission, follower.history, say) if submission else (),
         plan=plan_summary(job.preview, say) if job.preview and not submission else None,
         is_operator=operator_of(person) is not None,
         may_replace=job.preview is not None and may_replace(person, job.preview),
@@ -276,7 +276,7 @@ def _file_summary(job: ImportJob, say: Translations) -> dict[str, Any]:
             for row in preview_rows if row.former
         ],
         "left_out": [left_out_row(row, say) for row in parsed_file.left_out],
-        "notes": told(import_notes(parsed_file, preview_rows), say),
+        "notes": diagnostics_in_words(import_notes(parsed_file, preview_rows), say),
         "combined": [cross_listing_in_words(group, say) for group in parsed_file.combined],
         "combinable": [cross_listing_in_words(group, say) for group in parsed_file.combinable],
     }  # fmt: skip
@@ -339,7 +339,7 @@ class _ImportPages:
 
     async def form(self, request: Request, status: int = 200, **values: object) -> Response:
         values = {
-            "error": None, "columns": None, "sheets": (), "first_day": None, "term": self._map_builder.usual,
+            "error": None, "columns": None, "sheets": (), "first_day": None, "term": self._map_builder.default_term,
             "faculty_id": None, "apart": False, "whole_term": False,
         } | values  # fmt: skip
         faculties = own_faculties(self._config, person_of(request))
@@ -353,14 +353,14 @@ class _ImportPages:
         fields, say = await form_of(request), texts_in(request)
         file = await self.chooser.file_in(request, fields)
         term, faculty = str(fields.get("periodo", "")), str(fields.get("facultad", ""))
-        term = term if term in self._map_builder.terms() else self._map_builder.usual
+        term = term if term in self._map_builder.terms() else self._map_builder.default_term
         if file is None:
             return await self.form(request, 400, error=say("lists.no_file"))
         faculty_id = int(faculty) if faculty in map(str, faculties) else None
         first_day, apart = _day(str(fields.get("desde", ""))), "aparte" in fields
         read = partial(
             read_requests, file.data, term, faculty_id=faculty_id, columns=file.columns, sheets=file.sheets,
-            apart=apart, first_day=first_day, details=term_details(self._follower.chronicle, self._config, term),
+            apart=apart, first_day=first_day, details=term_details(self._follower.history, self._config, term),
         )  # fmt: skip
         try:
             parsed_file = await run_in_threadpool(read, faculties)
@@ -428,11 +428,12 @@ class _ImportPages:
         similar_names = {row.wish.program: ", ".join(row.alike) for row in job.preview_rows or () if row.alike}
         return page(
             request, "rooms/wish_list.html", job=job, rows=rows, columns=held(parsed_file.columns, say),
-            notes=told(parsed_file.notes, say), problems=told(parsed_file.problems, say), alike=similar_names,
+            notes=diagnostics_in_words(parsed_file.notes, say),
+            problems=diagnostics_in_words(parsed_file.problems, say), alike=similar_names,
             without=sum(row.why is not None for row in rows), new=sum(not row.is_known for row in rows),
             no_keys=", ".join(_forbidden_faculties(job, self._config, person)),
             done=len(submission.results) if submission else 0, is_operator=operator_of(person) is not None,
-            halted=why_halted(submission, self._follower.chronicle, say) if submission and submission.is_halted else (),
+            halted=why_halted(submission, self._follower.history, say) if submission and submission.is_halted else (),
         )  # fmt: skip
 
     async def send(self, request: Request) -> Response:
@@ -449,7 +450,7 @@ class _ImportPages:
         if job.submission is None and _apply_choices(job, fields, person):
             await job.refresh(self._config, _patience_s(job))
         elif job.submission is not None and job.submission.is_halted:
-            causes = [cause_of(self._follower.chronicle, mismatch) for mismatch in job.submission.mismatches]
+            causes = [cause_of(self._follower.history, mismatch) for mismatch in job.submission.mismatches]
             job.options = options_for_rest(job.options, causes)
             await job.refresh(self._config, _patience_s(job))
         elif (job.submission is None or job.error is not None) and job.exceeded is None:

@@ -23,7 +23,7 @@ from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
 from ops.web.rooms.views.downloads import file_of
-from ops.web.rooms.views.localization import KINDS, release_day, what, who
+from ops.web.rooms.views.localization import KINDS, actor_name, event_in_words, release_day
 from ops.web.rooms.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, map_buildings
 from ops.web.server import download, page, texts_in
 from projections.rooms.domain.term_calendar import parse_date
@@ -71,9 +71,9 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVeri
 
     async def log(request: Request) -> Response:
         verifier.renew()
-        params, say, last = request.query_params, texts_in(request), follower.chronicle.seq
+        params, say, last = request.query_params, texts_in(request), follower.history.seq
         kind, faculty_id = params.get("tipo", ""), params.get("facultad", "")
-        faculties = dict(sorted(follower.chronicle.faculties.items(), key=lambda item: item[1]))
+        faculties = dict(sorted(follower.history.faculties.items(), key=lambda item: item[1]))
         events = follower.log.events(
             types=KINDS.get(kind), before=_number(params.get("antes", "")), limit=EVENTS + 1,
             faculty_ids=None if _number(faculty_id) not in faculties else {int(faculty_id)},
@@ -91,7 +91,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVeri
     def moves(request: Request) -> Response:
         """Serve a download that lists the old and new room of each request that a correction moved."""
         say = texts_in(request)
-        seq = _event_number(request.query_params.get("evento", ""), follower.chronicle.seq, say)
+        seq = _event_number(request.query_params.get("evento", ""), follower.history.seq, say)
         rows = [
             (
                 lifecycle.program,
@@ -102,7 +102,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVeri
                 to or "",
                 dates_in_words(when, say),
             )
-            for revision in revisions_at(follower.chronicle, seq)
+            for revision in revisions_at(follower.history, seq)
             for room, to, when in revision.moves
             if (lifecycle := follower.requests.story(revision.request)) is not None
         ]
@@ -134,7 +134,7 @@ def _address(params: Mapping[str, str]) -> str:
 
 
 def _describe(event: LogEvent, follower: LogFollower, say: Translations) -> DescribedEvent:
-    return DescribedEvent(event, what(event, follower, say), who(event.actor, follower, say))
+    return DescribedEvent(event, event_in_words(event, follower, say), actor_name(event.actor, follower, say))
 
 
 def _verify_command(verifier: LogVerifier) -> str | None:
@@ -153,7 +153,7 @@ async def _map_at_event(
     room_map = map_builder.plan(term, seq)
     changed, sentences = _state_changes(follower, room_map, seq, say)
 
-    revisions, updates = revisions_at(follower.chronicle, seq), list(closure_updates(follower.chronicle, term, seq))
+    revisions, updates = revisions_at(follower.history, seq), list(closure_updates(follower.history, term, seq))
     moves = [move for revision in revisions for move in revision.moves]
     changed.update(update.room for update in updates)
     changed.update(room for move in moves for room in (move.room, move.to) if room)
@@ -163,13 +163,13 @@ async def _map_at_event(
     sentences += _dismissals_in_words(follower, seq, say)
 
     lifecycle = None if event.request is None else follower.requests.story(event.request)
-    if release_day(event, follower.chronicle, say):
-        for effect in effects_of_event(follower.chronicle, seq):
+    if release_day(event, follower.history, say):
+        for effect in effects_of_event(follower.history, seq):
             changed.update(room for room, _ in effect.removed if room)
             sentences = [f"{effect.name}: {phrase}" for phrase in schedule_changes_in_words(effect, say)]
     elif lifecycle is not None and lifecycle.hours and event.type != DENIED:
         # A room that is booked by the hour usually keeps its state, so the states do not show this change.
-        rooms = [placement.room for placement in schedule_of(follower.chronicle, lifecycle.number, seq).placements]
+        rooms = [placement.room for placement in schedule_of(follower.history, lifecycle.number, seq).placements]
         changed.update(rooms)
         sentences = [say("log.by_hour", rooms=shortened(rooms))]
     return RoomsAtEvent(
@@ -192,7 +192,7 @@ def _state_changes(follower: LogFollower, room_map: RoomMap, seq: int, say: Tran
 
 
 def _dismissals_in_words(follower: LogFollower, seq: int, say: Translations) -> Iterator[str]:
-    history = follower.chronicle
+    history = follower.history
     for row, dismissed_seq in history.dismissed.items():
         if dismissed_seq == seq and (lifecycle := follower.requests.story(history.decided[row])):
             yield say("log.dismissed", program=lifecycle.called)

@@ -66,7 +66,7 @@ def routes(
     """Return the routes of the request form. Every POST redirects, so reloading or going back sends nothing."""
 
     def term_in(values: Mapping[str, str]) -> str:
-        return values["periodo"] if values["periodo"] in map_builder.terms() else map_builder.usual
+        return values["periodo"] if values["periodo"] in map_builder.terms() else map_builder.default_term
 
     def when_in(values: Mapping[str, str], say: Translations) -> TimeInput:
         calendar = map_builder.calendar(term_in(values))
@@ -81,7 +81,7 @@ def routes(
 
     async def form(request: Request) -> Response:
         """Show the form. The URL carries the transaction id, so submitting twice creates only one request."""
-        params, person, history = request.query_params, person_of(request), follower.chronicle
+        params, person, history = request.query_params, person_of(request), follower.history
         if not params.get("id"):
             return _redirect(PATH, dict(params) | {"id": str(uuid4())})
         values = _values(params)
@@ -157,9 +157,9 @@ def routes(
         when = when_in(values, texts_in(request))
         if any(_errors(values).values()) or when.problem or _understood(when) != values["entendido"]:
             return _redirect(PATH, values | {"revisar": "1"})
-        faculty_id, term = int(values["facultad"]), values["periodo"] or map_builder.usual
+        faculty_id, term = int(values["facultad"]), values["periodo"] or map_builder.default_term
         program_request = _request(values, when, term, map_builder.calendar(term_in(values)))
-        program_id = known_program_id(follower.chronicle, faculty_id, program_request.program)
+        program_id = known_program_id(follower.history, faculty_id, program_request.program)
         if person is None or not person.may_be(principals.faculty(faculty_id)):
             raise HTTPException(403)
         if program_id is None:

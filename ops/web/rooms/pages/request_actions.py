@@ -50,7 +50,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
         return lifecycle
 
     def booking_of(lifecycle: RequestLifecycle) -> Booking:
-        current = current_booking(follower.chronicle, lifecycle.faculty_id, lifecycle.transaction_id)
+        current = current_booking(follower.history, lifecycle.faculty_id, lifecycle.transaction_id)
         assert current is not None, "the request is confirmed"
         return current[1]
 

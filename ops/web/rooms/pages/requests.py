@@ -89,7 +89,7 @@ class SequenceArrow(NamedTuple):
 
 def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the request list and the request page."""
-    requests, history = follower.requests, follower.chronicle
+    requests, history = follower.requests, follower.history
 
     async def list_page(request: Request) -> Response:
         params, say, person = request.query_params, texts_in(request), person_of(request)
@@ -256,7 +256,7 @@ def _too_small(history: RequestHistory, lifecycle: RequestLifecycle, say: Transl
 
 def _by_building(follower: LogFollower, lifecycle: RequestLifecycle) -> Iterator[RoomsInBuilding]:
     """Yield a request's current or final rooms, grouped by building."""
-    catalog = follower.chronicle.terms[lifecycle.term].catalog
+    catalog = follower.history.terms[lifecycle.term].catalog
     mobile, rooms = set(lifecycle.mobile), [room for room in catalog.rooms if room.id in lifecycle.rooms]
     for building, group in groupby(rooms, key=lambda room: room.building):
         room_ids = [room.id for room in group]

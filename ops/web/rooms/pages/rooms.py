@@ -27,8 +27,8 @@ from ops.web.rooms.views.room_map import (
     RoomMap,
     RoomMapBuilder,
     address_of,
-    asked_plan,
     map_buildings,
+    map_for_request,
     summary,
 )
 from ops.web.rooms.views.time_input import times_typed
@@ -83,11 +83,11 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
     """Return the routes of the room map, its table view and its downloads."""
 
     async def rooms(request: Request) -> Response:
-        room_map, say = asked_plan(request, map_builder), texts_in(request)
+        room_map, say = map_for_request(request, map_builder), texts_in(request)
         search = _search(request)
         selected_room = request.query_params.get("aula") or (search.words if _room_in(room_map, search.words) else None)
         detail = _detail(request, follower, map_builder, room_map, selected_room) if selected_room else None
-        closed = PlacementQuery(follower.chronicle, room_map.term).closures() if detail and room_map.has_begun else ()
+        closed = PlacementQuery(follower.history, room_map.term).closures() if detail and room_map.has_begun else ()
         buildings = map_buildings(room_map, say, search)
         matching = _matching_rooms(room_map, buildings)
         when_query = f"{urlencode({'cuando': search.when})}&" if search.when else ""
@@ -116,7 +116,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
 
     @long_page
     def table(request: Request) -> Response:
-        room_map, say, search = asked_plan(request, map_builder), texts_in(request), _search(request)
+        room_map, say, search = map_for_request(request, map_builder), texts_in(request), _search(request)
         matching = _matching_rooms(room_map, map_buildings(room_map, say, search))
         heads, rows = _table(follower, room_map, map_builder.bookings(room_map), say, search)
         return page(
@@ -126,7 +126,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
 
     @download
     def exported(request: Request) -> Response:
-        room_map, say = asked_plan(request, map_builder), texts_in(request)
+        room_map, say = map_for_request(request, map_builder), texts_in(request)
         heads, rows = _table(follower, room_map, map_builder.bookings(room_map), say, _search(request))
         return file_of(room_map.term, request.url.path, heads, rows)
 
@@ -275,7 +275,7 @@ def _is_partial(when: DatedTimes) -> bool:
 
 def _allocation_reason(follower: LogFollower, lifecycle: RequestLifecycle, cell: RoomCell, say: Translations) -> str:
     """Explain why a request has a room: by the latest correction that moved it there, or by the original decision."""
-    history = follower.chronicle
+    history = follower.history
     for revision in reversed(revisions_of(history, lifecycle.number)):
         for move in revision.moves:
             if move.to == cell.room.id:
@@ -286,5 +286,5 @@ def _allocation_reason(follower: LogFollower, lifecycle: RequestLifecycle, cell:
 
 def _closure_reason(follower: LogFollower, room_map: RoomMap, cell: RoomCell) -> str | None:
     closing = follower.campus.closing(room_map.term, cell.room.id) if room_map.has_begun else None
-    note = None if closing is None else follower.chronicle.note(closing)
+    note = None if closing is None else follower.history.note(closing)
     return None if note is None else dict(note.body).get("reason")

@@ -44,7 +44,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSe
     def term_in(request: Request) -> str:
         if operator_of(person_of(request)) is None:
             raise HTTPException(403)
-        term = request.query_params.get("periodo", map_builder.usual)
+        term = request.query_params.get("periodo", map_builder.default_term)
         if term not in map_builder.terms():
             raise HTTPException(404, texts_in(request)("rooms.no_term", term=term))
         return term
@@ -58,7 +58,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSe
         ]
         effects = [
             (effect.name, list(schedule_changes_in_words(effect, say)))
-            for effect in _saved_effects(follower.chronicle, request.query_params.get("evento", ""))
+            for effect in _saved_effects(follower.history, request.query_params.get("evento", ""))
         ]
         return page(
             request, "rooms/term_dates.html", 200 if error is None else 400, term=term, calendar=calendar,

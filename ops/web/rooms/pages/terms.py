@@ -28,7 +28,7 @@ from ops.web.rooms.actions.uploads import FileReview, Uploads
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.file_downloads import may_download
 from ops.web.rooms.pages.import_columns import ROOM_FILES, ColumnChooser
-from ops.web.rooms.views.localization import held, refused, refused_at, sheets_in, told
+from ops.web.rooms.views.localization import diagnostics_in_words, held, refused, refused_at, sheets_in
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
@@ -86,8 +86,8 @@ def routes(
             status,
             terms=term_rows,
             date_range=partial(range_in_words, say=texts_in(request)),
-            usual=map_builder.usual,
-            is_sample=map_builder.has_sample_rooms(map_builder.usual),
+            usual=map_builder.default_term,
+            is_sample=map_builder.has_sample_rooms(map_builder.default_term),
             is_operator=operator_of(person_of(request)) is not None,
             **context,
         )
@@ -115,7 +115,7 @@ def routes(
         upload, say = uploads.get(request.path_params["key"]), texts_in(request)
         if upload is None:
             raise HTTPException(404, say("lists.gone"))
-        history, room_import = follower.chronicle, upload.found
+        history, room_import = follower.history, upload.found
         before = history.terms[upload.term].catalog.offered if upload.term in history.terms else ()
         effects = None if room_import.catalog is None else preview_of(history, upload.term, room_import.catalog)
         losing = () if room_import.catalog is None else losing_requests(history, upload.term, room_import.catalog)
@@ -124,7 +124,8 @@ def routes(
             buildings=_buildings(room_import.rooms), effects=effects, seq=history.seq,
             losing=list(map(follower.requests.story, losing)),
             changes=_changes(before, room_import.rooms, effects.renamed if effects else {}) if before else (),
-            notes=told(room_import.notes, say), problems=told(room_import.problems, say),
+            notes=diagnostics_in_words(room_import.notes, say),
+            problems=diagnostics_in_words(room_import.problems, say),
             is_operator=operator_of(person_of(request)) is not None,
         )  # fmt: skip
 
@@ -137,7 +138,7 @@ def routes(
             raise HTTPException(403)
         names = [str(pair).partition(SEPARATOR) for pair in form.getlist("renombra")]
         renamed = tuple((old, new) for old, _, new in names if old and new)
-        losing = partial(losing_requests, follower.chronicle, upload.term, upload.found.catalog, renamed)
+        losing = partial(losing_requests, follower.history, upload.term, upload.found.catalog, renamed)
         displayed = losing(displayed_seq(form, follower))
         if not set(losing()) <= set(displayed):
             return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
@@ -152,7 +153,7 @@ def routes(
 
     async def close_form(request: Request) -> Response:
         name = request.query_params.get("periodo", "")
-        term = _term(name, follower, map_builder) if name in follower.chronicle.terms else None
+        term = _term(name, follower, map_builder) if name in follower.history.terms else None
         if term is None:
             raise HTTPException(404, texts_in(request)("rooms.no_term", term=name))
         return page(
@@ -189,7 +190,7 @@ def routes(
 
 
 def _term(name: str, follower: LogFollower, map_builder: RoomMapBuilder) -> TermRow:
-    term_history = follower.chronicle.terms.get(name)
+    term_history = follower.history.terms.get(name)
     counts = map_builder.plan(name).counts()
     state = "not_begun" if term_history is None else "open" if term_history.closed_seq is None else "closed"
     total = sum(counts[room_state] for room_state in STATES if room_state != CLOSED)

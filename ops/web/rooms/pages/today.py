@@ -39,7 +39,7 @@ _STATE: Final = ("periodo", "fecha", "ver", "pagina", "edificios")
 
 def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the start page and of the list of rooms behind each number of its grid."""
-    history, cache = follower.chronicle, OverviewCache(follower.chronicle, config)
+    history, cache = follower.history, OverviewCache(follower.history, config)
 
     def select_day(request: Request, now: datetime) -> tuple[Overview, DayAvailability]:
         """Return the overview of the requested term, and the availability on the requested date."""
@@ -48,7 +48,7 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
             day = parse_date(params["fecha"]) if params.get("fecha") else None
         except InvalidDates:
             raise HTTPException(400, say("today.bad_date", text=params["fecha"][:20])) from None
-        term = params.get("periodo") or current_term(history, day or now.date(), map_builder.usual)
+        term = params.get("periodo") or current_term(history, day or now.date(), map_builder.default_term)
         if term not in map_builder.terms():
             raise HTTPException(404, say("rooms.no_term", term=term))
         overview = cache.get(term, now.date(), request.app.state.site.hub.place)

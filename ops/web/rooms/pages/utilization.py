@@ -16,7 +16,7 @@ from ops.rooms.services.export_rows import BUILDING, FACULTY, ROOM, figures
 from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.downloads import EXPORTS, file_of
-from ops.web.rooms.views.room_map import MOBILE, RoomMap, RoomMapBuilder, address_of, asked_plan
+from ops.web.rooms.views.room_map import MOBILE, RoomMap, RoomMapBuilder, address_of, map_for_request
 from ops.web.rooms.views.time_input import TimeInput, hours_typed
 from ops.web.server import download, long_page, page, texts_in
 from projections.rooms.domain.catalog import CLASSROOM, LAB
@@ -38,11 +38,11 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
 
     def utilization_of(room_map: RoomMap, opening_hours: TimeInput) -> UtilizationQuery | None:
         """Return the room utilization calculator for the term, or None if the term has not been opened yet."""
-        return UtilizationQuery(follower.chronicle, room_map.term, opening_hours.hours) if room_map.has_begun else None
+        return UtilizationQuery(follower.history, room_map.term, opening_hours.hours) if room_map.has_begun else None
 
     @long_page
     def shares(request: Request) -> Response:
-        room_map, say, opening_hours = asked_plan(request, map_builder), texts_in(request), _when(request)
+        room_map, say, opening_hours = map_for_request(request, map_builder), texts_in(request), _when(request)
         utilization, by = utilization_of(room_map, opening_hours), request.query_params.get("por", "")
         by = by if by in BY else next(iter(BY))
         return page(
@@ -63,7 +63,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
 
     @download
     def exported(request: Request) -> Response:
-        room_map, say, opening_hours = asked_plan(request, map_builder), texts_in(request), _when(request)
+        room_map, say, opening_hours = map_for_request(request, map_builder), texts_in(request), _when(request)
         if opening_hours.problem:
             raise HTTPException(400, opening_hours.problem)
         utilization, by = utilization_of(room_map, opening_hours), BY.get(request.query_params.get("por", ""))

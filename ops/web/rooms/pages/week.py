@@ -35,7 +35,7 @@ from ops.text.translations import day as day_of
 from ops.web.rooms.actions.commands import corrections_of
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.downloads import EXPORTS, file_of
-from ops.web.rooms.views.room_map import RoomCell, RoomMap, RoomMapBuilder, asked_plan
+from ops.web.rooms.views.room_map import RoomCell, RoomMap, RoomMapBuilder, map_for_request
 from ops.web.rooms.views.week_grid import (
     GridColumn,
     blocks_of,
@@ -98,7 +98,7 @@ class WeekTimetable(NamedTuple):
 
 def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the route of the timetable page."""
-    history = follower.chronicle
+    history = follower.history
 
     def search_page(request: Request, room_map: RoomMap, text: str) -> Response:
         """Redirect to the timetable with this name, or suggest names that contain it."""
@@ -119,7 +119,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         return page(request, "rooms/week_search.html", room_map=room_map, typed=text, near=suggestions[:NEAR])
 
     async def week(request: Request) -> Response:
-        room_map, say, params = asked_plan(request, map_builder), texts_in(request), request.query_params
+        room_map, say, params = map_for_request(request, map_builder), texts_in(request), request.query_params
         kind = next((name for name in ABOUT if params.get(name)), None)
         if kind is None:
             return search_page(request, room_map, params.get("de", "").strip())
@@ -199,7 +199,7 @@ def _notes(history: RequestHistory, room_map: RoomMap, say: Translations, kind: 
 
 
 def _address(room_map: RoomMap, map_builder: RoomMapBuilder, kind: str, name: str) -> str:
-    term = {} if room_map.term == map_builder.usual else {"periodo": room_map.term}
+    term = {} if room_map.term == map_builder.default_term else {"periodo": room_map.term}
     return urlencode(term | {kind: name})
 
 
@@ -268,9 +268,9 @@ def _download_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequ
 
     def select_meetings(request: Request) -> tuple[str, Sequence[Meeting]]:
         """Return the file name and the meetings for the room, program, building or whole term in the query string."""
-        room_map = asked_plan(request, map_builder)
+        room_map = map_for_request(request, map_builder)
         filters = {name: request.query_params.get(name) or None for name in ABOUT}
-        meetings = _meetings(follower.chronicle, room_map, filters)
+        meetings = _meetings(follower.history, room_map, filters)
         known_names = {name for cell in room_map.cells for name in (cell.room.id, cell.room.building)}
         names = [name for name in filters.values() if name is not None]
         for name in names:
@@ -282,7 +282,7 @@ def _download_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequ
     def table(request: Request) -> Response:
         name, meetings = select_meetings(request)
         say = texts_in(request)
-        rows = [timetable_row(follower.chronicle, meeting, say) for meeting in meetings]
+        rows = [timetable_row(follower.history, meeting, say) for meeting in meetings]
         appended = used_columns(rows, APPENDED_COLUMNS)
         heads = [*map(say, HEADS), *(say(f"placements.{column}") for column in appended)]
         cells = [[row.get(column) for column in (*COLUMNS, *appended)] for row in rows]

@@ -131,7 +131,7 @@ def refused_at(form_url: str, answer: Res | None, say: Translations) -> Response
     return RedirectResponse(f"{form_url}{'&' if '?' in form_url else '?'}{urlencode(query)}", 303)
 
 
-def told(diagnostics: Iterable[Diagnostic], say: Translations) -> Sequence[str]:
+def diagnostics_in_words(diagnostics: Iterable[Diagnostic], say: Translations) -> Sequence[str]:
     """Return a translated message for each note or error found in an imported file."""
     return [_translate_diagnostic(diagnostic, say) for diagnostic in diagnostics]
 
@@ -196,18 +196,18 @@ def _translate_diagnostic(diagnostic: Diagnostic, say: Translations) -> str:
     return sentence if diagnostic.sheet is None else say("lists.sheet", sheet=diagnostic.sheet, sentence=sentence)
 
 
-def what(event: LogEvent, follower: LogFollower, say: Translations) -> str:
+def event_in_words(event: LogEvent, follower: LogFollower, say: Translations) -> str:
     """Describe an event in one sentence. Events of other applications are described only by their type."""
     lifecycle = None if event.request is None else follower.requests.story(event.request)
     if lifecycle is not None:
         granted = rooms_in_words(say, len(lifecycle.classrooms) + len(lifecycle.mobile), len(lifecycle.labs))
         requested = rooms_in_words(say, lifecycle.asked_classrooms, lifecycle.asked_labs)
-        when = meetings_in_words(schedule_of(follower.chronicle, lifecycle.number, event.seq).when, say)
+        when = meetings_in_words(schedule_of(follower.history, lifecycle.number, event.seq).when, say)
         program = f"{lifecycle.called} ({when})" if when else lifecycle.called
-        key, day = event.type, release_day(event, follower.chronicle, say)
+        key, day = event.type, release_day(event, follower.history, say)
         if day:
             key = "released_from"
-        elif is_unsatisfiable(event, follower.chronicle):
+        elif is_unsatisfiable(event, follower.history):
             key = "unsatisfiable"
         values = {"program": program, "faculty": lifecycle.faculty, "given": granted, "asked": requested, "day": day}
         return say(f"log.what.{key}", **values)
@@ -239,11 +239,11 @@ def is_unsatisfiable(event: LogEvent, history: RequestHistory) -> bool:
     return event.type == "Denied" and history.row_of(event.seq) in history.unsatisfiable
 
 
-def who(actor: str, follower: LogFollower, say: Translations) -> str:
+def actor_name(actor: str, follower: LogFollower, say: Translations) -> str:
     """Return the display name of an event's actor: a faculty, an operator or the cluster itself."""
     kind, _, name = actor.partition(":")
     if kind == "faculty":
-        return follower.chronicle.faculties[int(name)]
+        return follower.history.faculties[int(name)]
     if kind != "operator":
         return say("log.cluster")
     return f"{say('people.operator')} ({name})" if name else say("people.operator")

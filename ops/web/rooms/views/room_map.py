@@ -124,12 +124,12 @@ class RoomMapBuilder:
         self._displayed_terms: set[str] = set()
         # The last argument of each is the newest event, after which the result may differ.
         self._plan = lru_cache(_CACHED_MAX)(self._build)
-        self._extent = lru_cache(_CACHED_MAX)(lambda term, _newest: opening_of(follower.chronicle, term))
+        self._extent = lru_cache(_CACHED_MAX)(lambda term, _newest: opening_of(follower.history, term))
 
     @property
-    def usual(self) -> str:
+    def default_term(self) -> str:
         """The default term: the configured term or, if that is closed, the newest open term."""
-        opened, configured = self._follower.chronicle.terms, self._configured[0]
+        opened, configured = self._follower.history.terms, self._configured[0]
         if configured not in opened or opened[configured].closed_seq is None:
             return configured
         return next((name for name, term in reversed(opened.items()) if term.closed_seq is None), configured)
@@ -139,51 +139,53 @@ class RoomMapBuilder:
 
         Closed terms count only for past dates.
         """
-        return terms_on(self._follower.chronicle, day, self.usual, with_closed=day < time_zone.today()) or [self.usual]
+        return terms_on(self._follower.history, day, self.default_term, with_closed=day < time_zone.today()) or [
+            self.default_term
+        ]
 
     def term_for(self, times: str) -> str:
         """Return the first open term that contains the dates of a search, or else the default term."""
-        opened = [name for name, term in reversed(self._follower.chronicle.terms.items()) if term.closed_seq is None]
-        for term in (self.usual, *opened) if names_date(times.strip()) else ():
+        opened = [name for name, term in reversed(self._follower.history.terms.items()) if term.closed_seq is None]
+        for term in (self.default_term, *opened) if names_date(times.strip()) else ():
             if times_typed(times, self.calendar(term), texts_of("en")).hours:
                 return term
-        return self.usual
+        return self.default_term
 
     def parts_of(self, term: str, room: str) -> Sequence[str]:
         """Return the parts of a joined room, or nothing for any other name."""
-        term_history = self._follower.chronicle.terms.get(term)
+        term_history = self._follower.history.terms.get(term)
         catalog = self._catalog if term_history is None else term_history.catalog
         return next((candidate.parts for candidate in catalog.offered if candidate.id == room), ())
 
     def terms(self) -> Sequence[str]:
         """Return the names of all terms, newest last."""
-        return list(dict.fromkeys((*self._follower.chronicle.terms, *reversed(self._configured))))
+        return list(dict.fromkeys((*self._follower.history.terms, *reversed(self._configured))))
 
     def calendar(self, term: str) -> TermCalendar | None:
         """Return a term's dates, or None if it has none."""
-        return calendar_of(self._follower.chronicle, term, self._calendars)
+        return calendar_of(self._follower.history, term, self._calendars)
 
     def plan(self, term: str, seq: int | None = None, hours: Hours = ()) -> RoomMap:
         """Return a term's room map, from today or as of event `seq`, for all week or for `hours`. Raises KeyError."""
-        if term not in self._follower.chronicle.terms and term not in self._configured:
+        if term not in self._follower.history.terms and term not in self._configured:
             raise KeyError(term)
         self._displayed_terms.add(term)
-        return self._plan(term, seq, hours, self._today(term) if seq is None else None, self._follower.chronicle.seq)
+        return self._plan(term, seq, hours, self._today(term) if seq is None else None, self._follower.history.seq)
 
     def _today(self, term: str) -> date | None:
         """Return the day from which a term is shown, or None unless it is open and running."""
-        term_history = self._follower.chronicle.terms.get(term)
+        term_history = self._follower.history.terms.get(term)
         is_open = term_history is not None and term_history.closed_seq is None
         return running_day(self.calendar(term), time_zone.today()) if is_open else None
 
     def extent(self, term: str) -> TimetableExtent | None:
         """Return the extent of a grid that fits all of a term's meetings (see `opening_of`)."""
-        return self._extent(term, self._follower.chronicle.seq)
+        return self._extent(term, self._follower.history.seq)
 
     def _build(self, term: str, seq: int | None, hours: Hours, today: date | None, _newest: int) -> RoomMap:
-        if term in self._follower.chronicle.terms:
-            is_over = seq is None and self._follower.chronicle.terms[term].closed_seq is not None
-            closures = limited_closures(self._follower.chronicle, term, seq, None if weeks_in(hours) else today)
+        if term in self._follower.history.terms:
+            is_over = seq is None and self._follower.history.terms[term].closed_seq is not None
+            closures = limited_closures(self._follower.history, term, seq, None if weeks_in(hours) else today)
             cells = self._cells(self._rooms(term, today, seq, hours), closures)
             return RoomMap(term, cells, True, is_over, hours, calendar=self.calendar(term), today=today)
         cells = [RoomCell(room, FREE, False, None, None) for room in self._catalog.single]
@@ -197,11 +199,11 @@ class RoomMapBuilder:
         if not room_map.has_begun:
             return {}
         today = None if weeks_in(room_map.hours) else room_map.today
-        return bookings_of(self._follower.chronicle, room_map.term, rooms, today=today, with_past=today is None)
+        return bookings_of(self._follower.history, room_map.term, rooms, today=today, with_past=today is None)
 
     def has_sample_rooms(self, term: str) -> bool:
         """Return whether the term still uses the sample rooms, so that pages can prompt an operator to replace them."""
-        term_history = self._follower.chronicle.terms.get(term)
+        term_history = self._follower.history.terms.get(term)
         return (
             self._catalog.is_sample
             if term_history is None
@@ -230,7 +232,7 @@ class RoomMapBuilder:
 
         A live update carries only the rooms' states, so an open map must be reloaded when any of these change.
         """
-        history = self._follower.chronicle
+        history = self._follower.history
         if (term_history := history.terms.get(term)) is None:
             return 0
         closures = [
@@ -241,12 +243,12 @@ class RoomMapBuilder:
 
     def _rooms(self, term: str, today: date | None, seq: int | None = None, hours: Hours = ()) -> Sequence[RoomState]:
         """Return the room states as of event `seq`; by default the current states, or the final ones if closed."""
-        closed_seq = self._follower.chronicle.terms[term].closed_seq
+        closed_seq = self._follower.history.terms[term].closed_seq
         rooms = self._follower.campus.rooms(term, closed_seq - 1 if seq is None and closed_seq else seq, hours, today)
         return [room._replace(state=SHARED) if self._is_shared(room) else room for room in rooms] if hours else rooms
 
     def _is_shared(self, room: RoomState) -> bool:
-        history = self._follower.chronicle
+        history = self._follower.history
         row = history.row_of(room.request) if room.state == TAKEN and room.request is not None else None
         if row is None:
             return False
@@ -261,7 +263,7 @@ class RoomMapBuilder:
         ]
 
     def _owner(self, number: int | None) -> OccupyingProgram | None:
-        history = self._follower.chronicle
+        history = self._follower.history
         row = None if number is None else history.row_of(number)
         if row is None:
             return None
@@ -370,7 +372,7 @@ def _headline(counts: Mapping[tuple[str, str], int], say: Translations) -> Marku
     return Markup(" ").join(sentences)
 
 
-def asked_plan(request: Request, map_builder: RoomMapBuilder) -> RoomMap:
+def map_for_request(request: Request, map_builder: RoomMapBuilder) -> RoomMap:
     """Return the room map for the term and meeting times in the query string. An unknown term raises a 404."""
     params, say = request.query_params, texts_in(request)
     term = params["periodo"] if "periodo" in params else map_builder.term_for(params.get("cuando", ""))
@@ -384,7 +386,7 @@ def asked_plan(request: Request, map_builder: RoomMapBuilder) -> RoomMap:
 
 def address_of(room_map: RoomMap, map_builder: RoomMapBuilder) -> str:
     """Return a query string prefix that selects the map's term, ready for more parameters."""
-    return "?" if room_map.term == map_builder.usual else f"?{urlencode({'periodo': room_map.term})}&"
+    return "?" if room_map.term == map_builder.default_term else f"?{urlencode({'periodo': room_map.term})}&"
 
 
 def publish(hub: LiveUpdateHub, map_builder: RoomMapBuilder, change: HistoryUpdate) -> None:

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from nodes.imports.single_date import UnbookableDate, names_date, parse_dates
 from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 from ops.text.translations import Translations
-from ops.web.rooms.views.localization import told
+from ops.web.rooms.views.localization import diagnostics_in_words
 from projections.rooms.domain.meeting_times import Hours, Span, Weeks
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import DatedSpan, Requirements
@@ -63,5 +63,5 @@ def times_typed(text: str, calendar: TermCalendar | None, say: Translations) -> 
 
 
 def _unclear(text: str, error: TimeParseError, say: Translations) -> TimeInput:
-    [sentence] = told([error.diagnostic], say)
+    [sentence] = diagnostics_in_words([error.diagnostic], say)
     return TimeInput(text, problem=f"{sentence[:1].upper()}{sentence[1:]}.")

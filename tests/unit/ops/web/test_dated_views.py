@@ -54,7 +54,7 @@ class Site:
         }
 
     def read_log(self):
-        history = self.follower.chronicle
+        history = self.follower.history
         for batch in self.campus.batches:
             if batch.first_seq > history.seq:
                 history.apply(batch)
@@ -234,7 +234,7 @@ def test_no_page_shows_weeks_beyond_the_term(campus, site):
     campus.amend("algebra", on("2027-03-15"), cancels=True)
     campus.correct(closes=("A3",), **FROM_TODAY)
     requests = [f"/solicitudes/{row['seq']}" for row in site.api("/requests")["requests"]]
-    events = [f"/registro?evento={seq}" for seq in range(1, site.follower.chronicle.seq + 1)]
+    events = [f"/registro?evento={seq}" for seq in range(1, site.follower.history.seq + 1)]
     for url in (
         "/hoy", "/aulas?aula=A1", "/aulas?aula=A3&cuando=Mo 9-10", "/aulas/tabla", "/aulas/semana?aula=A1",
         "/aulas/semana?edificio=A", "/aulas/semana?programa=Sistemas", "/aulas/semana.csv", "/solicitudes", "/reparto",

@@ -32,12 +32,12 @@ def test_old_events_come_from_a_log_that_has_them_and_new_ones_from_memory(confi
         await follower.start(lambda _: None)
         try:
             await until(follower.has_caught_up)
-            last, stored_count = follower.chronicle.seq, len(driver.batches)
+            last, stored_count = follower.history.seq, len(driver.batches)
             assert last == driver.batches[-1].last_seq
             tail, all_events = await asyncio.gather(feed.read(last - 3, 10), feed.read(0, 1_000))
             driver.allocate("new", 1, 0)
             store(config, "b", driver.batches[stored_count:])
-            await until(lambda: follower.chronicle.seq == driver.batches[-1].last_seq)
+            await until(lambda: follower.history.seq == driver.batches[-1].last_seq)
             monkeypatch.setattr(feed, "_data_dirs", [])
             return last, tail, all_events + await feed.read(last, 1_000)
         finally:
@@ -84,6 +84,6 @@ def test_calls_are_refused_until_every_log_is_read_and_when_none_can_be(config, 
             await follower.stop()
 
     asyncio.run(start())
-    assert follower.chronicle.seq == driver.batches[-1].last_seq
+    assert follower.history.seq == driver.batches[-1].last_seq
     monkeypatch.setattr(handler_context, "STALE_S", 0)
     assert status() == 503

@@ -168,7 +168,7 @@ def test_open_page_receives_its_programs_current_rooms(site: Site) -> None:
             assert await rooms() == []
             driver.allocate("t1", 1, 0, program="Biología", term=site.term)
             for batch in driver.batches:
-                site.follower.chronicle.apply(batch)
+                site.follower.history.apply(batch)
             assert await rooms() == [["Toda la semana", [["", "B01-C01", ""]]]]
             incoming.put_nowait({"type": "websocket.disconnect", "code": 1001})
             await socket_task

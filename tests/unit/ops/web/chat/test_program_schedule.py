@@ -39,8 +39,8 @@ def campus(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Driver, Log
 
 def follow(driver: Driver, follower: LogFollower) -> None:
     for batch in driver.batches:
-        if batch.first_seq > follower.chronicle.seq:
-            follower.chronicle.apply(batch)
+        if batch.first_seq > follower.history.seq:
+            follower.history.apply(batch)
 
 
 @pytest.fixture

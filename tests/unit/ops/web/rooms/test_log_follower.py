@@ -239,7 +239,7 @@ def test_a_burst_after_the_first_catch_up_is_applied_without_pauses(
             while not follower.freshness().is_live:
                 await asyncio.sleep(0.01)
             store(config, "a", driver.batches[stored:])
-            while follower.chronicle.seq < driver.batches[-1].last_seq:
+            while follower.history.seq < driver.batches[-1].last_seq:
                 await asyncio.sleep(0.01)
 
     asyncio.run(test())

@@ -21,9 +21,9 @@ def test_default_term_is_the_configured_term_until_it_is_closed(tmp_path: Path) 
 
     def default_term() -> str:
         for batch in driver.batches:
-            if batch.first_seq > follower.chronicle.seq:
-                follower.chronicle.apply(batch)
-        return map_builder.usual
+            if batch.first_seq > follower.history.seq:
+                follower.history.apply(batch)
+        return map_builder.default_term
 
     driver.begin_epoch()
     driver.allocate("old", 1, 0, term="2025-2")
