@@ -117,16 +117,16 @@ class ExternalLogReplica(Replica):
 
     def waits_for(self, now: ClockReading) -> str | None:
         """Return a sentence that explains why this server cannot make progress, or None if it can."""
-        grace_us, following = self.node.timing.grace_us, self.following
+        grace_us, backup_role = self.node.timing.grace_us, self.following
         trouble = self.trouble or "cause unknown"
-        if following is None:
+        if backup_role is None:
             is_blocked = self.speaks(now) and self.uncommitted_us(now) >= grace_us
             if is_blocked:
                 return UNCONFIRMED.format(trouble=trouble)
             return None if self.has_engine else UNAVAILABLE.format(trouble=trouble)
-        if following.silent_us(now.boot_us) < grace_us:
+        if backup_role.silent_us(now.boot_us) < grace_us:
             return None
-        if following.unanswered_us(now.boot_us) >= grace_us:
+        if backup_role.unanswered_us(now.boot_us) >= grace_us:
             return UNANSWERED.format(trouble=trouble)
         if self.node.commit_seq == 0:
             return EMPTY
@@ -137,7 +137,7 @@ class ExternalLogReplica(Replica):
     # -- messages
 
     def _dispatch(self, message: Message, sender: str, now: ClockReading) -> None:
-        following, node = self.following, self.node
+        backup_role, node = self.following, self.node
         match message:
             case Ack(member=member) if member == ENGINE:
                 super()._dispatch(message, sender, now)
@@ -145,12 +145,12 @@ class ExternalLogReplica(Replica):
                 self._confirmed_seq = max(self._confirmed_seq, message.durable_seq)
             case Outdated(_, epoch) if self.leading is not None and epoch == node.epoch:
                 self._become_backup(now)
-            case Batches() if following is not None:
-                self._on_batches(following, message, now)
+            case Batches() if backup_role is not None:
+                self._on_batches(backup_role, message, now)
             case Beacon(register) if self._is_own_cluster(register.cluster_id):
                 self._on_beacon(message, sender, now)
-            case Leaving(_, epoch) if following is not None and (epoch, sender) == (node.epoch, following.primary):
-                following.is_left = True
+            case Leaving(_, epoch) if backup_role is not None and (epoch, sender) == (node.epoch, backup_role.primary):
+                backup_role.is_left = True
             case _:
                 node.ignore("not for a data node")
 
@@ -173,27 +173,27 @@ class ExternalLogReplica(Replica):
             self._beacon_skew_us = beacon.ts_us - now.wall_us
             self.following.on_beacon(beacon, now.boot_us)
 
-    def _on_batches(self, following: ExternalLogBackup, reply: Batches, now: ClockReading) -> None:
+    def _on_batches(self, backup_role: ExternalLogBackup, reply: Batches, now: ClockReading) -> None:
         node = self.node
         try:
-            following.on_batches(reply, now.boot_us)
+            backup_role.on_batches(reply, now.boot_us)
         except RemoteProtocolError as error:
             self._halt("HISTORY_DIVERGED", f"the engine's log is invalid after event {node.commit_seq}: {error}")
             return
-        is_vacant = following.lacks_primary(now.boot_us, self._takeover_delay_us) and not self._awaits_successor(now)
+        is_vacant = backup_role.lacks_primary(now.boot_us, self._takeover_delay_us) and not self._awaits_successor(now)
         if is_vacant and node.commit_seq >= self._confirmed_seq and not node.lagging and self.speaks(now):
-            self._claim_next_epoch(following, now)
+            self._claim_next_epoch(backup_role, now)
 
     # -- failover and handover
 
-    def _claim_next_epoch(self, following: ExternalLogBackup, now: ClockReading) -> None:
+    def _claim_next_epoch(self, backup_role: ExternalLogBackup, now: ClockReading) -> None:
         """Try to become primary by appending the first batch of the next epoch."""
         node = self.node
-        if following.primary is None:
+        if backup_role.primary is None:
             self._cause = "start"
         else:
-            self._cause = "switchover" if following.is_left else "failover"
-        self._silence_us, self._promotion_started_us = now.boot_us - following.heard_us, now.boot_us
+            self._cause = "switchover" if backup_role.is_left else "failover"
+        self._silence_us, self._promotion_started_us = now.boot_us - backup_role.heard_us, now.boot_us
         if node.chain.head.seq > node.commit_seq:
             node.truncate_after(node.commit_seq)
             node.persist(now.boot_us, truncate_after=node.commit_seq)
@@ -220,11 +220,11 @@ class ExternalLogReplica(Replica):
 
     def _hand_over(self, now: ClockReading) -> None:
         """Step down once no request is in flight, or cancel the handover if that takes too long."""
-        leading = self.leading
-        if leading is not None and leading.heir is not None:
-            self._step_down(leading.heir, now)
-        elif leading is not None and leading.leaves and now.boot_us >= self._handover_deadline_us:
-            leading.stay()
+        primary_role = self.leading
+        if primary_role is not None and primary_role.heir is not None:
+            self._step_down(primary_role.heir, now)
+        elif primary_role is not None and primary_role.leaves and now.boot_us >= self._handover_deadline_us:
+            primary_role.stay()
 
     # -- witness steps, which do not apply
 

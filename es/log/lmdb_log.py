@@ -197,8 +197,8 @@ class LmdbLog(EventLog):
         item = self._item_at(seq)
         if item is None:
             return None
-        stamp = self._decode_and_verify(stamp_of, *item)
-        return stamp if seq <= stamp.last_seq else None
+        batch_stamp = self._decode_and_verify(stamp_of, *item)
+        return batch_stamp if seq <= batch_stamp.last_seq else None
 
     def _item_at(self, seq: int) -> tuple[bytes, bytes] | None:
         if seq < 1:

@@ -102,12 +102,12 @@ def decode(encoded: bytes) -> SignedCheckpoint:
     try:
         data, signature = _unpack(encoded)
         format_version, *fields = _unpack(data)
-        signed = SignedCheckpoint(Checkpoint(*fields), signature)
-        if format_version != FORMAT or not _is_well_formed(signed) or encode(signed) != encoded:
+        signed_checkpoint = SignedCheckpoint(Checkpoint(*fields), signature)
+        if format_version != FORMAT or not _is_well_formed(signed_checkpoint) or encode(signed_checkpoint) != encoded:
             raise ValueError("a field is out of range or not encoded canonically")
     except (ValueError, TypeError, OverflowError) as error:
         raise RemoteProtocolError(f"not a signed checkpoint: {error}") from None
-    return signed
+    return signed_checkpoint
 
 
 def contradiction(log: EventLog, checkpoint: Checkpoint) -> str | None:
@@ -158,8 +158,8 @@ def _unpack(data: Any) -> Any:
     return unpack_whole(data)
 
 
-def _is_well_formed(signed: SignedCheckpoint) -> bool:
-    checkpoint = signed.checkpoint
+def _is_well_formed(signed_checkpoint: SignedCheckpoint) -> bool:
+    checkpoint = signed_checkpoint.checkpoint
     names = (checkpoint.cluster_id, checkpoint.node, checkpoint.incarnation)
     numbers = (checkpoint.epoch, checkpoint.seq, checkpoint.ts_us)
     return (
@@ -167,5 +167,5 @@ def _is_well_formed(signed: SignedCheckpoint) -> bool:
         and all(type(number) is int and 0 <= number < 1 << 63 for number in numbers)
         and 0 < checkpoint.seq <= SEQ_MAX and checkpoint.epoch <= EPOCH_MAX
         and type(checkpoint.hash) is bytes and len(checkpoint.hash) == HASH_BYTES
-        and type(signed.signature) is bytes and len(signed.signature) == SIGNATURE_BYTES
+        and type(signed_checkpoint.signature) is bytes and len(signed_checkpoint.signature) == SIGNATURE_BYTES
     )  # fmt: skip

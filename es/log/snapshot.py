@@ -64,8 +64,8 @@ class Snapshot(NamedTuple):
 
     def is_of(self, log: EventLog) -> bool:
         """Return whether `log` contains the batch at which the snapshot was taken."""
-        stamp = log.stamp_at(self.seq)
-        return stamp is not None and (stamp.last_seq, stamp.hash) == (self.seq, self.hash)
+        batch_stamp = log.stamp_at(self.seq)
+        return batch_stamp is not None and (batch_stamp.last_seq, batch_stamp.hash) == (self.seq, self.hash)
 
 
 class SnapshotUnusable(Exception):
@@ -118,13 +118,13 @@ def encode(projection: Projection, log: EventLog, seed: bytes | None, fresh: Pro
     the same class as `fresh`. The snapshot is then restored into it, and SnapshotUnusable is raised if the restored
     state differs from the original.
     """
-    stamp = log.stamp_at(projection.seq)
-    assert stamp is not None and stamp.last_seq == projection.seq, "a snapshot must end at a batch boundary"
+    batch_stamp = log.stamp_at(projection.seq)
+    assert batch_stamp is not None and batch_stamp.last_seq == projection.seq, "a snapshot must end at a batch boundary"
     body = _encode_state(projection)
     digest = sha256(body).digest()
-    header = msgpack.packb((FORMAT, projection.layout, stamp.last_seq, stamp.hash, digest))
+    header = msgpack.packb((FORMAT, projection.layout, batch_stamp.last_seq, batch_stamp.hash, digest))
     if fresh is not None:
-        _restore_and_compare(fresh, Snapshot(stamp.last_seq, stamp.hash, body))
+        _restore_and_compare(fresh, Snapshot(batch_stamp.last_seq, batch_stamp.hash, body))
     signature = b""
     if seed is not None:
         from es.log.signature import signature_of  # imported late: commands that only read do not need it

@@ -249,11 +249,11 @@ def _batch_problem(batch: Batch, *, first: bool) -> str | None:
     return None
 
 
-def _report_from(plain: dict[str, Any]) -> VerificationReport:
-    seq, epoch, digest, ts_us = plain.pop("head")
-    damage = plain.pop("damage")
+def _report_from(report_fields: dict[str, Any]) -> VerificationReport:
+    seq, epoch, digest, ts_us = report_fields.pop("head")
+    damage = report_fields.pop("damage")
     return VerificationReport(
-        head=LogHead(seq, epoch, bytes.fromhex(digest), ts_us), damage=damage and LogDamage(**damage), **plain
+        head=LogHead(seq, epoch, bytes.fromhex(digest), ts_us), damage=damage and LogDamage(**damage), **report_fields
     )
 
 

@@ -124,23 +124,23 @@ class Replica:
     @property
     def lag_events(self) -> int:
         """The number of events by which this node trails the primary's last reported log end; 0 on the primary."""
-        following = self.following
-        return 0 if following is None else max(0, following.primary_head_seq - self.node.chain.head.seq)
+        backup_role = self.following
+        return 0 if backup_role is None else max(0, backup_role.primary_head_seq - self.node.chain.head.seq)
 
     def lag_us(self, now: ClockReading) -> int:
         """Return how long this node has been behind the primary, or 0 if it is caught up or is the primary."""
-        following = self.following
-        return 0 if following is None or self.lag_events == 0 else max(0, now.boot_us - following.level_us)
+        backup_role = self.following
+        return 0 if backup_role is None or self.lag_events == 0 else max(0, now.boot_us - backup_role.level_us)
 
     def clock_skew_us(self, now: ClockReading) -> int | None:
         """Return how far log time is ahead of this node's wall clock, or None if there is no primary to compare with.
 
         A backup measures it at each heartbeat of the primary. This method may be called from any thread.
         """
-        leading, following = self.leading, self.following
-        if leading is not None:
-            return leading.clock.skew_us(now)
-        is_heard = following is not None and following.silent_us(now.boot_us) < self.node.timing.grace_us
+        primary_role, backup_role = self.leading, self.following
+        if primary_role is not None:
+            return primary_role.clock.skew_us(now)
+        is_heard = backup_role is not None and backup_role.silent_us(now.boot_us) < self.node.timing.grace_us
         return self._beacon_skew_us if is_heard else None
 
     @property
@@ -158,9 +158,9 @@ class Replica:
 
         This method may be called from any thread.
         """
-        leading = self.leading
+        primary_role = self.leading
         try:
-            return 0 if leading is None else max(0, now.boot_us - leading.flights[0].sealed_us)
+            return 0 if primary_role is None else max(0, now.boot_us - primary_role.flights[0].sealed_us)
         except IndexError:
             return 0
 
@@ -169,10 +169,10 @@ class Replica:
 
         A node is blocked if it is a backup without a live primary, or a primary that cannot commit.
         """
-        node, following = self.node, self.following
+        node, backup_role = self.node, self.following
         if self.leading is not None:
             return self._blocked_commit_reason(now)
-        if following is None or (following.primary and following.silent_us(now.boot_us) < node.timing.grace_us):
+        if backup_role is None or (backup_role.primary and backup_role.silent_us(now.boot_us) < node.timing.grace_us):
             return None
         if self._is_witness_silent:
             return WITNESS_SILENT
@@ -268,7 +268,7 @@ class Replica:
         A primary hands over to a backup (R11). If `ends` is true, the process is about to exit, and a backup tells the
         primary to stop waiting for it (R12). Keep driving the replica until `has_left` returns True.
         """
-        node, register, following = self.node, self.node.register, self.following
+        node, register, backup_role = self.node, self.node.register, self.following
         self._is_exiting, self._left_epoch = ends, None
         if register is None or node.me not in register.in_sync or len(register.in_sync) == 1:
             return []  # commits do not wait for this node, or no other node could take over
@@ -276,9 +276,9 @@ class Replica:
             self._handover_deadline_us = now.boot_us + node.timing.lease_us
             self._leave_deadline_us = self._handover_deadline_us + node.timing.grace_us
             self.leading.leave(now)
-        elif following is not None and following.primary is not None and ends:
+        elif backup_role is not None and backup_role.primary is not None and ends:
             self._leave_deadline_us = now.boot_us + node.timing.grace_us
-            self._send_leaving(following.primary)
+            self._send_leaving(backup_role.primary)
         return self._take_effects()
 
     def has_left(self, now: ClockReading) -> bool:
@@ -342,20 +342,20 @@ class Replica:
                 if self._is_own_cluster(register.cluster_id):
                     self._on_beacon(message, sender, now)
             case Frame(cluster_id, epoch):
-                if self._is_own_cluster(cluster_id) and (following := self._backup_role_for(epoch, sender)):
-                    following.on_frame(message, now.boot_us)
+                if self._is_own_cluster(cluster_id) and (backup_role := self._backup_role_for(epoch, sender)):
+                    backup_role.on_frame(message, now.boot_us)
             case Batches(cluster_id, epoch):
-                if self._is_own_cluster(cluster_id) and (following := self._backup_role_for(epoch, sender)):
-                    following.on_batches(message, now.boot_us)
+                if self._is_own_cluster(cluster_id) and (backup_role := self._backup_role_for(epoch, sender)):
+                    backup_role.on_batches(message, now.boot_us)
             case Mismatch(cluster_id, epoch):
-                if self._is_own_cluster(cluster_id) and (following := self._backup_role_for(epoch, sender)):
-                    following.on_mismatch(message, now.boot_us)
+                if self._is_own_cluster(cluster_id) and (backup_role := self._backup_role_for(epoch, sender)):
+                    backup_role.on_mismatch(message, now.boot_us)
             case RolledBack(cluster_id, epoch):
                 if self._is_own_cluster(cluster_id) and self._backup_role_for(epoch, sender):
                     self._on_rolled_back(message)
             case Ack(cluster_id, epoch) | BeaconAck(cluster_id, epoch) | Fetch(cluster_id, epoch):
-                if self._is_own_cluster(cluster_id) and (leading := self._primary_role_for(epoch)):
-                    self._on_backup_message(leading, message, now)
+                if self._is_own_cluster(cluster_id) and (primary_role := self._primary_role_for(epoch)):
+                    self._on_backup_message(primary_role, message, now)
             case Leaving(cluster_id):
                 if self._is_own_cluster(cluster_id):
                     self._on_leaving(message, sender, now)
@@ -402,14 +402,14 @@ class Replica:
             return self.leading
         return None
 
-    def _on_backup_message(self, leading: PrimaryRole, message: Message, now: ClockReading) -> None:
+    def _on_backup_message(self, primary_role: PrimaryRole, message: Message, now: ClockReading) -> None:
         match message:
             case Ack():
-                leading.on_ack(message, now)
+                primary_role.on_ack(message, now)
             case BeaconAck():
-                leading.on_beacon_ack(message, now)
+                primary_role.on_beacon_ack(message, now)
             case Fetch():
-                leading.on_fetch(message)
+                primary_role.on_fetch(message)
         self._start_serving_if_ready()
         self._hand_over(now)
 
@@ -431,11 +431,11 @@ class Replica:
         if register != node.register:
             node.ignore("another register")
             return
-        following = self._backup_role_for(register.epoch, sender)
-        if following is not None:
+        backup_role = self._backup_role_for(register.epoch, sender)
+        if backup_role is not None:
             self._beacon_skew_us = beacon.ts_us - now.wall_us
-            following.on_beacon(beacon, now.boot_us)
-            following.tick(now.boot_us)
+            backup_role.on_beacon(beacon, now.boot_us)
+            backup_role.tick(now.boot_us)
             self._send_heartbeat_if_due(now)
             self._next_tick_us = now.boot_us + 2 * node.timing.beacon_us  # unless the next beacon comes first
 
@@ -446,10 +446,10 @@ class Replica:
         backup then trusts the primary that it already follows or, if that primary is silent too, any server. A former
         primary that has not yet learned of a successor always waits for the witness.
         """
-        node, following = self.node, self.following
-        if following is None or (node.register is not None and following.primary is None):
+        node, backup_role = self.node, self.following
+        if backup_role is None or (node.register is not None and backup_role.primary is None):
             return False
-        is_plausible = sender == following.primary or following.silent_us(now.boot_us) >= node.timing.grace_us
+        is_plausible = sender == backup_role.primary or backup_role.silent_us(now.boot_us) >= node.timing.grace_us
         return is_plausible and self._is_witness_silent
 
     def _on_rolled_back(self, notice: RolledBack) -> None:
@@ -470,14 +470,14 @@ class Replica:
 
         Cancel the handover if it has not completed within the read lease's duration, or if no other member is in sync.
         """
-        leading, node = self.leading, self.node
-        if leading is None or not leading.leaves:
+        primary_role, node = self.leading, self.node
+        if primary_role is None or not primary_role.leaves:
             return
         assert node.register is not None
         if now.boot_us >= self._handover_deadline_us or node.register.in_sync == (node.me,):
-            leading.stay()
+            primary_role.stay()
             self._leave_deadline_us = self._left_epoch = None
-        elif leading.heir is not None and self._left_epoch != node.epoch:
+        elif primary_role.heir is not None and self._left_epoch != node.epoch:
             self._left_epoch = node.epoch
             node.tell_witness(Leaving(node.cluster_id, node.epoch, node.me))
 
@@ -502,10 +502,10 @@ class Replica:
         that is shutting down keeps waiting: becoming primary would make it the only in-sync server just before it
         exits, and no other server could then take over.
         """
-        node, following = self.node, self.following
-        if self._left_epoch != node.epoch or (following is not None and following.primary is not None):
+        node, backup_role = self.node, self.following
+        if self._left_epoch != node.epoch or (backup_role is not None and backup_role.primary is not None):
             return False
-        return following is None or self._is_exiting or following.silent_us(now.boot_us) < node.timing.grace_us
+        return backup_role is None or self._is_exiting or backup_role.silent_us(now.boot_us) < node.timing.grace_us
 
     def _send_leaving(self, recipient: str) -> None:
         node = self.node
@@ -513,16 +513,16 @@ class Replica:
         node.tell(recipient, Leaving(node.cluster_id, node.epoch, node.me))
         node.has_left = self._is_exiting
 
-    def _on_leaving(self, leaving: Leaving, sender: str, now: ClockReading) -> None:
+    def _on_leaving(self, leaving_message: Leaving, sender: str, now: ClockReading) -> None:
         """Handle a peer's shutdown or handover notice. It must be about the sender and the current epoch."""
         node = self.node
-        if leaving.member.node != sender:
+        if leaving_message.member.node != sender:
             node.ignore("malformed")
         elif self.leading is not None:
-            if self._primary_role_for(leaving.epoch):
-                self.leading.on_leaving(leaving.member, now.boot_us)
-        elif (following := self._backup_role_for(leaving.epoch, sender)) is not None:
-            following.is_left = True
+            if self._primary_role_for(leaving_message.epoch):
+                self.leading.on_leaving(leaving_message.member, now.boot_us)
+        elif (backup_role := self._backup_role_for(leaving_message.epoch, sender)) is not None:
+            backup_role.is_left = True
             self._try_promotion(now)
 
     # -- leader election
@@ -591,9 +591,9 @@ class Replica:
 
     def _try_promotion(self, now: ClockReading) -> None:
         """Try to become primary if this node is in sync and no primary appears to be alive (R5, R6)."""
-        node, now_us, following = self.node, now.boot_us, self.following
+        node, now_us, backup_role = self.node, now.boot_us, self.following
         register = node.register
-        if following is None or register is None or node.me not in register.in_sync or not self.speaks(now):
+        if backup_role is None or register is None or node.me not in register.in_sync or not self.speaks(now):
             return
         if node.witness_said_us is None or self._awaits_successor(now):
             return
@@ -602,7 +602,7 @@ class Replica:
         elif self.role is Role.FOLLOWING and register.primary == node.me:
             self._cause, self._silence_us, self._promotion_started_us = "start", 0, now_us
             self._claim("restarted as the registered primary", now)
-        elif self.role is Role.FOLLOWING and following.silent_us(now_us) >= node.timing.grace_us:
+        elif self.role is Role.FOLLOWING and backup_role.silent_us(now_us) >= node.timing.grace_us:
             self._send_prevote(now_us)
 
     def _send_prevote(self, now_us: int) -> None:
@@ -611,19 +611,19 @@ class Replica:
             self.node.tell_witness(Prevote(self.node.cluster_id, self.node.epoch, self.node.me))
 
     def _on_granted(self, granted: Granted, now: ClockReading) -> None:
-        node, following = self.node, self.following
+        node, backup_role = self.node, self.following
         is_for_this_claim = (
             granted.member == node.me and granted.epoch == node.epoch and node.witness_said_us is not None
         )
-        if self.role is not Role.FOLLOWING or following is None or not is_for_this_claim:
+        if self.role is not Role.FOLLOWING or backup_role is None or not is_for_this_claim:
             node.ignore("grant not asked for")
             return
-        silent_us = following.silent_us(now.boot_us)
+        silent_us = backup_role.silent_us(now.boot_us)
         if silent_us < node.timing.grace_us:
             node.ignore("grant after the primary spoke")
             return
-        self._cause = "switchover" if following.is_left else "failover"
-        self._silence_us, self._promotion_started_us = now.boot_us - following.heard_us, now.boot_us
+        self._cause = "switchover" if backup_role.is_left else "failover"
+        self._silence_us, self._promotion_started_us = now.boot_us - backup_role.heard_us, now.boot_us
         if node.promised > node.epoch:
             self._claim("prevote granted for an epoch already promised", now)
             return

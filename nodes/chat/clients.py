@@ -104,16 +104,16 @@ class MessageSender:
             message = NumberedMessage(group, number, text, time.time_ns() // 1_000)
             try:
                 return await self._store_and_publish(message)
-            except RequestFailed as failed:
-                raise _send_error(message, failed) from None
+            except RequestFailed as error:
+                raise _send_error(message, error) from None
 
     async def send_again(self, message: NumberedMessage) -> int:
         """Retry the message of a DeliveryUnknown error. Return and raise as `send` does."""
         try:
             async with self._locked(message.group):
                 return await self._store_and_publish(message)
-        except RequestFailed as failed:
-            raise _send_error(message, failed) from None
+        except RequestFailed as error:
+            raise _send_error(message, error) from None
 
     async def _store_and_publish(self, message: NumberedMessage) -> int:
         group, number, text, sent_us = message
@@ -209,8 +209,8 @@ class SubscriberClient:
                 self._acknowledged = self._received
                 answer = await self.caller.ask(MANAGER, Renew(self._acknowledged))
                 self._update_presence(answer.get("here", {}))
-            except RequestFailed as failed:
-                if failed.code == wire.NOT_HERE:
+            except RequestFailed as error:
+                if error.code == wire.NOT_HERE:
                     is_away = not await self._resubscribe()
                 elif not is_away:
                     is_away = True

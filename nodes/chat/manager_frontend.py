@@ -179,9 +179,9 @@ class ManagerFrontend(ApplicationFrontend):
 
     def _check_role(self, now: ClockReading) -> None:
         """Drop all subscriptions whenever this server becomes or stops being the primary."""
-        leading = self._replica.leading if self._replica.active else None
-        if leading is not self._leading:
-            self._leading = leading
+        primary_role = self._replica.leading if self._replica.active else None
+        if primary_role is not self._leading:
+            self._leading = primary_role
             self._hub.begin(now.boot_us)
             self._register_us = self._load_us = 0
 

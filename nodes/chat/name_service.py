@@ -54,12 +54,14 @@ class NameService(ChatService):
             services = {name: [str(entry.who), entry.endpoint, entry.http] for name, entry in self.entries.items()}
             self._answer(asked, OK, services=services)
             return
-        endpoint, epoch, http = asked.request
+        endpoint, epoch, http_address = asked.request
         registered = self.entries.get(service_of(asked.who))
         if registered is not None and registered.epoch > epoch:
             self._answer(asked, OVERTAKEN)
             return
-        self.entries[service_of(asked.who)] = ServiceAddress(asked.who, endpoint, http, epoch, now.boot_us + ENTRY_US)
+        self.entries[service_of(asked.who)] = ServiceAddress(
+            asked.who, endpoint, http_address, epoch, now.boot_us + ENTRY_US
+        )
         self._answer(asked, OK)
 
     def facts(self) -> Mapping[str, int]:

@@ -52,16 +52,18 @@ def run_part(config: ClusterConfig, name: str) -> None:
     security = security_of(config, principal)
     loop, context = Loop(), sockets.context()
     reception = RequestValidator(lambda: shell.doors[0])
-    around = ServiceContext(config, part_config, loop, PeerConnections(config, principal, loop, context), reception)
-    service = _SERVICES[principal.kind](around)
+    service_context = ServiceContext(
+        config, part_config, loop, PeerConnections(config, principal, loop, context), reception
+    )
+    service = _SERVICES[principal.kind](service_context)
     authenticator = Authenticator(security, loop, context, ROLES, connection_limits(service.door))
-    shell = ServiceRunner(around, service, context, authenticator)
+    shell = ServiceRunner(service_context, service, context, authenticator)
     loop.stop_on_signals()  # before /status answers, since a stop signal may follow immediately
     host, port = http_address(part_config.http)
     exporter = HttpExporter(host, port, status=shell.status, registry=registry_of(shell, authenticator.refusals))
     logger().info(f"{principal.kind} started", endpoint=part_config.endpoint)
     run_process(
-        loop, shell, exporter.close, service.close, shell.close, around.lines.close, authenticator.close,
+        loop, shell, exporter.close, service.close, shell.close, service_context.lines.close, authenticator.close,
         loop.close, context.term,
     )  # fmt: skip
     logger().info(f"{principal.kind} stopped")

@@ -57,8 +57,8 @@ class QuorumClient:
         for reply in asyncio.as_completed(requests):
             try:
                 answers.append(await reply)
-            except RequestFailed as failed:
-                if failed.code == CONFLICT:
+            except RequestFailed as error:
+                if error.code == CONFLICT:
                     raise
             if len(answers) == QUORUM:
                 return answers

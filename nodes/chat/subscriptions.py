@@ -386,11 +386,12 @@ class SubscriptionHub(Generic[S]):
 
     def _send_missed(self, screen: Subscriber[S]) -> None:
         """Send a newly logged-in client its groups and the numbers of the messages that it missed."""
-        shown, screen.shown = screen.shown, None
-        if shown is None:
+        shown_numbers, screen.shown = screen.shown, None
+        if shown_numbers is None:
             return
         missed_numbers = {
-            group: self._numbers.after(group, shown[group]) for group in sorted(screen.topics & shown.keys())
+            group: self._numbers.after(group, shown_numbers[group])
+            for group in sorted(screen.topics & shown_numbers.keys())
         }
         numbers = {group: missed for group, missed in missed_numbers.items() if missed}
         missed = sum(map(len, numbers.values()))

@@ -313,8 +313,8 @@ def _environment_layers(environ: Mapping[str, str]) -> Iterable[_ConfigLayer]:
         if not variable.startswith(ENVIRONMENT_PREFIX) or variable in ENVIRONMENT_OPTIONS:
             continue
         if variable not in keys_by_variable:
-            near = nearest(variable, (*keys_by_variable, *ENVIRONMENT_OPTIONS))
-            raise ConfigError("", f"environment variable {variable}: unknown setting{near}")
+            suggestion = nearest(variable, (*keys_by_variable, *ENVIRONMENT_OPTIONS))
+            raise ConfigError("", f"environment variable {variable}: unknown setting{suggestion}")
         yield _layer(keys_by_variable[variable], environ[variable], f"environment variable {variable}")
 
 
@@ -405,10 +405,10 @@ def _timing(layers: list[_ConfigLayer]) -> TimingConfig:
     """
     values = asdict(PROFILES["default"])
     for layer in layers:
-        checked = checked_table(layer.tree.get("timing", {}), "timing.", TIMING)
-        if "profile" in checked:
-            values = asdict(PROFILES[checked.pop("profile")])
-        values |= checked
+        validated_values = checked_table(layer.tree.get("timing", {}), "timing.", TIMING)
+        if "profile" in validated_values:
+            values = asdict(PROFILES[validated_values.pop("profile")])
+        values |= validated_values
     return TimingConfig(**values)
 
 

@@ -406,8 +406,8 @@ TOP: Mapping[str, ConfigKey | None] = {
 def nearest(key: str, known_keys: Iterable[str]) -> str:
     from difflib import get_close_matches
 
-    near = get_close_matches(key, list(known_keys), n=1, cutoff=0.5)
-    return f"; did you mean {near[0]}?" if near else f"; valid names are {', '.join(known_keys)}"
+    closest_names = get_close_matches(key, list(known_keys), n=1, cutoff=0.5)
+    return f"; did you mean {closest_names[0]}?" if closest_names else f"; valid names are {', '.join(known_keys)}"
 
 
 def refuse_unknown_keys(table: Mapping[str, Any], prefix: str, known_keys: Iterable[str]) -> None:
@@ -422,13 +422,13 @@ def checked_table(table: object, prefix: str, keys: Mapping[str, ConfigKey]) -> 
     if not isinstance(table, dict):
         raise ConfigError(prefix.rstrip("."), "must be a table")
     refuse_unknown_keys(table, prefix, keys)
-    checked = {}
+    validated_values = {}
     for key, value in table.items():
         try:
-            checked[key] = keys[key].check(value)
+            validated_values[key] = keys[key].check(value)
         except ValueError as error:
             raise ConfigError(f"{prefix}{key}", f"{error}, not {shown(value)}") from None
-    return checked
+    return validated_values
 
 
 def shown(value: object) -> str:

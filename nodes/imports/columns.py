@@ -47,7 +47,7 @@ def build_vocabulary(
 ) -> ColumnVocabulary:
     """Build a `ColumnVocabulary` from pairs of a field and the space-separated header words that identify it."""
     sets = tuple((field, word_set(text)) for field, text in words)
-    all_words = frozenset[str]().union(*(known for _, known in sets))
+    all_words = frozenset[str]().union(*(field_words for _, field_words in sets))
     return ColumnVocabulary(key, usual_fields, sets, all_words, (LABELS, *repeatable), key_titles)
 
 
@@ -163,7 +163,7 @@ def field_for_title(title: str, vocabulary: ColumnVocabulary) -> str | None:
     significant = title_words - _STOP_WORDS or title_words
     if not significant <= vocabulary.all_words:
         return None
-    return next((field for field, known in vocabulary.words if significant & known), None)
+    return next((field for field, field_words in vocabulary.words if significant & field_words), None)
 
 
 def one_column_per_field(
@@ -198,7 +198,7 @@ def has_row_numbers(rows: Sequence[Row], index: int, instead: Sequence[int]) -> 
         return False
     if prefixes != {""} and len({tuple(cell_at(row, other) for other in instead) for row in rows}) < len(rows):
         return False
-    return all(number < following for number, following in pairwise(numbers))
+    return all(number < next_number for number, next_number in pairwise(numbers))
 
 
 def column_list(columns: Sequence[Column]) -> str:

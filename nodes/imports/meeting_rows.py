@@ -126,9 +126,9 @@ class RowTimesParser:
         """Return errors for time cells that a spreadsheet turned into dates or that hold unevaluated formulas."""
         errors = []
         for index in (*self._days, *chain.from_iterable(self._times), *self._weekdays):
-            mark = row.marks.get(index) or detect_conversion(cell_at(row, index))
-            if mark in ("date", "formula") and not split_time(cell_at(row, index))[1]:
-                errors.append(Diagnostic(mark, (self._names[index], cell_at(row, index)), (row.line,), row.sheet))
+            cell_mark = row.marks.get(index) or detect_conversion(cell_at(row, index))
+            if cell_mark in ("date", "formula") and not split_time(cell_at(row, index))[1]:
+                errors.append(Diagnostic(cell_mark, (self._names[index], cell_at(row, index)), (row.line,), row.sheet))
         return errors
 
     def hours(self, row: Row) -> Hours:

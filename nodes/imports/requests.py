@@ -92,12 +92,12 @@ class RequestImport:
         """Return the import with one request for each of `groups`, in the place of its first section."""
         group_of = {member.transaction_id: group.request for group in groups for member in group.members}
         requests = dict.fromkeys(group_of.get(request.transaction_id, request) for request in self.requests)
-        typed, rows = dict(self.typed), dict(self.source_rows)
+        typed_times, rows = dict(self.typed), dict(self.source_rows)
         for members, request in groups:
-            typed[request.transaction_id] = typed[members[0].transaction_id]
+            typed_times[request.transaction_id] = typed_times[members[0].transaction_id]
             rows[request.transaction_id] = sorted(row for member in members for row in rows.pop(member.transaction_id))
         return replace(
-            self, requests=list(requests), typed=typed, source_rows=rows, combined=[*self.combined, *groups],
+            self, requests=list(requests), typed=typed_times, source_rows=rows, combined=[*self.combined, *groups],
             combinable=[group for group in self.combinable if group.members[0].transaction_id not in group_of],
         )  # fmt: skip
 
@@ -156,7 +156,7 @@ def read_requests(
     _note_repeated(records, row_parser.notes)
 
     ids = TransactionIds(term)
-    requests, typed, source_rows = [], {}, {}
+    requests, typed_times, source_rows = [], {}, {}
     for record in records:
         transaction_id = ids.id_of(record.parsed)
         positions = sorted(position for row in record.rows for position in table.source_rows(row))
@@ -164,14 +164,14 @@ def read_requests(
         requests.append(with_preferred_rooms(request, positions, previous_rooms))
         source_rows[transaction_id] = positions
         if has_hours:
-            typed[transaction_id] = record.typed
+            typed_times[transaction_id] = record.typed
     result = RequestImport(
         columns=table.columns,
         requests=requests,
         notes=row_parser.notes.all(),
         problems=problems.all(),
         left_out=left_out,
-        typed=typed,
+        typed=typed_times,
         source_rows=source_rows,
         sheets=table.sheets,
         similar_sheets=table.similar_sheets,

@@ -258,8 +258,8 @@ def _distinct_rooms(entries: Sequence[_RoomRow], parser: _RoomRowParser) -> Sequ
             rows = sorted(chain(*rooms.values()), key=attrgetter("line"))
             parser.problems.add("contradiction", repr(name), rows=rows)
         for rows in rooms.values():
-            if repeated := rows[1:]:
-                parser.notes.add("equal", rows=repeated)
+            if duplicate_rows := rows[1:]:
+                parser.notes.add("equal", rows=duplicate_rows)
     return [next(iter(rooms))._replace(kept_for=tuple(sorted(owners[name]))) for name, rooms in variants.items()]
 
 

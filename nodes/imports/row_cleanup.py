@@ -107,7 +107,9 @@ def join_merged_rows(
             if not unmerged or (is_identified and all(index in names for index in unmerged)):
                 for index in unmerged:
                     current = with_cell(current, index, f"{cell_at(current, index)} {cell_at(row, index)}".strip())
-                marks = {index: mark for index, mark in row.marks.items() if index in unmerged} | dict(current.marks)
+                marks = {index: cell_mark for index, cell_mark in row.marks.items() if index in unmerged} | dict(
+                    current.marks
+                )
                 current = current._replace(marks=marks, continued=(*current.continued, row.line))
                 continue
         if current is not None:

@@ -41,18 +41,20 @@ def with_exact_dates(
     if calendar is None or len(days) < 2 * len(rows):
         return requirements, True
     rounded = Times.of(in_weeks(requirements.hours, requirements.weeks))
-    wanted = union(Times.of(in_weeks(row.hours, row.weeks)) & calendar.days(row.first, row.last) for row in rows)
-    skips_breaks = is_series and bool(occupied(calendar, wanted, class_days_only=True))
-    wanted = occupied(calendar, wanted, skips_breaks)
+    requested_times = union(
+        Times.of(in_weeks(row.hours, row.weeks)) & calendar.days(row.first, row.last) for row in rows
+    )
+    skips_breaks = is_series and bool(occupied(calendar, requested_times, class_days_only=True))
+    requested_times = occupied(calendar, requested_times, skips_breaks)
     rounded = occupied(calendar, rounded, skips_breaks)
     if is_series:
         first, last = max(min(days), calendar.first), min(max(days), calendar.last)
         requirements = _with_bounds(requirements, first, last, rounded, calendar)
         rounded &= calendar.days(first, last)
     # If no weekday matches its date, the row has a warning, and its weekday counts.
-    if rounded == wanted or not all(_has_meeting(row, calendar) for row in rows if row.is_single_date):
+    if rounded == requested_times or not all(_has_meeting(row, calendar) for row in rows if row.is_single_date):
         return requirements, True
-    spans = [span for meeting in spans_of(requirements.hours) for span in (Times((meeting,)) & wanted).spans]
+    spans = [span for meeting in spans_of(requirements.hours) for span in (Times((meeting,)) & requested_times).spans]
     dates = listed_dates(calendar, spans, False)
     if len(dates) > DATES_MAX or (is_series and requirements.term_start):  # a list would not skip later breaks
         return requirements, False

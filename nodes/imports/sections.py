@@ -88,24 +88,29 @@ def read_sections(
     sections, left_out = list[ImportedSection](), list[SkippedRow]()
     for rows in [(row,) for row in table.rows] if apart else _group_duplicates(table, times_parser):
         row = rows[0]
-        typed, group, problems = times_parser.typed(row), composed(table.cell(row, GROUP)), Diagnostics()
-        if not typed and not _has_failed_times(table, row):
+        times_text, group, problems = times_parser.typed(row), composed(table.cell(row, GROUP)), Diagnostics()
+        if not times_text and not _has_failed_times(table, row):
             row_parser.notes.add("no_hours", rows=rows)
             continue
         cell_errors = table.damaged_cells(row) if not table.is_blank(row, PROGRAM) else ()
-        schedule = ((), 0) if cell_errors or not typed else _parse_schedule(times_parser, weeks, row, problems)
+        schedule = ((), 0) if cell_errors or not times_text else _parse_schedule(times_parser, weeks, row, problems)
         parsed = row_parser.parse(row, problems)
         if errors := problems.all():
             for duplicate in rows:
                 reasons = [error._replace(lines=(duplicate.line,)) for error in errors]
                 left_out.append(
                     SkippedRow(
-                        duplicate, row_parser.program(duplicate), group, table.cell(duplicate, SEATS), typed, reasons
+                        duplicate,
+                        row_parser.program(duplicate),
+                        group,
+                        table.cell(duplicate, SEATS),
+                        times_text,
+                        reasons,
                     )
                 )
         elif parsed is not None:
             requirements = (parsed.fit or ANY)._replace(hours=schedule[0], group=group, weeks=schedule[1])
-            sections.append(ImportedSection(rows, parsed._replace(fit=requirements), typed, table.cell(row, CRN)))
+            sections.append(ImportedSection(rows, parsed._replace(fit=requirements), times_text, table.cell(row, CRN)))
             # A section such as `1-2` that became a date would request a second room. It may also be a real name.
             row_parser.notes.extend(table.damaged_cells(row, GROUP))
             if duplicates := rows[1:]:
@@ -248,8 +253,8 @@ def _merge_meetings(sections: Iterable[ImportedSection], notes: Diagnostics) -> 
                 parsed = first.parsed._replace(
                     fit=requirements._replace(hours=hours, weeks=before.weeks | requirements.weeks)
                 )
-                typed = f"{first.typed}; {section.typed}"
-                merged[key] = ImportedSection(first.rows + section.rows, parsed, typed, first.crn)
+                times_text = f"{first.typed}; {section.typed}"
+                merged[key] = ImportedSection(first.rows + section.rows, parsed, times_text, first.crn)
                 break
     return list(merged.values())
 

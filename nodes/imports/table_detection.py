@@ -131,9 +131,9 @@ def _guess_field(cells: Sequence[str], unassigned: Sequence[str]) -> str | None:
     if DAYS in unassigned and are_days(cells):
         return DAYS
     numbers = [whole_number(cell) for cell in cells if not is_placeholder(cell)]
-    known = [number for number in numbers if number is not None]
-    if known and len(known) == len(numbers):
-        return _guess_count_field(max(known), unassigned)
+    parsed_numbers = [number for number in numbers if number is not None]
+    if parsed_numbers and len(parsed_numbers) == len(numbers):
+        return _guess_count_field(max(parsed_numbers), unassigned)
     if TYPE in unassigned and any(kind_of(cell) != CLASSROOM or is_plain_kind(cell) for cell in cells):
         return TYPE
     is_repeated = len(set(cells)) < len(cells) or len(cells) == 1
@@ -221,16 +221,16 @@ class DetectedTable(NamedTuple):
         column of each field in `fields`.
         """
         result = []
-        checked = set(map(self.column_index, fields))
+        checked_columns = set(map(self.column_index, fields))
         for index, column in enumerate(self.columns):
             if column.field == IGNORED:
                 continue
             text = cell_at(row, index)
-            mark = row.marks.get(index) or detect_conversion(text)
-            if mark == "error":
-                result.append(Diagnostic(mark, (column.field, text, row.address(index)), (row.line,), row.sheet))
-            elif mark == "formula" or (mark is not None and index in checked):
-                result.append(Diagnostic(mark, (column.field, text), (row.line,), row.sheet))
+            cell_mark = row.marks.get(index) or detect_conversion(text)
+            if cell_mark == "error":
+                result.append(Diagnostic(cell_mark, (column.field, text, row.address(index)), (row.line,), row.sheet))
+            elif cell_mark == "formula" or (cell_mark is not None and index in checked_columns):
+                result.append(Diagnostic(cell_mark, (column.field, text), (row.line,), row.sheet))
         return result
 
     def is_blank(self, row: Row, *fields: str) -> bool:
@@ -305,7 +305,7 @@ def _have_same_columns(first_table: Table, second_table: Table, vocabulary: Colu
         return first == second
     if len(headers) == 1:
         return False
-    known = [{column.field for column in header.columns} - {IGNORED} for header in headers]
+    header_fields = [{column.field for column in header.columns} - {IGNORED} for header in headers]
     unknown = [
         {
             spelling(title)
@@ -315,7 +315,7 @@ def _have_same_columns(first_table: Table, second_table: Table, vocabulary: Colu
         - {""}
         for header in headers
     ]
-    fewer, more = sorted(known, key=len)
+    fewer, more = sorted(header_fields, key=len)
     has_same_times = bool(fewer & {HOURS, FROM, DAYS}) == bool(more & {HOURS, FROM, DAYS})
     return fewer <= more and (vocabulary.key in fewer or fewer == more) and has_same_times and unknown[0] == unknown[1]
 
@@ -341,7 +341,7 @@ def _join_sheets(tables: Sequence[Table], detected_tables: Sequence[DetectedTabl
             cells = {indexes[index]: cell for index, cell in enumerate(row.cells) if index in indexes}
             rows.append(row._replace(
                 cells=[cells.get(index, "") for index in range(len(columns))],
-                marks={indexes[index]: mark for index, mark in row.marks.items() if index in indexes},
+                marks={indexes[index]: cell_mark for index, cell_mark in row.marks.items() if index in indexes},
                 displayed={},
                 merged=[indexes[index] for index in row.merged if index in indexes],
                 sheet=table.sheet,
@@ -350,11 +350,11 @@ def _join_sheets(tables: Sequence[Table], detected_tables: Sequence[DetectedTabl
     return DetectedTable(columns, rows, [note for detected in detected_tables for note in detected.notes])
 
 
-def _find_or_add_column(columns: list[Column], column: Column, taken: Container[int]) -> int:
+def _find_or_add_column(columns: list[Column], column: Column, used_indexes: Container[int]) -> int:
     """Return the index of the entry in `columns` that matches `column`, appending it if there is none."""
     for index, existing in enumerate(columns):
         is_same = existing.title == column.title if column.field in (LABELS, IGNORED) else True
-        if index not in taken and is_same and existing[1:] == column[1:]:
+        if index not in used_indexes and is_same and existing[1:] == column[1:]:
             return index
     columns.append(column)
     return len(columns) - 1

@@ -135,19 +135,19 @@ class MeetingTimeParser:
         """Raise `TimeParseError` if `am` or `pm` is probably missing or wrong."""
         start, end = _start_and_end(match)
         if _may_be_pm(match, self._earliest):
-            as_typed, later = _format_range(match, 0), _format_range(match, 12)
+            as_typed, afternoon_range = _format_range(match, 0), _format_range(match, 12)
             if start < EARLIEST:
-                raise TimeParseError("at_night", later, f"{as_typed} pm")
-            raise TimeParseError("half_day", later, f"{as_typed} am")
+                raise TimeParseError("at_night", afternoon_range, f"{as_typed} pm")
+            raise TimeParseError("half_day", afternoon_range, f"{as_typed} am")
         if (match[3] or match[6]) and end - start > _NOON:
             has_12_am = any(int(match[hour]) == 12 and match[hour + 2] == "am" for hour in (1, 4))
             if has_12_am or not self._is_typed:
                 shorter = (start + _NOON, end) if start < EARLIEST else (start, end - _NOON)
                 raise TimeParseError("am_or_pm", _format_minutes(start, end), _format_minutes(*shorter))
         if start < min(EARLIEST, end) and not self._is_typed:
-            later = _format_minutes(start + _NOON, end + _NOON * (end <= _NOON))
+            afternoon_range = _format_minutes(start + _NOON, end + _NOON * (end <= _NOON))
             if end <= _NOON or start + _NOON < end:
-                raise TimeParseError("too_early", later, _format_minutes(start, end))
+                raise TimeParseError("too_early", afternoon_range, _format_minutes(start, end))
 
 
 def _format_minutes(start: int, end: int) -> str:

@@ -65,7 +65,7 @@ class TimeParseError(ValueError):
 def languages_of_titles(titles: Iterable[str]) -> Sequence[str]:
     """Return the codes of the languages in which column titles appear to be written."""
     words = {word for title in titles for word in words_in(title)}
-    return [code for code, known in _TITLE_WORDS.items() if words & known]
+    return [code for code, title_words in _TITLE_WORDS.items() if words & title_words]
 
 
 class _LanguageMatch(NamedTuple):
@@ -99,9 +99,15 @@ class WeekdayParser:
         self._meanings: dict[str, set[tuple[int, ...]]] = {}
         self._refused_codes: dict[str, Sequence[str]] = {}
         self._counts = self._count_words()
-        reading = self._preferred_reading([self._reading(language, self._counts) for language in BUILT_IN.values()])
-        if reading is not None and len(reading.meanings) == len(self._counts) and not reading.completed:
-            self._meanings.update(reading.meanings)
+        language_match = self._preferred_reading(
+            [self._reading(language, self._counts) for language in BUILT_IN.values()]
+        )
+        if (
+            language_match is not None
+            and len(language_match.meanings) == len(self._counts)
+            and not language_match.completed
+        ):
+            self._meanings.update(language_match.meanings)
         elif self._counts:
             self._phrases = {phrase for language in all_languages() for phrase in language.days.phrases}
             self._counts = self._count_words()
@@ -174,25 +180,27 @@ class WeekdayParser:
         """
         remaining, may_mix = set(self._counts), True
         while remaining:
-            readings = [self._reading(language, remaining) for language in all_languages()]
-            best = _best_readings(readings)
+            language_matches = [self._reading(language, remaining) for language in all_languages()]
+            best = _best_readings(language_matches)
             if not best:
                 return
             preferred = self._preferred_reading(best) or _only_exact_reading(best)
             best = best if preferred is None else [preferred]
             is_majority = 2 * len(best[0].meanings) > len(self._counts)
             remaining -= self._accept_meanings(best, is_majority=is_majority, may_mix=may_mix)
-            codes = {reading.language for reading in best}
+            codes = {language_match.language for language_match in best}
             may_mix = may_mix and not (is_majority and codes.isdisjoint(BUILT_IN))
             if is_majority:
                 self._add_conjunctions([language for language in all_languages() if language.code in codes])
 
-    def _accept_meanings(self, readings: Sequence[_LanguageMatch], *, is_majority: bool, may_mix: bool) -> set[str]:
+    def _accept_meanings(
+        self, language_matches: Sequence[_LanguageMatch], *, is_majority: bool, may_mix: bool
+    ) -> set[str]:
         """Record the meanings that are unlikely to be coincidences, and return all words that the readings know."""
-        knows_column = len(readings[0].meanings) == len(self._counts) >= _DAYS_MIN
-        words = {word for reading in readings for word in reading.meanings}
+        knows_column = len(language_matches[0].meanings) == len(self._counts) >= _DAYS_MIN
+        words = {word for language_match in language_matches for word in language_match.meanings}
         for word in words:
-            matching = [reading for reading in readings if word in reading.meanings]
+            matching = [reading for reading in language_matches if word in reading.meanings]
             is_common = may_mix and any(reading.language in BUILT_IN for reading in matching)
             is_initial = len(word) == 1 and word.isascii()
             if is_common or len(word) > _SHORT_WORD or (knows_column if is_initial else is_majority):
@@ -209,8 +217,8 @@ class WeekdayParser:
         meanings: dict[str, set[tuple[int, ...]]]
         meanings = {word: {(day,) for day in named_days} for word in words if (named_days := language.days.find(word))}
         # A word with two meanings, such as Turkish `pa`, is not the day that the column spells differently elsewhere.
-        taken = {days for candidates in meanings.values() if len(candidates) == 1 for days in candidates}
-        meanings = {word: candidates - taken or candidates for word, candidates in meanings.items()}
+        unambiguous_days = {days for candidates in meanings.values() if len(candidates) == 1 for days in candidates}
+        meanings = {word: candidates - unambiguous_days or candidates for word, candidates in meanings.items()}
         codes = self._letter_codes(language, [word for word in words if word not in meanings])
         meanings.update({word: {days} for word, days in codes.items()})
         completed = [word for word in words if meanings and word not in meanings and language.days.complete(word)]
@@ -239,9 +247,9 @@ class WeekdayParser:
         is_rare = sum(self._counts[word] for word in strays) <= _STRAY_SHARE * self._counts.total()
         return () if is_rare else strays
 
-    def _preferred_reading(self, readings: Sequence[_LanguageMatch]) -> _LanguageMatch | None:
+    def _preferred_reading(self, language_matches: Sequence[_LanguageMatch]) -> _LanguageMatch | None:
         """Return the reading of the first preferred language that knows the most words and has no doubtful codes."""
-        by_language = {reading.language: reading for reading in _best_readings(readings)}
+        by_language = {language_match.language: language_match for language_match in _best_readings(language_matches)}
         if "m" in self._counts and {"en", "es"} <= by_language.keys():
             return by_language["es"]  # asks which day is meant
         for language in self._preferred:
@@ -250,36 +258,40 @@ class WeekdayParser:
                 return reading
         return None
 
-    def _is_doubtful(self, code: str, reading: _LanguageMatch) -> bool:
-        return code in self._doubtful or not all(map(_is_ascending, reading.meanings[code]))
+    def _is_doubtful(self, code: str, language_match: _LanguageMatch) -> bool:
+        return code in self._doubtful or not all(map(_is_ascending, language_match.meanings[code]))
 
 
 def _is_ascending(days: Sequence[int]) -> bool:
     """Return whether days are in order. An unclear `M` fits anywhere."""
-    known = [day for day in days if day != _UNCLEAR_M]
-    return known == sorted(known)
+    unambiguous_days = [day for day in days if day != _UNCLEAR_M]
+    return unambiguous_days == sorted(unambiguous_days)
 
 
-def _best_readings(readings: Sequence[_LanguageMatch]) -> Sequence[_LanguageMatch]:
+def _best_readings(language_matches: Sequence[_LanguageMatch]) -> Sequence[_LanguageMatch]:
     """Return the readings that know the most words, preferring complete names to beginnings of names."""
 
     def score(reading: _LanguageMatch) -> tuple[int, int]:
         return len(reading.meanings), -len(reading.completed)
 
-    best = max(map(score, readings))
-    return [reading for reading in readings if reading.meanings and score(reading) == best]
+    best = max(map(score, language_matches))
+    return [
+        language_match
+        for language_match in language_matches
+        if language_match.meanings and score(language_match) == best
+    ]
 
 
-def _only_exact_reading(readings: Sequence[_LanguageMatch]) -> _LanguageMatch | None:
+def _only_exact_reading(language_matches: Sequence[_LanguageMatch]) -> _LanguageMatch | None:
     """Return a built-in language's reading of several words if all that disagree with it assume missing accents.
 
     For example, `Ma` and `Mi` are Spanish rather than the Icelandic `má` and `mi`.
     """
     names = {language.code: language.days for language in all_languages()}
     exact = [
-        reading
-        for reading in readings
-        if reading.codes or all(map(names[reading.language].has_exactly, reading.meanings))
+        language_match
+        for language_match in language_matches
+        if language_match.codes or all(map(names[language_match.language].has_exactly, language_match.meanings))
     ]
     common = next(
         (
@@ -309,10 +321,10 @@ def weekdays_of_titles(titles: Sequence[str]) -> Mapping[str, int]:
 
     Return nothing if no language knows three of them, or if the languages that know the most disagree.
     """
-    readings = [
+    language_matches = [
         {title: min(days) for title in titles if len(days := language.days.find(" ".join(split_words(title)))) == 1}
         for language in all_languages()
     ]
-    best = max(readings, key=len)
-    is_clear = all(other == best for other in readings if len(other) == len(best))
+    best = max(language_matches, key=len)
+    is_clear = all(other == best for other in language_matches if len(other) == len(best))
     return best if is_clear and len(best) >= _DAYS_MIN else {}

@@ -237,11 +237,11 @@ class JetStreamLink:
             self._post((answer, ENGINE.node))
 
     async def _append(self, frame: Frame) -> Ack | Outdated:
-        position, stamp = self._position, stamp_of(frame.batch)
+        position, batch_stamp = self._position, stamp_of(frame.batch)
         is_next = prev_hash_of(frame.batch) == position.hash
         if is_next and await self._retry(self._stream.append, frame.batch, position.position):
-            self._position = StreamPosition(position.position + 1, stamp.last_seq, stamp.hash)
-            return Ack(self._cluster_id, frame.sender_epoch, ENGINE, stamp.last_seq, stamp.hash)
+            self._position = StreamPosition(position.position + 1, batch_stamp.last_seq, batch_stamp.hash)
+            return Ack(self._cluster_id, frame.sender_epoch, ENGINE, batch_stamp.last_seq, batch_stamp.hash)
         self._is_position_verified = False
         return Outdated(self._cluster_id, frame.sender_epoch)
 
@@ -253,8 +253,8 @@ class JetStreamLink:
         batches, remaining = await self._retry(self._stream.read, position.position)
         self._position = position
         if batches:
-            stamp = stamp_of(batches[-1])
-            self._position = StreamPosition(position.position + len(batches), stamp.last_seq, stamp.hash)
+            batch_stamp = stamp_of(batches[-1])
+            self._position = StreamPosition(position.position + len(batches), batch_stamp.last_seq, batch_stamp.hash)
         last_seq = self._position.seq
         return Batches(
             cluster_id=self._cluster_id,

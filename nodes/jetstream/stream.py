@@ -168,9 +168,9 @@ class LogStream:
         position, high = START, await self.length()
         while position.position < high:
             middle = (position.position + high + 1) // 2
-            stamp = stamp_of(await self._at(middle) or b"")
-            if stamp.last_seq <= seq:
-                position = StreamPosition(middle, stamp.last_seq, stamp.hash)
+            batch_stamp = stamp_of(await self._at(middle) or b"")
+            if batch_stamp.last_seq <= seq:
+                position = StreamPosition(middle, batch_stamp.last_seq, batch_stamp.hash)
             else:
                 high = middle - 1
         return position
@@ -213,8 +213,10 @@ class LogStream:
 def _require_version(client: Client) -> None:
     version = client.connected_server_version
     if (version.major, version.minor, version.patch) < OLDEST_VERSION:
-        needed = ".".join(map(str, OLDEST_VERSION))
-        raise ConfigError("engine.urls", f"NATS server version {version} is too old; upgrade to {needed} or later")
+        minimum_version = ".".join(map(str, OLDEST_VERSION))
+        raise ConfigError(
+            "engine.urls", f"NATS server version {version} is too old; upgrade to {minimum_version} or later"
+        )
 
 
 def _require_payload(client: Client, size_bytes: int) -> None:

@@ -115,9 +115,9 @@ def rotate_keys(directory: Path, owner: Principal, *, keep_old: bool) -> KeyRota
     with changing(directory):
         former = _current_fingerprint(directory, owner)
         public = _create_keys(directory, owner, AllowList(directory))
-        ended = () if keep_old or former is None else remove_allowed(directory, owner, former)
-        others = tuple(key for key in _allowed_fingerprints(directory, owner) if key != public.fingerprint)
-        return KeyRotation(public, former, ended, others)
+        revoked_keys = () if keep_old or former is None else remove_allowed(directory, owner, former)
+        other_fingerprints = tuple(key for key in _allowed_fingerprints(directory, owner) if key != public.fingerprint)
+        return KeyRotation(public, former, revoked_keys, other_fingerprints)
 
 
 def allow_key(directory: Path, public: PublicKeys) -> tuple[str, ...]:

@@ -163,13 +163,13 @@ def rebuild(config: ClusterConfig, server: ServerConfig) -> Path | None:
         verify_in_child(server.data)
     except LogDamaged:
         lock = DirectoryLock(server.data)
-        aside = server.data.with_name(f"{server.data.name}.damaged-{secrets.token_hex(4)}")
+        backup_path = server.data.with_name(f"{server.data.name}.damaged-{secrets.token_hex(4)}")
         try:
-            server.data.rename(aside)
+            server.data.rename(backup_path)
         finally:
             lock.release()
         _empty_log_of(config, server)
-        return aside
+        return backup_path
     return None
 
 

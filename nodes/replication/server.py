@@ -79,7 +79,7 @@ class Server:
     def __init__(
         self,
         config: ClusterConfig,
-        own: ServerConfig,
+        server_config: ServerConfig,
         log: EventLog,
         application: Application,
         snapshots: SnapshotManager,
@@ -89,38 +89,40 @@ class Server:
         authenticator: Authenticator,
     ) -> None:
         now = read_clock()
-        self._server_config = own
+        self._server_config = server_config
         self._loop = loop
         self._authenticator = authenticator
-        self._checkpoints = CheckpointIssuer(config, own, log, keys)
+        self._checkpoints = CheckpointIssuer(config, server_config, log, keys)
         self._snapshots = snapshots
-        begun = log, [application.machine], protocol_timing(config.timing), now, partial(snapshots.state, log)
+        replica_args = log, [application.machine], protocol_timing(config.timing), now, partial(snapshots.state, log)
         self._links: PeerLinks | JetStreamLink
         if config.engine is None:
-            self.replica = Replica(*begun)
-            self._links = PeerLinks(config, own, loop, context, authenticator, self._on_message)
+            self.replica = Replica(*replica_args)
+            self._links = PeerLinks(config, server_config, loop, context, authenticator, self._on_message)
         else:
             from es.external_log.replica import ExternalLogReplica
             from nodes.jetstream.replica_link import JetStreamLink
 
-            replica = ExternalLogReplica(*begun, rank=config.rank(own), copies=1)  # the link sets the true count
-            self.replica, self._links = replica, JetStreamLink(config, own, loop, replica, self._on_message)
-        self.metrics = ReplicaMetrics(own.name, self.replica, log.bytes_used, own.data, now)
+            replica = ExternalLogReplica(
+                *replica_args, rank=config.rank(server_config), copies=1
+            )  # the link sets the true count
+            self.replica, self._links = replica, JetStreamLink(config, server_config, loop, replica, self._on_message)
+        self.metrics = ReplicaMetrics(server_config.name, self.replica, log.bytes_used, server_config.data, now)
         self._digests = DigestManager(self.replica.node, [server.name for server in config.servers])
-        self.digest_metrics = DigestMetrics(own.name, self._digests)
+        self.digest_metrics = DigestMetrics(server_config.name, self._digests)
         self.failures = FailureReporter()
         self._replaced_states = ReplacedStateCollector(self.replica.node)
-        self._writer = LogWriter(log, own.data / "quarantine", self.metrics.observe_fsync)
+        self._writer = LogWriter(log, server_config.data / "quarantine", self.metrics.observe_fsync)
         self.front = application.front(FrontendContext(self.replica, loop, context))
         self._guard = FrontendGuard(self.front, self.replica, self.failures)
         self.front.contain_failure = self._guard.contain
         interval_us = config.timing.hb_interval_ms * 1_000
         self._heartbeats = HeartbeatSchedule(
-            own.name,
-            own.requests,
+            server_config.name,
+            server_config.requests,
             self.replica,
             interval_us,
-            is_central=own.name == config.preferred,
+            is_central=server_config.name == config.preferred,
             passive_us=max(config.timing.hb_liveness // 2, 1) * interval_us,
         )
         self._replica_due_us = now.boot_us
@@ -128,7 +130,7 @@ class Server:
         self._is_ending = False
         self.status = ServerStatus(
             config,
-            own,
+            server_config,
             replica=self.replica,
             checkpoints=self._checkpoints,
             digests=self._digests,
@@ -137,7 +139,7 @@ class Server:
         )
         loop.register(self._writer.ready_fd, self._on_written)
         self._clients = ClientSockets(
-            own,
+            server_config,
             frontend=self.front,
             heartbeats=self._heartbeats,
             loop=loop,

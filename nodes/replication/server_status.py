@@ -80,5 +80,5 @@ class ServerStatus:
 
     def is_backup(self, lag_events: int | None) -> bool:
         """Return whether this server is a ready backup at most `lag_events` behind; None allows any lag."""
-        near = lag_events is None or self._replica.lag_events <= lag_events
-        return self._replica.leading is None and self.is_ready() and near
+        is_within_lag = lag_events is None or self._replica.lag_events <= lag_events
+        return self._replica.leading is None and self.is_ready() and is_within_lag

@@ -172,9 +172,9 @@ class WitnessProcess(Collector):
             "Changes to the witness's register; each starts a new epoch.",
             value=self.core.changes,
         )
-        whys = dict.fromkeys(SHELL_WHYS + WITNESS_WHYS, 0)
+        drop_counts = dict.fromkeys(SHELL_WHYS + WITNESS_WHYS, 0)
         ignored = dict(self.core.ignored) | dict(self.checkpoints.keeper.ignored) | {PEER_GONE: self.undelivered}
-        yield ignored_family((whys | ignored).items())
+        yield ignored_family((drop_counts | ignored).items())
 
 
 def run(config: ClusterConfig) -> None:

@@ -67,11 +67,11 @@ class CurveSecurity:
     """CURVE security with one principal's keys and the allow-list. `refresh` reloads both."""
 
     def __init__(
-        self, directory: Path, own: Principal, servers: Collection[str], known: AllowListWatcher | None = None
+        self, directory: Path, own: Principal, servers: Collection[str], allow_list: AllowListWatcher | None = None
     ) -> None:
         """Load the keys of `own` from `directory`, the `keys` setting. Raises KeysError.
 
-        `servers` names the configured servers; no other server may connect. `known` is the shared allow-list of a
+        `servers` names the configured servers; no other server may connect. `allow_list` is the shared allow-list of a
         process that hosts several principals.
         """
         self.own = own
@@ -80,7 +80,7 @@ class CurveSecurity:
         self._secret_state = secret_state(directory, own)
         self._secret = load_secret(directory, own)
         self._secret_problem: str | None = None
-        self._watcher = known or AllowListWatcher(directory)
+        self._watcher = allow_list or AllowListWatcher(directory)
         self._seen_changes = self._watcher.changes, len(self._watcher.revocations)
         self._peer_keys: dict[Principal, bytes | None] = {}
 
@@ -153,12 +153,12 @@ class CurveSecurity:
 
 
 def security_of(
-    config: ClusterConfig, own: Principal, known: AllowListWatcher | None = None
+    config: ClusterConfig, own: Principal, allow_list: AllowListWatcher | None = None
 ) -> CurveSecurity | NoSecurity:
     """Return the configured security for the principal `own`. Raises KeysError.
 
-    `known` is the shared allow-list of a process that hosts several principals.
+    `allow_list` is the shared allow-list of a process that hosts several principals.
     """
     if config.security != CURVE:
         return OPEN
-    return CurveSecurity(config.keys, own, [server.name for server in config.servers], known)
+    return CurveSecurity(config.keys, own, [server.name for server in config.servers], allow_list)

@@ -166,11 +166,11 @@ def context(principals: int = 1) -> Context:
     return prepared(zmq.Context(io_threads=_THREADS), principals)
 
 
-def prepared(made: AnyContext, principals: int = 1) -> AnyContext:
+def prepared(context: AnyContext, principals: int = 1) -> AnyContext:
     """Configure a new context of any kind with enough sockets for the given number of principals."""
     _seed()
-    made.set(zmq.MAX_SOCKETS, min(SOCKETS_MAX * principals, LIBZMQ_SOCKETS_MAX))
-    return made
+    context.set(zmq.MAX_SOCKETS, min(SOCKETS_MAX * principals, LIBZMQ_SOCKETS_MAX))
+    return context
 
 
 def _seed() -> None:
@@ -336,14 +336,14 @@ def authentication_router(context: Context) -> Socket:
     return _bind(_socket(context, zmq.ROUTER, PEERS_MAX, BEAT_FRAME_BYTES_MAX), "inproc://zeromq.zap.01")
 
 
-def monitor(context: Context, watched: Socket, reported: int = MONITORED) -> Socket:
+def monitor(context: Context, watched: Socket, event_mask: int = MONITORED) -> Socket:
     """Return a socket that receives the connection events of `watched`, by default those of a listener.
 
     libzmq blocks while this socket is full, so its queue holds the events of many loop iterations. Call
     `disable_monitor` before closing `watched`.
     """
     endpoint = f"inproc://monitor-{next(_monitors)}"
-    watched.monitor(endpoint, reported)
+    watched.monitor(endpoint, event_mask)
     events = _socket(context, zmq.PAIR, EVENTS_MAX, BEAT_FRAME_BYTES_MAX)
     events.connect(endpoint)
     return events

@@ -38,12 +38,12 @@ Judge = Callable[[str, bytes, str, ClockReading], str | None]
 """Callback (listener name, peer key, address, time) that returns the User-Id, or None to refuse the peer."""
 
 
-def domain_of(listener_name: str, own: Principal) -> bytes:
+def domain_of(listener_name: str, local_principal: Principal) -> bytes:
     """Return a listener's authentication (ZAP) domain.
 
     It includes the principal, because one process can host several.
     """
-    return f"{listener_name} {own}".encode()
+    return f"{listener_name} {local_principal}".encode()
 
 
 class ZapHandler:
@@ -67,12 +67,12 @@ class ZapHandler:
         port.
         """
 
-    def ask(self, own: Principal, callback: Judge) -> None:
-        """Register the callback that decides which peers may connect to the listeners of principal `own`."""
+    def ask(self, local_principal: Principal, callback: Judge) -> None:
+        """Register the callback that decides which peers may connect to the listeners of `local_principal`."""
         if self._zap is None:
             self._zap = authentication_router(self._context)
             self._loop.register(self._zap, self._on_request)
-        self._callbacks[str(own)] = callback
+        self._callbacks[str(local_principal)] = callback
 
     def deadline(self) -> int | None:
         """Return the time, in µs since boot, at which `tick` is next due, or None."""
@@ -106,8 +106,8 @@ class ZapHandler:
         """
         version, request_id, domain, address, _, mechanism, *credentials = request
         assert (version, mechanism, len(credentials)) == (VERSION, CURVE, 1), "expected a ZAP 1.0 request with CURVE"
-        listener, _, own = domain.decode().partition(" ")
-        user_id = self._callbacks[own](listener, credentials[0], address.decode(), now)
+        listener, _, local_principal = domain.decode().partition(" ")
+        user_id = self._callbacks[local_principal](listener, credentials[0], address.decode(), now)
         if user_id is None:
             refusal = *envelope, VERSION, request_id, DISCONNECT, b"not allowed", b"", b""
             self._refusals.append((now.boot_us + REFUSAL_DELAY_US, refusal))

@@ -68,11 +68,13 @@ def backup(target: Path, directory: Path) -> None:
     for data in local_logs:
         verify_in_child(data)
     source = from_child(directory, lambda: furthest(logs_that_ran(config, local_logs)))
-    signed = evidence(source, config)  # collected before copying the log, so that the copy covers these checkpoints
+    checkpoint_evidence = evidence(
+        source, config
+    )  # collected before copying the log, so that the copy covers these checkpoints
     from_child(source, partial(_copy_log, source, target, config.cluster_id))
     _copy_settings(config, directory, target)
     complete = _verify_copy(target / LOG, config.cluster_id)
-    _copy_checkpoints(signed, config, target, complete.seq)
+    _copy_checkpoints(checkpoint_evidence, config, target, complete.seq)
     write_web_backup(directory, target)
     write_whole(target / COMPLETE, json.dumps(complete._asdict()))
     flush_directory(target)

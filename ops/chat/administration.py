@@ -84,8 +84,8 @@ async def _is_member(location: ChatLocation, name: str) -> bool:
     async with calling(location.config, OPERATOR) as caller:
         try:
             await caller.ask(MANAGER, ShowUser(name), WITHIN_S)
-        except RequestFailed as failed:
-            if failed.code != UNKNOWN_USER:
+        except RequestFailed as error:
+            if error.code != UNKNOWN_USER:
                 raise
             return False
         return True
@@ -226,11 +226,11 @@ def _read_people_file(
     def is_same_person(name: str, lines: Sequence[int]) -> bool:
         if same_name is not None:
             return same_name == MERGE
-        repeated = f"{printable(name)} is on lines {', '.join(map(str, lines))}"
+        duplicate_message = f"{printable(name)} is on lines {', '.join(map(str, lines))}"
         if sys.stdin.isatty():
-            question = f"{file.name}: {repeated}. Is this one person? (--same-name answers for all names)"
+            question = f"{file.name}: {duplicate_message}. Is this one person? (--same-name answers for all names)"
             return click.confirm(question, default=None, err=True)
-        merged.append(repeated)  # scripts rely on this for lists with one row per person and group
+        merged.append(duplicate_message)  # scripts rely on this for lists with one row per person and group
         return True
 
     try:

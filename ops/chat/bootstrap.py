@@ -55,9 +55,9 @@ def place_of(directory: Path) -> ChatLocation:
 
 
 def _place_of(directory: Path) -> ChatLocation:
-    beside = directory / CHAT
-    if is_cluster(beside):
-        return ChatLocation(config_in_force(beside), beside, directory)
+    chat_directory = directory / CHAT
+    if is_cluster(chat_directory):
+        return ChatLocation(config_in_force(chat_directory), chat_directory, directory)
     if is_cluster(directory) and (config := config_in_force(directory)).application == CHAT:
         return ChatLocation(config, directory, directory.parent)
     create = f"aulario up --dir {quote(str(directory))} --chat"
@@ -143,8 +143,8 @@ async def add_user(caller: RpcClient, name: str, groups: Sequence[str]) -> None:
     """Create a user in `groups`, or add an existing user to them. Raises RequestFailed."""
     try:
         await caller.ask(MANAGER, CreateUser(name, tuple(groups)), FOUNDED_WITHIN_S)
-    except RequestFailed as failed:
-        if failed.code != EXISTS:
+    except RequestFailed as error:
+        if error.code != EXISTS:
             raise
         for group in groups:
             await caller.ask(MANAGER, Join(name, group), FOUNDED_WITHIN_S)
@@ -159,6 +159,6 @@ async def add_person(chat: ClusterConfig, caller: RpcClient, person: Principal, 
     if person.kind == USER:
         try:
             await caller.ask(MANAGER, CreateUser(person.name, tuple(groups)), FOUNDED_WITHIN_S)
-        except RequestFailed as failed:
-            if failed.code != EXISTS:  # an existing user keeps their current groups
+        except RequestFailed as error:
+            if error.code != EXISTS:  # an existing user keeps their current groups
                 raise

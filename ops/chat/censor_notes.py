@@ -19,9 +19,9 @@ def take_note(directory: Path, censor: str, message: Mapping[str, Any], note: st
     """
     path = _path(directory, censor)
     path.parent.mkdir(mode=0o700, exist_ok=True)
-    about = {name: message[name] for name in ("group", "number", "author", "text")}
+    message_fields = {name: message[name] for name in ("group", "number", "author", "text")}
     time = datetime.now(UTC).isoformat(timespec="seconds")
-    line = json.dumps({"time": time, **about, "note": note}, ensure_ascii=False)
+    line = json.dumps({"time": time, **message_fields, "note": note}, ensure_ascii=False)
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
     try:
         os.write(descriptor, f"{line}\n".encode())

@@ -35,10 +35,10 @@ def person_name(text: str) -> str:
 person_argument = click.argument("name", type=person_name)
 
 
-def run(doing: Coroutine[Any, Any, Found]) -> Found:
+def run(coroutine: Coroutine[Any, Any, Found]) -> Found:
     """Run a coroutine and return its result. If a chat request fails, exit with its error code and reason."""
     try:
-        return asyncio.run(doing)
+        return asyncio.run(coroutine)
     except RequestFailed as failed:
         reason = failed.reason or ("the chat cannot serve this request right now" if failed.may_pass else "")
         message = f"{failed.code}: {reason}" if reason else failed.code

@@ -68,10 +68,10 @@ def user(name: str, directory: Path) -> None:
                     await person.send(named(group, await person.groups()), text)
                 else:
                     raise RequestFailed(USAGE, HOW_TO_SEND)
-            except DeliveryUnknown as failed:
-                unconfirmed[:] = [failed.message]
-                reason = f"{failed.reason}; the message may have been sent. Type `{AGAIN}` to retry without a duplicate"
-                raise RequestFailed(failed.code, reason) from None
+            except DeliveryUnknown as error:
+                unconfirmed[:] = [error.message]
+                reason = f"{error.reason}; the message may have been sent. Type `{AGAIN}` to retry without a duplicate"
+                raise RequestFailed(error.code, reason) from None
 
         with open_sockets() as sockets:
             person = User(location.config, name, sockets, on_event)
@@ -166,8 +166,8 @@ def advertise(name: str, group: str, text: str, directory: Path) -> None:
                 group_name = named(group, await person.groups())
                 try:
                     return group_name, await person.send(group_name, text)
-                except DeliveryUnknown as failed:
-                    return group_name, await person.send_again(failed.message)
+                except DeliveryUnknown as error:
+                    return group_name, await person.send_again(error.message)
             finally:
                 await person.close()
 
@@ -204,8 +204,8 @@ async def _run_prompt(handle: Callable[[str], Awaitable[None]]) -> None:
     async for line in _stdin_lines():
         try:
             await handle(line)
-        except RequestFailed as failed:
-            click.echo(f"not done: {failed}", err=True)
+        except RequestFailed as error:
+            click.echo(f"not done: {error}", err=True)
 
 
 async def _stdin_lines() -> AsyncIterator[str]:

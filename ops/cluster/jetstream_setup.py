@@ -121,13 +121,13 @@ def program_path() -> str:
     old.
     """
     path = shutil.which(PROGRAM, path=Path(sys.executable).parent) or shutil.which(PROGRAM)
-    needed = f"install `{PROGRAM}` {'.'.join(map(str, OLDEST))} or newer from https://nats.io/download"
+    install_advice = f"install `{PROGRAM}` {'.'.join(map(str, OLDEST))} or newer from https://nats.io/download"
     if path is None:
-        raise CommandExit(f"`{PROGRAM}` was not found on this host: {needed}", UNREACHABLE)
+        raise CommandExit(f"`{PROGRAM}` was not found on this host: {install_advice}", UNREACHABLE)
     output = subprocess.run([path, "--version"], capture_output=True, text=True, check=False).stdout
     version = re.findall(r"\d+", output)
     if tuple(map(int, version[:3])) < OLDEST:
-        raise CommandExit(f"{path} is version {'.'.join(version[:3])}: {needed}", UNREACHABLE)
+        raise CommandExit(f"{path} is version {'.'.join(version[:3])}: {install_advice}", UNREACHABLE)
     return path
 
 
@@ -155,14 +155,16 @@ def fill_stream(config: ClusterConfig, engine: JetStreamConfig) -> tuple[int, in
     May raise `CommandExit` or `LogError`.
     """
     local_logs = logs_that_ran(config, logs_here(config))
-    signed = [
+    signed_checkpoints = [
         checkpoint
         for data in local_logs
         for server in config.servers
         for checkpoint in _stored_checkpoints(data, server.name)
     ]
-    end, data = from_child(place_of(local_logs), lambda: max((_end_of(data, signed), data) for data in local_logs))
-    return from_child(data, lambda: asyncio.run(_fill(config, engine, data, end, signed)))
+    end, data = from_child(
+        place_of(local_logs), lambda: max((_end_of(data, signed_checkpoints), data) for data in local_logs)
+    )
+    return from_child(data, lambda: asyncio.run(_fill(config, engine, data, end, signed_checkpoints)))
 
 
 class LogEnd(NamedTuple):
@@ -178,7 +180,7 @@ def _stored_checkpoints(data: Path, server: str) -> Iterable[Checkpoint]:
     return [] if stored is None else [item.checkpoint for item in stored.signed]
 
 
-def _end_of(data: Path, signed: Iterable[Checkpoint]) -> LogEnd:
+def _end_of(data: Path, signed_checkpoints: Iterable[Checkpoint]) -> LogEnd:
     """Return the epoch and sequence number of the last event that may have been acknowledged to a client.
 
     The stored commit position lags behind it, so in a log replicated between servers every event counts. In a local
@@ -187,13 +189,15 @@ def _end_of(data: Path, signed: Iterable[Checkpoint]) -> LogEnd:
     """
     with opened(data) as log:
         head_seq = log.head().seq
-        matching = (item.seq for item in signed if item.seq <= head_seq and contradiction(log, item) is None)
+        matching = (
+            item.seq for item in signed_checkpoints if item.seq <= head_seq and contradiction(log, item) is None
+        )
         last = log.batch_at(max([log.commit_seq(), *matching]) if is_engines(log) else head_seq)
         return LogEnd(0, 0) if last is None else LogEnd(last.epoch, last.last_seq)
 
 
 async def _fill(
-    config: ClusterConfig, engine: JetStreamConfig, data: Path, end: LogEnd, signed: Iterable[Checkpoint]
+    config: ClusterConfig, engine: JetStreamConfig, data: Path, end: LogEnd, signed_checkpoints: Iterable[Checkpoint]
 ) -> tuple[int, int]:
     stream, present = await _open_stream(engine)
     try:
@@ -211,7 +215,7 @@ async def _fill(
                 raise CommandExit(f"{problem}: compare the logs", INTEGRITY)
             if present > stream_position.position:
                 return present, 0
-            for checkpoint in signed:
+            for checkpoint in signed_checkpoints:
                 if (checkpoint.epoch, checkpoint.seq) > end:
                     reason = (
                         f"server {checkpoint.node} committed events up to {checkpoint.seq}, but no local log has them"

@@ -159,8 +159,8 @@ def revoke(principal: Principal, fingerprint: str | None, directory: Path, confi
     keys_dir = configuration(directory, config_file).keys
     revoked = revoke_keys(keys_dir, principal, fingerprint)
     if not revoked:
-        which = f"no key of {principal}" if fingerprint is None else f"{principal} has no key {fingerprint} that"
-        raise CommandExit(f"{which} is allowed in {allowed_directory(keys_dir)}", REFUSED)
+        problem = f"no key of {principal}" if fingerprint is None else f"{principal} has no key {fingerprint} that"
+        raise CommandExit(f"{problem} is allowed in {allowed_directory(keys_dir)}", REFUSED)
     with telling(f"revoked: {principal} {', '.join(revoked)}"):
         for key in revoked:
             click.echo(f"revoked: {principal} {key}")

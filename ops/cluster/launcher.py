@@ -81,15 +81,15 @@ def running_cluster(
         _initialise(directory)
         _check_keys(config, directory)
         commands = {name: _command(config, name, directory, surroundings(name)) for name in process_names(config)}
-        absent = _FailedProcesses(supervisor, config, commands, whole=whole)
+        failed_processes = _FailedProcesses(supervisor, config, commands, whole=whole)
         if config.engine is not None and is_on_trial(config):
             from ops.cluster.jetstream_setup import SERVE, fill_stream, why_silent
 
             supervisor.start_beside(SERVE, _command(config, SERVE, directory, surroundings(SERVE)))
             supervisor.await_ready(lambda: why_silent(config), READY_WITHIN_S)
             fill_stream(config, config.engine)
-        ready = _start(supervisor, config, commands, absent, shared=shared)
-        yield RunningCluster(config, supervisor, ready, absent.names)
+        ready = _start(supervisor, config, commands, failed_processes, shared=shared)
+        yield RunningCluster(config, supervisor, ready, failed_processes.names)
     finally:
         with undisturbed():
             supervisor.stop()
@@ -137,9 +137,11 @@ class _FailedProcesses:
 
     def refuse_without(self, in_sync: Iterable[str]) -> None:
         """Raise `CommandExit` if every up-to-date server failed to start, since no other may become primary."""
-        needed = {f"server-{name}" for name in in_sync}
-        if needed and needed <= set(self.names):
-            raise self._error(needed, "; the other servers may lack committed events, so none can become primary")
+        required_processes = {f"server-{name}" for name in in_sync}
+        if required_processes and required_processes <= set(self.names):
+            raise self._error(
+                required_processes, "; the other servers may lack committed events, so none can become primary"
+            )
 
     def _error(self, servers: Set[str], consequence: str = "") -> CommandExit:
         failures = [self._supervisor.failure(name) for name in self.names if name in servers]
@@ -149,17 +151,19 @@ class _FailedProcesses:
         """Append the errors of the failed processes to `reason`, the reason that the cluster is not ready."""
         return reason and "; ".join([reason, *(str(self._supervisor.failure(name)) for name in self.names)])
 
-    def without(self, observed: dict[str, Any]) -> dict[str, Any]:
+    def without(self, cluster_status: dict[str, Any]) -> dict[str, Any]:
         """Return the cluster status without the processes that failed to start."""
         kinds = ("servers", "faculties")
-        return observed | {kind: [item for item in observed[kind] if label(item) not in self.names] for kind in kinds}
+        return cluster_status | {
+            kind: [item for item in cluster_status[kind] if label(item) not in self.names] for kind in kinds
+        }
 
 
 def _start(
     supervisor: Supervisor,
     config: ClusterConfig,
     commands: dict[str, list[str]],
-    absent: _FailedProcesses,
+    failed_processes: _FailedProcesses,
     *,
     shared: bool,
 ) -> dict[str, Any]:
@@ -173,11 +177,13 @@ def _start(
 
     def why_not_first() -> str | None:
         pids = supervisor.pids()
-        needed = [name for name in first if name not in absent.names]
-        unresponsive = [name for name in needed if (fetch_status(http[name]) or {}).get("pid") != pids[name]]
+        required_processes = [name for name in first if name not in failed_processes.names]
+        unresponsive = [
+            name for name in required_processes if (fetch_status(http[name]) or {}).get("pid") != pids[name]
+        ]
         return f"no answer from {' and '.join(unresponsive)}" if unresponsive else None
 
-    supervisor.await_ready(why_not_first, READY_WITHIN_S, absent.may_end)
+    supervisor.await_ready(why_not_first, READY_WITHIN_S, failed_processes.may_end)
     separate = {(name := f"faculty-{faculty.id}"): commands.pop(name) for faculty in config.faculties}
     faculties, members = faculty_processes(separate, shared=shared)
     supervisor.start(commands | faculties, members)
@@ -185,11 +191,11 @@ def _start(
 
     def why_not_ready() -> str | None:
         ready.update(observe(config))
-        absent.refuse_without(ready.get("witness", {}).get("in_sync") or ())
-        other_processes = absent.without(ready)
-        return absent.explain(not_ours(other_processes, supervisor.pids()) or unreadiness(other_processes))
+        failed_processes.refuse_without(ready.get("witness", {}).get("in_sync") or ())
+        other_processes = failed_processes.without(ready)
+        return failed_processes.explain(not_ours(other_processes, supervisor.pids()) or unreadiness(other_processes))
 
-    supervisor.await_ready(why_not_ready, READY_WITHIN_S, absent.may_end)
+    supervisor.await_ready(why_not_ready, READY_WITHIN_S, failed_processes.may_end)
     return ready
 
 

@@ -52,9 +52,11 @@ def server(name: str, rebuild: bool, **options: Any) -> None:
     from nodes.replication import datadir
 
     if rebuild:
-        aside = datadir.rebuild(config, server_config)
-        message = "damaged log moved aside; rebuilding from a peer" if aside else "log is intact, nothing to rebuild"
-        logs.logger().warning(message, set_aside=str(aside) if aside else None)
+        backup_path = datadir.rebuild(config, server_config)
+        message = (
+            "damaged log moved aside; rebuilding from a peer" if backup_path else "log is intact, nothing to rebuild"
+        )
+        logs.logger().warning(message, set_aside=str(backup_path) if backup_path else None)
 
     if config.application == CHAT:
         from nodes.chat.process import run_server

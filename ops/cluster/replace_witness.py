@@ -54,8 +54,8 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
             _allow(config.keys, stored.public)
     known_names = known_servers(witness.data)
     missing = [server.name for server in config.servers if server.name not in known_names]
-    saved = ", ".join(f"server {name}" for name in known_names)
-    echo(f"{new}: saved the state of {saved}")
+    server_names = ", ".join(f"server {name}" for name in known_names)
+    echo(f"{new}: saved the state of {server_names}")
     if missing:
         echo(f"next: copy {new} to the machine of server {missing[0]}, and run this command there")
     else:

@@ -71,21 +71,21 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
     """
     config = configuration(directory, config_file)
     until_s = time.monotonic() + (wait_s or 0)
-    observed = observe(config)
-    while (unready_reason := wait_s and unreadiness(observed)) and time.monotonic() < until_s:
+    cluster_status = observe(config)
+    while (unready_reason := wait_s and unreadiness(cluster_status)) and time.monotonic() < until_s:
         time.sleep(POLL_S)
-        observed = observe(config)
-    processes = processes_in(observed)
+        cluster_status = observe(config)
+    processes = processes_in(cluster_status)
     for process in processes:
         if not process["alive"]:
             process["pid"] = _lock_holder(process)
     if output == JSON:
-        print_json({**observed, "state_digests": agreement(observed["servers"])})
+        print_json({**cluster_status, "state_digests": agreement(cluster_status["servers"])})
     elif output == CSV:
         print_rows(_rows(processes), (*COLUMNS, VERSION), output)
     else:
-        _print_table(observed, processes)
-    _print_warnings(config, observed, processes, where_of(directory, config_file))
+        _print_table(cluster_status, processes)
+    _print_warnings(config, cluster_status, processes, where_of(directory, config_file))
     if not any(process["alive"] for process in processes):
         location = f"of {config_file}" if config_file is not None else f"in {directory.absolute()}"
         raise CommandExit(f"no process of the cluster {location} answers", UNREACHABLE)
@@ -93,10 +93,10 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
         raise CommandExit(f"not ready within {wait_s} s: {unready_reason}", UNREACHABLE)
 
 
-def _print_table(observed: Mapping[str, Any], processes: list[dict[str, Any]]) -> None:
+def _print_table(cluster_status: Mapping[str, Any], processes: list[dict[str, Any]]) -> None:
     """Print the title, the table of processes and the state digests."""
     versions = {process[VERSION] for process in processes if process["alive"]}
-    title = f"cluster {observed['cluster_id']}"
+    title = f"cluster {cluster_status['cluster_id']}"
     columns: tuple[str, ...] = TABLE_COLUMNS
     if len(versions) > 1:
         columns = (*columns[:-1], VERSION, columns[-1])
@@ -104,24 +104,24 @@ def _print_table(observed: Mapping[str, Any], processes: list[dict[str, Any]]) -
         title += f", version {versions.pop()}"
     echo(title)
     print_table(_table_rows(processes), columns)
-    for line in digest_lines(observed["servers"]):
+    for line in digest_lines(cluster_status["servers"]):
         echo(line)
 
 
 def _print_warnings(
-    config: ClusterConfig, observed: dict[str, Any], processes: list[dict[str, Any]], cluster_option: str
+    config: ClusterConfig, cluster_status: dict[str, Any], processes: list[dict[str, Any]], cluster_option: str
 ) -> None:
     """Print problems and their remedies to stderr. `cluster_option` selects this cluster in suggested commands."""
-    for name, identity, url in strangers(observed):
+    for name, identity, url in strangers(cluster_status):
         echo(f"{name}'s port is used by another process: {identity} answers at {url}", err=True)
     disallowed = _disallowed_keys(config, processes)
     for name, key in disallowed.items():
         command = f"aulario keys allow {name}.{key}.toml {cluster_option}"
         echo(f"{name}'s key is not allowed here: {command}", err=True)
     for warning in (
-        *_warnings(observed, disallowed),
-        *single_copy_warnings(observed, cluster_option),
-        *clock_warnings(observed),
+        *_warnings(cluster_status, disallowed),
+        *single_copy_warnings(cluster_status, cluster_option),
+        *clock_warnings(cluster_status),
     ):
         echo(warning, err=True)
 
@@ -133,23 +133,23 @@ def _disallowed_keys(config: ClusterConfig, processes: Iterable[Mapping[str, Any
     return {name: key for name, key in keys.items() if key not in allowed}
 
 
-def _warnings(observed: Mapping[str, Any], disallowed: Container[str]) -> Iterator[str]:
+def _warnings(cluster_status: Mapping[str, Any], disallowed: Container[str]) -> Iterator[str]:
     """Yield messages about running servers that are waiting, differ in state, or do not answer a faculty.
 
     Dead servers are omitted because the table shows them. Servers in `disallowed` are not reported as unreachable,
     because their key has already been reported as the cause.
     """
-    up = [server for server in observed["servers"] if server["alive"]]
-    for server in up:
+    live_servers = [server for server in cluster_status["servers"] if server["alive"]]
+    for server in live_servers:
         if server["waits_for"]:
             yield f"{label(server)} waits: {server['waits_for']}"
-    if agreement(up)["agree"] is False:
+    if agreement(live_servers)["agree"] is False:
         yield (
             "the servers computed different states from the same log: fix the application, "
             "then restart each server in turn after deleting its snapshots"
         )
-    for faculty in observed["faculties"]:
-        for server in up:
+    for faculty in cluster_status["faculties"]:
+        for server in live_servers:
             silent = (faculty["unreached"] or {}).get(server["name"])
             if silent and label(server) not in disallowed:
                 yield f"{label(server)} does not answer {label(faculty)} at {' and '.join(silent)}"

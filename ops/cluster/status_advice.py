@@ -11,11 +11,11 @@ SKEW_S_MAX: Final = 5
 """The largest difference between log time and a clock that is not reported. The alert ClockSkew uses the same value."""
 
 
-def single_copy_warnings(observed: Mapping[str, Any], cluster_option: str) -> Iterator[str]:
+def single_copy_warnings(cluster_status: Mapping[str, Any], cluster_option: str) -> Iterator[str]:
     """Yield a warning and the remedy if the primary commits alone."""
-    servers = observed["servers"]
+    servers = cluster_status["servers"]
     primary = max((server for server in servers if server["active"]), key=lambda server: server["epoch"], default=None)
-    if primary is None or "engine" in observed or len(primary["in_sync"]) > 1 or len(servers) == 1:
+    if primary is None or "engine" in cluster_status or len(primary["in_sync"]) > 1 or len(servers) == 1:
         return
     yield (
         f"only one copy: new events are stored on {label(primary)} alone, and no other server can take over; "
@@ -32,9 +32,9 @@ def single_copy_warnings(observed: Mapping[str, Any], cluster_option: str) -> It
             yield f"  start {label(server)} on its machine: aulario server {server['name']} {cluster_option}"
 
 
-def clock_warnings(observed: Mapping[str, Any]) -> Iterator[str]:
+def clock_warnings(cluster_status: Mapping[str, Any]) -> Iterator[str]:
     """Yield a warning for each server whose clock differs from log time, then the remedy."""
-    skewed = [server for server in observed["servers"] if abs(server["clock_skew_s"] or 0) > SKEW_S_MAX]
+    skewed = [server for server in cluster_status["servers"] if abs(server["clock_skew_s"] or 0) > SKEW_S_MAX]
     for server in skewed:
         skew_s = server["clock_skew_s"]
         direction = "ahead of" if skew_s > 0 else "behind"

@@ -116,10 +116,10 @@ def assemble(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plai
     }  # fmt: skip
 
 
-def processes_in(observed: Mapping[str, Any]) -> list[Plain]:
+def processes_in(cluster_status: Mapping[str, Any]) -> list[Plain]:
     """Return the entries of all processes in a cluster status."""
-    witness = [observed["witness"]] if "witness" in observed else []
-    return [*observed["servers"], *witness, *observed["faculties"], *observed.get("parts", ())]
+    witness = [cluster_status["witness"]] if "witness" in cluster_status else []
+    return [*cluster_status["servers"], *witness, *cluster_status["faculties"], *cluster_status.get("parts", ())]
 
 
 def _parts(parts: list[Plain]) -> list[Plain]:
@@ -155,12 +155,12 @@ _WITNESS_KEYS = ("pid", "epoch", "primary", "in_sync")
 _FACULTY_KEYS = ("pid", "follows", "epoch", "unreached")
 
 
-def not_ours(observed: Plain, pids: Mapping[str, int]) -> str | None:
+def not_ours(cluster_status: Plain, pids: Mapping[str, int]) -> str | None:
     """Return a message that names the processes whose PID differs from `pids`, or None if all match.
 
     This detects a cluster started from a copy of the directory, which has the same names and ports.
     """
-    processes = processes_in(observed)
+    processes = processes_in(cluster_status)
     replacements = (entry for entry in processes if entry["alive"] and entry["pid"] != pids.get(label(entry)))
     messages = (
         f"{label(entry)}'s port is in use by process {entry['pid']} at {entry['http']}" for entry in replacements
@@ -168,45 +168,53 @@ def not_ours(observed: Plain, pids: Mapping[str, int]) -> str | None:
     return "; ".join(messages) or None
 
 
-def unreadiness(observed: Plain) -> str | None:
+def unreadiness(cluster_status: Plain) -> str | None:
     """Return why the cluster is not ready, or None if it is.
 
     A cluster is ready when one server is primary, all servers are in sync, and the faculties send to the primary.
     """
-    processes = processes_in(observed)
-    conflicts = strangers(observed)
+    processes = processes_in(cluster_status)
+    conflicts = strangers(cluster_status)
     if conflicts:
         return "; ".join(f"{name}'s port is in use by {other}" for name, other, _ in conflicts)
-    silent = [label(process) for process in processes if not (process["alive"] or process.get("standby"))]
-    if silent:
-        return f"no answer from {', '.join(silent)}"
-    active = [server for server in observed["servers"] if server["active"]]
+    unresponsive_processes = [
+        label(process) for process in processes if not (process["alive"] or process.get("standby"))
+    ]
+    if unresponsive_processes:
+        return f"no answer from {', '.join(unresponsive_processes)}"
+    active = [server for server in cluster_status["servers"] if server["active"]]
     if len(active) != 1:
-        reasons = [f"{label(server)}: {server['waits_for']}" for server in observed["servers"] if server["waits_for"]]
+        reasons = [
+            f"{label(server)}: {server['waits_for']}" for server in cluster_status["servers"] if server["waits_for"]
+        ]
         return "; ".join([f"{len(active)} active servers", *reasons])
-    missing = sorted({server["name"] for server in observed["servers"]} - in_sync(observed, active[0]))
+    missing = sorted({server["name"] for server in cluster_status["servers"]} - in_sync(cluster_status, active[0]))
     if missing:
         return f"not in sync: {', '.join(missing)}"
     # A backup that has begun a takeover no longer acknowledges the primary, which will drop it from the in-sync set.
-    if candidates := [server["name"] for server in observed["servers"] if server["state"] in _TAKING_OVER]:
+    if candidates := [server["name"] for server in cluster_status["servers"] if server["state"] in _TAKING_OVER]:
         return f"trying to take over: {', '.join(candidates)}"
-    elsewhere = [label(faculty) for faculty in observed["faculties"] if faculty["follows"] != active[0]["name"]]
-    return f"do not follow {active[0]['name']} yet: {', '.join(elsewhere)}" if elsewhere else None
+    misdirected_faculties = [
+        label(faculty) for faculty in cluster_status["faculties"] if faculty["follows"] != active[0]["name"]
+    ]
+    return (
+        f"do not follow {active[0]['name']} yet: {', '.join(misdirected_faculties)}" if misdirected_faculties else None
+    )
 
 
-def in_sync(observed: Mapping[str, Any], leader: Mapping[str, Any]) -> set[str]:
+def in_sync(cluster_status: Mapping[str, Any], leader: Mapping[str, Any]) -> set[str]:
     """Return the names of the servers that are up to date and could be primary now.
 
     Normally the primary reports them. If JetStream stores the log, each server reports its own readiness.
     """
-    if "engine" in observed:
-        return {server["name"] for server in observed["servers"] if server["ready"]}
+    if "engine" in cluster_status:
+        return {server["name"] for server in cluster_status["servers"] if server["ready"]}
     return set(leader["in_sync"])
 
 
-def strangers(observed: Plain) -> list[tuple[str, str, str]]:
+def strangers(cluster_status: Plain) -> list[tuple[str, str, str]]:
     """Return (name, other process, URL) for each cluster process at whose address a different process responds."""
-    processes = processes_in(observed)
+    processes = processes_in(cluster_status)
     return [(label(entry), entry["foreign"], entry["http"]) for entry in processes if entry["foreign"] is not None]
 
 

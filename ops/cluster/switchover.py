@@ -38,16 +38,16 @@ def switchover(directory: Path, config_file: Path | None) -> None:
       aulario switchover --dir cluster
     """
     config = configuration(directory, config_file)
-    observed = observe(config)
-    primary = _primary(observed)
+    cluster_status = observe(config)
+    primary = _primary(cluster_status)
     if primary is None:
         raise CommandExit("the cluster has no primary: see aulario status", UNREACHABLE)
     name = primary["name"]
-    if "witness" in observed and not observed["witness"]["alive"]:
+    if "witness" in cluster_status and not cluster_status["witness"]["alive"]:
         raise CommandExit(
             "the witness is not responding: start it, since no server can take over without it", UNREACHABLE
         )
-    if len(in_sync(observed, primary)) < 2:
+    if len(in_sync(cluster_status, primary)) < 2:
         raise CommandExit(f"only server {name} is in sync: wait until another server has caught up", REFUSED)
     pid = holder_of(config.server(name).data)
     if pid is None:
@@ -70,8 +70,8 @@ def switchover(directory: Path, config_file: Path | None) -> None:
     raise CommandExit(f"no other server took over within {WITHIN_S:g} s: see aulario status", UNREACHABLE)
 
 
-def _primary(observed: dict[str, Any]) -> dict[str, Any] | None:
-    return next((server for server in observed["servers"] if server["alive"] and server["active"]), None)
+def _primary(cluster_status: dict[str, Any]) -> dict[str, Any] | None:
+    return next((server for server in cluster_status["servers"] if server["alive"] and server["active"]), None)
 
 
 def _has_handler(pid: int, number: signal.Signals) -> bool:

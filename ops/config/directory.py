@@ -147,7 +147,7 @@ def prepare(
             one_round_trip=one_round_trip,
         )
         defaults = load(None, {}, overrides, root=directory, names=names)
-        fresh = replace(
+        new_config = replace(
             defaults,
             time_zone=defaults.time_zone or machine_zone(),
             cluster_id=local_config.cluster_id,
@@ -161,7 +161,7 @@ def prepare(
         )
         directory.mkdir(parents=True, exist_ok=True)
         with alone_in(directory):
-            _create_cluster(fresh, directory, rooms)
+            _create_cluster(new_config, directory, rooms)
     config = load(path, os.environ, overrides, names=faculty_names())
     if servers not in (None, len(config.servers)):
         reason = f"the cluster has {len(config.servers)} servers, not {servers}: see its [[servers]] tables"
@@ -177,18 +177,18 @@ def term_on(day: date) -> str:
     return f"{day.year}-{1 if day.month <= 6 else 2}"
 
 
-def _create_cluster(fresh: ClusterConfig, directory: Path, rooms: str | None) -> None:
+def _create_cluster(new_config: ClusterConfig, directory: Path, rooms: str | None) -> None:
     """Create a cluster, writing its configuration last. Do nothing if another command created one meanwhile."""
     if config_path(directory).exists():
         return
     from nodes.rooms.faculty import program_registry
 
     _refuse_orphans(directory)
-    for faculty in fresh.faculties:
+    for faculty in new_config.faculties:
         program_registry.create(faculty.data)  # new clusters only: an existing one may already have assigned ids
     if rooms is not None:
         write_whole(directory / ROOMS_FILE, rooms)
-    write_whole(config_path(directory), render(fresh, directory, for_editing=True))
+    write_whole(config_path(directory), render(new_config, directory, for_editing=True))
 
 
 @contextmanager

@@ -91,12 +91,12 @@ def judge(config: ClusterConfig, loads: Sequence[SustainedLoad], began_seq: int)
                         epochs.append(event)
         violations = broken_rules(log, chain.from_iterable(journal.accepted for journal in journals))
         events = log.commit_seq()
-    broken = Counter(violation.rule for violation in violations)
+    violation_counts = Counter(violation.rule for violation in violations)
     return ConsistencyReport(
         requests=sum(journal.begun for journal in journals),
         statuses=sum((journal.statuses for journal in journals), Counter()),
-        lost=broken["receipt"],
-        duplicates=broken["double-grant"] + broken["one-outcome"],
+        lost=violation_counts["receipt"],
+        duplicates=violation_counts["double-grant"] + violation_counts["one-outcome"],
         unknown=sum(load.in_flight for load in loads),
         stale_results=len(stale(chain.from_iterable(journal.spans for journal in journals))),
         contradictions=[message for journal in journals for message in journal.contradictions],

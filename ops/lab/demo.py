@@ -128,9 +128,9 @@ def _summary_lines(summary: Mapping[str, Any], outcome: str) -> Iterator[str]:
 def _up_command(cluster_dir: Path) -> str:
     """Return a pasteable `aulario up` command, using the invoked path if `aulario` is not on PATH."""
     command = pasteable_command("up", (), pasteable_option("--dir", cluster_dir))
-    called = sys.argv[0]
-    is_off_path = shutil.which("aulario") is None and Path(called).name == "aulario"
-    return command.replace("aulario", shlex.quote(called), 1) if is_off_path else command
+    program_path = sys.argv[0]
+    is_off_path = shutil.which("aulario") is None and Path(program_path).name == "aulario"
+    return command.replace("aulario", shlex.quote(program_path), 1) if is_off_path else command
 
 
 def _verdict(summary: Mapping[str, Any]) -> tuple[str, int]:
@@ -186,20 +186,20 @@ def summarise(stage: LoadDriver, failover_ms: float | None) -> dict[str, Any]:
     violations: All invariant violations, including the two kinds above.
     """
     config, statuses = stage.config, _statuses(stage.told)
-    broken: Counter[str] = Counter()
+    violation_counts: Counter[str] = Counter()
     for server in config.servers:
         with opened(server.data) as log:
-            broken |= Counter(violation.rule for violation in broken_rules(log, stage.journal.accepted))
+            violation_counts |= Counter(violation.rule for violation in broken_rules(log, stage.journal.accepted))
     data_dirs = tuple(server.data for server in config.servers)
     return {
         "programs": len(stage.told),
         **{name: statuses[name] for name in (*COUNTED.values(), "unknown")},
         "failover_ms": failover_ms,
-        "conservation": not broken["conservation"] and not broken["double-grant"],
+        "conservation": not violation_counts["conservation"] and not violation_counts["double-grant"],
         "logs_equal": until(lambda: at_rest(config) and first_difference(data_dirs) is None, SETTLED_WITHIN_S),
-        "lost": broken["receipt"],
-        "duplicates": broken["one-outcome"] + broken["double-grant"],
-        "violations": broken.total(),
+        "lost": violation_counts["receipt"],
+        "duplicates": violation_counts["one-outcome"] + violation_counts["double-grant"],
+        "violations": violation_counts.total(),
     }
 
 

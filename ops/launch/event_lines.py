@@ -194,8 +194,8 @@ class _Copies:
             text = f"second copy lost: only {_servers(after)} stores new events"
         elif len(before) == 1:
             text = f"second copy is back: {_servers(after)} store new events"
-        elif lost := before - after:
-            text = f"copy on {_servers(lost)} lost: {_servers(after)} store new events"
+        elif lost_names := before - after:
+            text = f"copy on {_servers(lost_names)} lost: {_servers(after)} store new events"
         else:
             text = f"copy on {_servers(after - before)} is back: {_servers(after)} store new events"
         yield EventLine(text, self._changed_us)

@@ -98,7 +98,7 @@ def up(
     file: Path | None,
     parent: int | None,
     output: str,
-    **reading: Any,
+    **read_options: Any,
 ) -> None:
     """Run servers, witness and faculties as separate processes, until Ctrl-C. The faculties share processes.
 
@@ -135,7 +135,7 @@ def up(
     _check_options(
         chat=chat, guests=guests, no_web=no_web, web_listen=web_listen, observe=observe, metrics_listen=metrics_listen
     )
-    if file is None and any(reading.values()):
+    if file is None and any(read_options.values()):
         raise click.UsageError("options for reading a room list require --rooms")
     if parent is not None:
         die_with_parent(parent)
@@ -143,7 +143,7 @@ def up(
     config = _prepare_with_rooms(
         directory,
         file,
-        reading,
+        read_options,
         quiet=output == JSON,
         faculties=faculties,
         servers=servers,
@@ -200,12 +200,18 @@ def _check_options(
 
 
 def _prepare_with_rooms(
-    directory: Path, file: Path | None, reading: dict[str, Any], *, quiet: bool, faculties: int | None, **options: Any
+    directory: Path,
+    file: Path | None,
+    read_options: dict[str, Any],
+    *,
+    quiet: bool,
+    faculties: int | None,
+    **options: Any,
 ) -> ClusterConfig:
     """Create or open the cluster. If `file` is given, the cluster must be new or already have the file's rooms."""
     if file is None:
         return prepare(directory, faculties=faculties, **options)
-    room_import = first_rooms(file, reading, faculties_of(directory, number=faculties), quiet=quiet)
+    room_import = first_rooms(file, read_options, faculties_of(directory, number=faculties), quiet=quiet)
     config = prepare(directory, faculties=faculties, rooms=catalog_text(room_import.rooms), **options)
     refuse_others(config, room_import, file, directory)
     return config

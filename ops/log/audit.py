@@ -205,12 +205,12 @@ def _without_copies(
     return remaining_dirs, copies
 
 
-def broken_rules(log: LmdbLog, observed: Iterable[Seen] = (), commit_seq: int | None = None) -> list[BrokenRule]:
+def broken_rules(log: LmdbLog, client_results: Iterable[Seen] = (), commit_seq: int | None = None) -> list[BrokenRule]:
     """Return a log's violations of the replication, room and chat rules, and conflicts with the results clients saw.
 
     Events are checked up to `commit_seq`, by default the log's own commit point.
     """
-    return _audit_log(log, observed, commit_seq).violations
+    return _audit_log(log, client_results, commit_seq).violations
 
 
 class _LogAudit(NamedTuple):
@@ -218,7 +218,7 @@ class _LogAudit(NamedTuple):
     collisions: Callable[[], list[str]]
 
 
-def _audit_log(log: LmdbLog, observed: Iterable[Seen], commit_seq: int | None) -> _LogAudit:
+def _audit_log(log: LmdbLog, client_results: Iterable[Seen], commit_seq: int | None) -> _LogAudit:
     checkers = LogInvariantChecker(), MembershipChecker()
     violations: list[BrokenRule] = []
 
@@ -228,7 +228,7 @@ def _audit_log(log: LmdbLog, observed: Iterable[Seen], commit_seq: int | None) -
                 violations.extend(checker.broken_by(batch))
             yield batch
 
-    rooms = audit_rooms(batches(), observed)
+    rooms = audit_rooms(batches(), client_results)
     return _LogAudit([*rooms.violations, *violations], rooms.collisions)
 
 
@@ -248,7 +248,7 @@ def check_logs(
     A receipt beyond the end of every log is a violation, unless a log is on another machine. Events up to `common_seq`
     count as committed even beyond a log's own commit point (see `held_by_all`). Raise LogError or PermissionError.
     """
-    saved = results or SavedResults()
+    saved_results = results or SavedResults()
     outcomes = LoggedOutcomes()
     commit_seqs = {path: _end_of(path, common_seq) for path in data_dirs}
     longest = max(data_dirs, key=commit_seqs.__getitem__)
@@ -258,14 +258,16 @@ def check_logs(
     for path in (longest,) if differ_at is None else data_dirs:  # equal logs break the same rules
         with opened(path) as log:
             end = commit_seqs[path]
-            violations[path], collisions = _audit_log(log, [result for result in saved.seen if result.seq <= end], end)
+            violations[path], collisions = _audit_log(
+                log, [result for result in saved_results.seen if result.seq <= end], end
+            )
             if path == longest:
                 warnings = collisions()
-            if saved.refusals:
+            if saved_results.refusals:
                 outcomes.take(committed(log, commit_seq=end))
     logs = [_log_findings(path, end, violations.get(path, violations[longest])) for path, end in commit_seqs.items()]
     receipts = _receipt_findings(
-        saved, chain(*violations.values()), outcomes, commit_seqs[longest], has_all_logs=not not_here
+        saved_results, chain(*violations.values()), outcomes, commit_seqs[longest], has_all_logs=not not_here
     )
     return {
         "ok": differ_at is None and not any(findings["violations"] for findings in (*logs, receipts)),
@@ -291,14 +293,19 @@ def _log_findings(path: Path, end: int, violations: Iterable[BrokenRule]) -> dic
 
 
 def _receipt_findings(
-    saved: SavedResults, violations: Iterable[BrokenRule], outcomes: LoggedOutcomes, end: int, *, has_all_logs: bool
+    saved_results: SavedResults,
+    violations: Iterable[BrokenRule],
+    outcomes: LoggedOutcomes,
+    end: int,
+    *,
+    has_all_logs: bool,
 ) -> dict[str, Any]:
     """Return the counts of saved results, and the ones that the logs contradict. `end` is the longest log's end."""
     contradictions = dict.fromkeys(violation for violation in violations if violation.rule == RECEIPT)
-    beyond_end = receipts_beyond(end, saved.seen)
-    refusals = outcomes.contradicting(saved.refusals, are_all=has_all_logs)
-    messages = _messages([*saved.broken, *contradictions, *(beyond_end if has_all_logs else []), *refusals])
-    return saved.counts() | {"beyond": len(beyond_end), "violations": messages}
+    beyond_end = receipts_beyond(end, saved_results.seen)
+    refusals = outcomes.contradicting(saved_results.refusals, are_all=has_all_logs)
+    messages = _messages([*saved_results.broken, *contradictions, *(beyond_end if has_all_logs else []), *refusals])
+    return saved_results.counts() | {"beyond": len(beyond_end), "violations": messages}
 
 
 def _messages(violations: Iterable[BrokenRule]) -> list[str]:
@@ -336,8 +343,8 @@ def _print_findings(findings: dict[str, Any], not_here: Mapping[str, str]) -> No
     if (receipts := findings.get("receipts")) is not None:
         _print_violations(_receipts_summary(receipts), receipts["violations"])
         if receipts["beyond"] and findings["not_here"]:
-            lie = "lies" if receipts["beyond"] == 1 else "lie"
-            click.echo(f"{count(receipts['beyond'], 'receipt')} {lie} beyond the logs that are here: not checked")
+            verb = "lies" if receipts["beyond"] == 1 else "lie"
+            click.echo(f"{count(receipts['beyond'], 'receipt')} {verb} beyond the logs that are here: not checked")
     warnings = findings.get("warnings", [])
     for warning in warnings[:VIOLATIONS_SHOWN_MAX]:
         click.echo(f"warning: {warning}")

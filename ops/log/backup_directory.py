@@ -62,6 +62,6 @@ def check_marker(data_dir: Path, log: EventLog) -> None:
     if (backup := backup_containing(data_dir)) is None:
         return
     marker = read_marker(backup)
-    stamp = log.stamp_at(marker.seq)
-    if marker.hash != ("" if stamp is None else stamp.hash.hex()):
+    batch_stamp = log.stamp_at(marker.seq)
+    if marker.hash != ("" if batch_stamp is None else batch_stamp.hash.hex()):
         raise damage_in(data_dir, f"the event at seq {marker.seq} is missing, or is not the one that was backed up")

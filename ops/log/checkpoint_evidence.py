@@ -49,19 +49,23 @@ class CheckpointEvidence:
     keys: dict[str, list[bytes]] = field(default_factory=dict)
     against: dict[Path, list[SavedCheckpoint]] = field(default_factory=dict)
 
-    def is_genuine(self, signed: SignedCheckpoint) -> bool:
+    def is_genuine(self, signed_checkpoint: SignedCheckpoint) -> bool:
         """Return whether a checkpoint is signed by a known key of its server."""
-        return self.key_of(signed) is not None
+        return self.key_of(signed_checkpoint) is not None
 
-    def key_of(self, signed: SignedCheckpoint) -> bytes | None:
+    def key_of(self, signed_checkpoint: SignedCheckpoint) -> bytes | None:
         """Return the known server key that signed a checkpoint, or None."""
-        keys = self.keys.get(signed.checkpoint.node, ())
-        return next((key for key in keys if is_signed_by(signed, [key])), None)
+        keys = self.keys.get(signed_checkpoint.checkpoint.node, ())
+        return next((key for key in keys if is_signed_by(signed_checkpoint, [key])), None)
 
     def genuine(self) -> Mapping[SignedCheckpoint, Sequence[str]]:
         """Return the checkpoints signed by known keys, with their locations, in sequence order."""
         sorted_items = sorted(self.held.items(), key=lambda item: item[0].checkpoint.seq)
-        return {signed: location for signed, location in sorted_items if self.is_genuine(signed)}
+        return {
+            signed_checkpoint: location
+            for signed_checkpoint, location in sorted_items
+            if self.is_genuine(signed_checkpoint)
+        }
 
     def with_unknown_key(self) -> Mapping[SignedCheckpoint, Sequence[str]]:
         """Return the checkpoints not signed by a known key, with their locations. Forged ones are excluded."""
@@ -69,9 +73,9 @@ class CheckpointEvidence:
             saved_checkpoint.signed for saved in self.against.values() for saved_checkpoint in filter(is_forged, saved)
         }
         return {
-            signed: location
-            for signed, location in self.held.items()
-            if signed not in forged and not self.is_genuine(signed)
+            signed_checkpoint: location
+            for signed_checkpoint, location in self.held.items()
+            if signed_checkpoint not in forged and not self.is_genuine(signed_checkpoint)
         }
 
     def add(self, signed: Iterable[SignedCheckpoint], location: str) -> None:

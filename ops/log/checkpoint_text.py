@@ -31,13 +31,13 @@ def is_forged(saved: SavedCheckpoint) -> bool:
     return saved.key is not None and not is_signed_by(saved.signed, [saved.key])
 
 
-def to_plain(signed: SignedCheckpoint, key: bytes | None) -> dict[str, Any]:
+def to_plain(signed_checkpoint: SignedCheckpoint, key: bytes | None) -> dict[str, Any]:
     """Return a checkpoint as the JSON object that `aulario log checkpoint` prints."""
-    checkpoint = signed.checkpoint
+    checkpoint = signed_checkpoint.checkpoint
     return {
         **checkpoint._asdict(),
         "hash": checkpoint.hash.hex(),
-        "signature": signed.signature.hex(),
+        "signature": signed_checkpoint.signature.hex(),
         "key": None if key is None else key.hex(),
     }
 
@@ -63,8 +63,8 @@ def _parsed(path: Path, number: int, line: str) -> SavedCheckpoint:
         *fields, signature = (json_object[name] for name in _FIELDS)
         checkpoint = Checkpoint(*fields)
         checkpoint = checkpoint._replace(hash=bytes.fromhex(checkpoint.hash))  # type: ignore[arg-type]
-        signed = decode(encode(SignedCheckpoint(checkpoint, bytes.fromhex(signature))))
+        signed_checkpoint = decode(encode(SignedCheckpoint(checkpoint, bytes.fromhex(signature))))
         key = json_object.get("key")
-        return SavedCheckpoint(signed, None if key is None else bytes.fromhex(key))
+        return SavedCheckpoint(signed_checkpoint, None if key is None else bytes.fromhex(key))
     except (ValueError, TypeError, KeyError, AttributeError, OverflowError, RecursionError, RemoteProtocolError):
         raise CommandExit(f"{path}: line {number}: not a checkpoint from `aulario log checkpoint`", USAGE) from None

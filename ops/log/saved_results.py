@@ -88,7 +88,7 @@ def read_results(path: Path) -> SavedResults:
     """Read a file of results. Raise click.UsageError with the line number if a line is not a result."""
     observations: list[Seen] = []
     refusals: list[SavedRefusal] = []
-    broken: list[BrokenRule] = []
+    violations: list[BrokenRule] = []
     passed_over = 0
     try:
         lines = lines_in(path.read_bytes())
@@ -115,8 +115,8 @@ def read_results(path: Path) -> SavedResults:
             raise click.UsageError(f"{path}, line {number}: {problem}") from None
         observations.append(answer)
         if any(fields.get(count, length) != length for count, length in _lengths(fields).items()):
-            broken.append(BrokenRule(answer.seq, RECEIPT, f"{sentence_of(answer)} with wrong room counts"))
-    return SavedResults(observations, refusals, passed_over, broken)
+            violations.append(BrokenRule(answer.seq, RECEIPT, f"{sentence_of(answer)} with wrong room counts"))
+    return SavedResults(observations, refusals, passed_over, violations)
 
 
 def _without_repetition(pairs: list[tuple[str, Any]]) -> dict[str, Any]:

@@ -65,21 +65,21 @@ def verified(data: Path, config: ClusterConfig | None, evidence: CheckpointEvide
     Raise LogDamaged if the hash chain is broken; the message says how far the log is intact.
     """
     report = verify_in_child(data)
-    genuine = evidence.genuine()
+    genuine_checkpoints = evidence.genuine()
     with opened(data) as log:
         check_marker(data, log)
-        missing_history, empty_history = _history(log, evidence, genuine)
-        matching_seqs = tuple(_matching_seqs(log, genuine))
+        missing_history, empty_history = _history(log, evidence, genuine_checkpoints)
+        matching_seqs = tuple(_matching_seqs(log, genuine_checkpoints))
         own_server, node, findings = server_of(data, config), log.identity.node, list[str]()
         if own_server is not None and own_server.name != node:
             findings.append(f"this is the directory of server {own_server.name}, but the log is of server {node}")
-        findings += [*missing_history, *_contradictions(log, genuine, matching_seqs)]
-        altered = _altered(log, genuine, matching_seqs)
+        findings += [*missing_history, *_contradictions(log, genuine_checkpoints, matching_seqs)]
+        altered = _altered(log, genuine_checkpoints, matching_seqs)
         wrong_snapshots = () if own_server is None or config is None else tuple(_wrong_snapshots(log, data, config))
         forged = tuple(_forged(evidence))
-        unproven = [*_foreign_config(log.identity, config), *_unproven(log, evidence, genuine)]
+        unproven = [*_foreign_config(log.identity, config), *_unproven(log, evidence, genuine_checkpoints)]
         if not findings and (report.events or evidence.held):
-            unproven += _not_covered(evidence, genuine, matching_seqs, config)
+            unproven += _not_covered(evidence, genuine_checkpoints, matching_seqs, config)
     return VerificationResult(
         report=report,
         findings=tuple(findings),
@@ -90,9 +90,9 @@ def verified(data: Path, config: ClusterConfig | None, evidence: CheckpointEvide
         unproven=tuple(unproven),
         altered=altered,
         signed_seq=max(matching_seqs, default=0),
-        held=len(genuine),
-        by=tuple(sorted({signed.checkpoint.node for signed in genuine})),
-        places=tuple(dict.fromkeys(location for locations in genuine.values() for location in locations)),
+        held=len(genuine_checkpoints),
+        by=tuple(sorted({signed_checkpoint.checkpoint.node for signed_checkpoint in genuine_checkpoints})),
+        places=tuple(dict.fromkeys(location for locations in genuine_checkpoints.values() for location in locations)),
     )
 
 
@@ -126,7 +126,7 @@ def _forged(evidence: CheckpointEvidence) -> Iterator[str]:
             )
 
 
-def _unproven(log: EventLog, evidence: CheckpointEvidence, genuine: CheckpointLocations) -> Iterator[str]:
+def _unproven(log: EventLog, evidence: CheckpointEvidence, genuine_checkpoints: CheckpointLocations) -> Iterator[str]:
     """Yield a message for each checkpoint file supplied by the user that proves nothing about this log.
 
     The reason given is that of the file's newest checkpoint that is not forged.
@@ -136,23 +136,27 @@ def _unproven(log: EventLog, evidence: CheckpointEvidence, genuine: CheckpointLo
         saved = [item for item in all_saved if not is_forged(item)]
         if not saved:
             continue
-        newest = max((item.signed for item in saved), key=lambda item: (item in genuine, item.checkpoint.seq))
+        newest = max(
+            (item.signed for item in saved), key=lambda item: (item in genuine_checkpoints, item.checkpoint.seq)
+        )
         checkpoint = newest.checkpoint
-        if newest not in genuine and checkpoint.cluster_id != identity.cluster_id:
+        if newest not in genuine_checkpoints and checkpoint.cluster_id != identity.cluster_id:
             reason = f"it is for cluster {checkpoint.cluster_id!r}, but the log is from {identity.cluster_id!r}"
-        elif newest not in genuine:
+        elif newest not in genuine_checkpoints:
             reason = (
                 f"it is not signed with a known key of server {checkpoint.node}; if the key was rotated, pass the "
                 "old one with --key"
             )
-        elif all(item.signed.checkpoint.seq > head_seq for item in saved if item.signed in genuine):
+        elif all(item.signed.checkpoint.seq > head_seq for item in saved if item.signed in genuine_checkpoints):
             reason = f"it is for seq {checkpoint.seq}, but the log ends at seq {head_seq}"
         else:
             continue
         yield f"{path} proves nothing about the log: {reason}"
 
 
-def _history(log: EventLog, evidence: CheckpointEvidence, genuine: CheckpointLocations) -> tuple[list[str], list[str]]:
+def _history(
+    log: EventLog, evidence: CheckpointEvidence, genuine_checkpoints: CheckpointLocations
+) -> tuple[list[str], list[str]]:
     """Check for a lost checkpoint file: the server has no checkpoints, but other nodes still store some it signed.
 
     Return two lists of messages: signs of tampering, and damage. A missing file suggests tampering, because the file is
@@ -160,7 +164,9 @@ def _history(log: EventLog, evidence: CheckpointEvidence, genuine: CheckpointLoc
     """
     incarnation = (log.identity.node, log.identity.incarnation)
     own_checkpoints = [
-        signed for signed in genuine if (signed.checkpoint.node, signed.checkpoint.incarnation) == incarnation
+        signed_checkpoint
+        for signed_checkpoint in genuine_checkpoints
+        if (signed_checkpoint.checkpoint.node, signed_checkpoint.checkpoint.incarnation) == incarnation
     ]
     if (
         not own_checkpoints
@@ -168,43 +174,50 @@ def _history(log: EventLog, evidence: CheckpointEvidence, genuine: CheckpointLoc
         or (evidence.history is not None and evidence.history.signed)
     ):
         return [], []
-    signed_text = (
-        f"though it had signed up to seq {own_checkpoints[-1].checkpoint.seq} ({_places(genuine, own_checkpoints[-1])})"
-    )
+    newest = own_checkpoints[-1]
+    signed_text = f"though it had signed up to seq {newest.checkpoint.seq} ({_places(genuine_checkpoints, newest)})"
     if evidence.history is None:
         return [f"the server's own checkpoints are missing, {signed_text}"], []
     return [], [f"the server's own checkpoint file is empty, {signed_text}"]
 
 
-def _contradictions(log: EventLog, genuine: CheckpointLocations, matching_seqs: Sequence[int]) -> Iterator[str]:
+def _contradictions(
+    log: EventLog, genuine_checkpoints: CheckpointLocations, matching_seqs: Sequence[int]
+) -> Iterator[str]:
     """Yield messages for the first checkpoint that the log contradicts and for the one furthest beyond its end.
 
     `matching_seqs` holds the sequence numbers of the checkpoints that match the log.
     """
     identity, head_seq = log.identity, log.head().seq
     mismatch_message, truncation_message = "", ""
-    for signed in genuine:
-        problem = _missing(log, signed.checkpoint) or contradiction(log, signed.checkpoint)
+    for signed_checkpoint in genuine_checkpoints:
+        problem = _missing(log, signed_checkpoint.checkpoint) or contradiction(log, signed_checkpoint.checkpoint)
         if problem is None:
             continue
-        message = f"{problem} ({_places(genuine, signed)})"
-        if signed.checkpoint.seq > head_seq:
+        message = f"{problem} ({_places(genuine_checkpoints, signed_checkpoint)})"
+        if signed_checkpoint.checkpoint.seq > head_seq:
             truncation_message = message
-        elif signed.checkpoint.cluster_id != identity.cluster_id:
+        elif signed_checkpoint.checkpoint.cluster_id != identity.cluster_id:
             mismatch_message = mismatch_message or message
         else:
             mismatch_message = (
-                mismatch_message or f"{message}; {_describe_divergence(matching_seqs, signed.checkpoint.seq)}"
+                mismatch_message
+                or f"{message}; {_describe_divergence(matching_seqs, signed_checkpoint.checkpoint.seq)}"
             )
     yield from filter(None, (mismatch_message, truncation_message))
 
 
-def _altered(log: EventLog, genuine: CheckpointLocations, matching_seqs: Sequence[int]) -> tuple[int, int] | None:
+def _altered(
+    log: EventLog, genuine_checkpoints: CheckpointLocations, matching_seqs: Sequence[int]
+) -> tuple[int, int] | None:
     """Return the range of events in which the log first differs from its checkpoints, or None."""
     intact_seq, head_seq = max(matching_seqs, default=0), log.head().seq
-    for signed in genuine:
-        if intact_seq < signed.checkpoint.seq <= head_seq and contradiction(log, signed.checkpoint) is not None:
-            return intact_seq + 1, signed.checkpoint.seq
+    for signed_checkpoint in genuine_checkpoints:
+        if (
+            intact_seq < signed_checkpoint.checkpoint.seq <= head_seq
+            and contradiction(log, signed_checkpoint.checkpoint) is not None
+        ):
+            return intact_seq + 1, signed_checkpoint.checkpoint.seq
     return None
 
 
@@ -232,16 +245,16 @@ def _missing(log: EventLog, checkpoint: Checkpoint) -> str | None:
     )
 
 
-def _matching_seqs(log: EventLog, genuine: CheckpointLocations) -> Iterator[int]:
+def _matching_seqs(log: EventLog, genuine_checkpoints: CheckpointLocations) -> Iterator[int]:
     head_seq = log.head().seq
-    for signed in genuine:
-        if signed.checkpoint.seq <= head_seq and contradiction(log, signed.checkpoint) is None:
-            yield signed.checkpoint.seq
+    for signed_checkpoint in genuine_checkpoints:
+        if signed_checkpoint.checkpoint.seq <= head_seq and contradiction(log, signed_checkpoint.checkpoint) is None:
+            yield signed_checkpoint.checkpoint.seq
 
 
 def _not_covered(
     evidence: CheckpointEvidence,
-    genuine: CheckpointLocations,
+    genuine_checkpoints: CheckpointLocations,
     matching_seqs: Sequence[int],
     config: ClusterConfig | None,
 ) -> Iterator[str]:
@@ -251,12 +264,14 @@ def _not_covered(
     nothing are reported by `_unproven`.
     """
     unproven_files = {
-        str(path) for path, saved in evidence.against.items() if all(item.signed not in genuine for item in saved)
+        str(path)
+        for path, saved in evidence.against.items()
+        if all(item.signed not in genuine_checkpoints for item in saved)
     }
     uncovered = {
-        signed: locations
-        for signed, locations in evidence.with_unknown_key().items()
-        if signed.checkpoint.seq > max(matching_seqs, default=0) and not unproven_files.issuperset(locations)
+        signed_checkpoint: locations
+        for signed_checkpoint, locations in evidence.with_unknown_key().items()
+        if signed_checkpoint.checkpoint.seq > max(matching_seqs, default=0) and not unproven_files.issuperset(locations)
     }
     if uncovered:
         newest = max(uncovered, key=lambda signed: signed.checkpoint.seq)
@@ -281,12 +296,13 @@ def _with_unknown_key(number: int, noun: str) -> str:
 def _notes(evidence: CheckpointEvidence, matching_seqs: Sequence[int], config: ClusterConfig | None) -> Iterator[str]:
     yield from evidence.notes
     if older_count := sum(
-        signed.checkpoint.seq <= max(matching_seqs, default=0) for signed in evidence.with_unknown_key()
+        signed_checkpoint.checkpoint.seq <= max(matching_seqs, default=0)
+        for signed_checkpoint in evidence.with_unknown_key()
     ):
         yield f"{_with_unknown_key(older_count, 'older checkpoint')}, as after a rotation"
     if not matching_seqs and _signs_nothing(evidence, config):
         yield _ONLY_CHAINED
 
 
-def _places(locations: CheckpointLocations, signed: SignedCheckpoint) -> str:
-    return f"a checkpoint {', '.join(locations[signed])}"
+def _places(locations: CheckpointLocations, signed_checkpoint: SignedCheckpoint) -> str:
+    return f"a checkpoint {', '.join(locations[signed_checkpoint])}"

@@ -74,15 +74,15 @@ def checkpoint(data_dir: Path, output: str) -> None:
     node = from_child(data_dir, partial(_node_of, data_dir))
     collected = evidence(data_dir, config_beside(data_dir))
     is_backup = backup_containing(data_dir) is not None  # a backup has the servers' checkpoints, and none of its own
-    signed = [
+    signed_checkpoints = [
         candidate
         for candidate in collected.genuine() or collected.held
         if is_backup or candidate.checkpoint.node == node
     ]
-    if not signed:
+    if not signed_checkpoints:
         signer = "a server" if is_backup else f"server {node}"
         raise CommandExit(f"the log in {data_dir} has no checkpoint signed by {signer}", REFUSED)
-    newest = max(signed, key=lambda candidate: candidate.checkpoint.seq)
+    newest = max(signed_checkpoints, key=lambda candidate: candidate.checkpoint.seq)
     json_object = to_plain(newest, collected.key_of(newest))
     if output == TABLE:
         json_object |= {

@@ -31,9 +31,9 @@ def short_ids(ids: Iterable[str], known_ids: Iterable[str]) -> dict[str, str]:
     ids = set(ids)
     lengths = {uuid: ID_CHARS_MIN for uuid in ids if _UUID.fullmatch(uuid)}
     prefixes = {uuid[:ID_CHARS_MIN] for uuid in lengths}
-    rivals = {known_id for known_id in known_ids if known_id[:ID_CHARS_MIN] in prefixes}
+    similar_ids = {known_id for known_id in known_ids if known_id[:ID_CHARS_MIN] in prefixes}
     # In sorted order, the id that shares the longest prefix with another is next to it.
-    for before, after in pairwise(sorted(rivals.union(lengths))):
+    for before, after in pairwise(sorted(similar_ids.union(lengths))):
         for uuid, neighbor in ((before, after), (after, before)):
             while uuid in lengths and lengths[uuid] < len(uuid) and neighbor.startswith(uuid[: lengths[uuid]]):
                 lengths[uuid] += 1

@@ -109,8 +109,8 @@ def _exit_code_of(command: Callable[[], object]) -> int:
     try:
         result = command()
         return result if isinstance(result, int) else OK
-    except StdoutWriteFailed as lost:
-        return _report_lost_output(lost)
+    except StdoutWriteFailed as write_error:
+        return _report_lost_output(write_error)
     except click.Abort:
         return INTERRUPTED
     except click.ClickException as error:

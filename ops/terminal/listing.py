@@ -55,15 +55,18 @@ def print_listing(
         print_table(rows, columns)
         return
     heading, varying = _split_heading(list(rows), columns, keep)
-    shown = _columns_that_fit(varying, optional, width)
+    visible_columns = _columns_that_fit(varying, optional, width)
     if heading:
         echo(", ".join(heading))
     truncated_rows = 0
-    if line_width([column.minimum_width for column in shown]) > width:
-        print_records([column.name for column in shown], list(zip(*(column.cells for column in shown), strict=True)))
+    if line_width([column.minimum_width for column in visible_columns]) > width:
+        print_records(
+            [column.name for column in visible_columns],
+            list(zip(*(column.cells for column in visible_columns), strict=True)),
+        )
     else:
-        truncated_rows = _print_lines(shown, width)
-    _print_omissions([column.name for column in varying if column not in shown], truncated_rows)
+        truncated_rows = _print_lines(visible_columns, width)
+    _print_omissions([column.name for column in varying if column not in visible_columns], truncated_rows)
 
 
 def _split_heading(

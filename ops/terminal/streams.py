@@ -107,5 +107,5 @@ def telling(outcome: str, exit_code: int = OK) -> Iterator[None]:
     try:
         yield
         sys.stdout.flush()
-    except StdoutWriteFailed as lost:
-        raise StdoutWriteFailed(f"{lost}; {outcome}", exit_code or UNREACHABLE) from None
+    except StdoutWriteFailed as error:
+        raise StdoutWriteFailed(f"{error}; {outcome}", exit_code or UNREACHABLE) from None

@@ -57,7 +57,7 @@ def test_log_created_with_large_pages_works_with_both_page_sizes(large_page_host
 def test_log_moved_to_a_host_with_large_pages_works_with_both_page_sizes(
     large_page_host: Machine, tmp_path: Path
 ) -> None:
-    """One write of that size leaves a file that ends within a larger page."""
+    """The write is sized so that the file ends in the middle of a large page."""
     log = tmp_path / "log"
     with closing(LmdbLog.create(log, IDENTITY)) as new_log:
         new_log.write(LogWrite(chain(100, body_bytes=1_000)))

@@ -68,8 +68,8 @@ def _own_register(node: DataNode, in_sync: Collection[Member]) -> Register:
 
 
 def _seek_alone(self: Replica, now: ClockReading) -> None:
-    node, following = self.node, self.following
-    if following is None or following.primary is None or following.silent_us(now.boot_us) < node.timing.grace_us:
+    node, backup_role = self.node, self.following
+    if backup_role is None or backup_role.primary is None or backup_role.silent_us(now.boot_us) < node.timing.grace_us:
         _try_promotion(self, now)
         return
     self.role = Role.CLAIMING
@@ -87,11 +87,11 @@ def _seek_resuming(self: Replica, now: ClockReading) -> None:
 
 
 def _seek_from_outside(self: Replica, now: ClockReading) -> None:
-    node, following = self.node, self.following
+    node, backup_role = self.node, self.following
     is_out_of_sync = node.register is not None and node.me not in node.register.in_sync
-    if not is_out_of_sync or following is None or self.role is not Role.FOLLOWING:
+    if not is_out_of_sync or backup_role is None or self.role is not Role.FOLLOWING:
         _try_promotion(self, now)
-    elif following.silent_us(now.boot_us) >= node.timing.grace_us:
+    elif backup_role.silent_us(now.boot_us) >= node.timing.grace_us:
         node.tell_witness(Prevote(node.cluster_id, node.epoch, node.me))
 
 
@@ -126,14 +126,18 @@ def _trust_any_sender(self: Replica, sender: str, now: ClockReading) -> bool:  #
 
 
 def _claim_before_promise(self: Replica, granted: Granted, now: ClockReading) -> None:
-    following = self.following
+    backup_role = self.following
     is_for_this_claim = (
         granted.member == self.node.me and granted.epoch == self.node.epoch and self.role is Role.FOLLOWING
     )
-    if following is not None and is_for_this_claim and following.silent_us(now.boot_us) >= self.node.timing.grace_us:
+    if (
+        backup_role is not None
+        and is_for_this_claim
+        and backup_role.silent_us(now.boot_us) >= self.node.timing.grace_us
+    ):
         self._cause, self._silence_us, self._promotion_started_us = (
             "failover",
-            following.silent_us(now.boot_us),
+            backup_role.silent_us(now.boot_us),
             now.boot_us,
         )
         self._claim("prevote granted for an epoch already promised", now)

@@ -33,8 +33,8 @@ def _follow_any_epoch(
 
 def _accept_any_beacon(self: Replica, beacon: Beacon, sender: str, now: ClockReading) -> None:
     self._on_register(beacon.register, now)
-    if (following := self._backup_role_for(beacon.register.epoch, sender)) is not None:
-        following.on_beacon(beacon, now.boot_us)
+    if (backup_role := self._backup_role_for(beacon.register.epoch, sender)) is not None:
+        backup_role.on_beacon(beacon, now.boot_us)
 
 
 def _count_any_epoch(self: Replica, epoch: int) -> PrimaryRole | None:  # noqa: ARG001 - matches the patched signature

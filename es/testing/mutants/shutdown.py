@@ -21,7 +21,7 @@ def _hand_over_still_reading(self: Replica, successor: str, now: ClockReading) -
     self.leading.stay()
 
 
-def _accept_any_leaving(self: Replica, leaving: Leaving, sender: str, now: ClockReading) -> None:  # noqa: ARG001 - signature
+def _accept_any_leaving(self: Replica, leaving_message: Leaving, sender: str, now: ClockReading) -> None:  # noqa: ARG001 - signature
     if self.following is not None:
         self.following.is_left = True
         self._try_promotion(now)

@@ -59,16 +59,16 @@ def default_server(index: int, name: str, directory: Path, base_port: int | None
     Its ports are the standard ones plus 10 per index, or are derived from `base_port`.
     """
     if base_port is None:
-        requests, heartbeats, batches, beacons, repair, http = (
+        requests, heartbeats, batches, beacons, repair, http_port = (
             port + 10 * index for port in (5555, 7000, 5556, 5557, 5558, 9600)
         )
     elif index < SERVERS_MIN:
-        requests, heartbeats, batches, beacons, repair, http = (
+        requests, heartbeats, batches, beacons, repair, http_port = (
             base_port + offset + index for offset in (0, 10, 20, 22, 24, 27)
         )
     else:  # six consecutive ports, counting down from the web port; they overlap those of the highest faculty ids
         first = base_port + BASE_PORTS - 2 - 6 * (index - 1)
-        requests, heartbeats, batches, beacons, repair, http = range(first, first + 6)
+        requests, heartbeats, batches, beacons, repair, http_port = range(first, first + 6)
     return ServerConfig(
         name=name,
         requests=_tcp(requests),
@@ -76,15 +76,15 @@ def default_server(index: int, name: str, directory: Path, base_port: int | None
         batches=_tcp(batches),
         beacons=_tcp(beacons),
         repair=_tcp(repair),
-        http=_http(http),
+        http=_http(http_port),
         data=directory / f"server-{name}",
     )
 
 
 def default_witness(directory: Path, base_port: int | None = None) -> WitnessConfig:
     """Return the default configuration of the witness on this host."""
-    port, http = (5560, 9601) if base_port is None else (base_port + 26, base_port + 29)
-    return WitnessConfig(_tcp(port), _http(http), directory / "witness")
+    port, http_port = (5560, 9601) if base_port is None else (base_port + 26, base_port + 29)
+    return WitnessConfig(_tcp(port), _http(http_port), directory / "witness")
 
 
 def default_faculty(
@@ -103,14 +103,14 @@ def default_faculty(
     ConfigError if `endpoints` is omitted and the id has no default ports.
     """
     faculty_name = faculty_name or FacultyName(f"Facultad {faculty_id}", {})
-    endpoint, http = endpoints or _default_endpoints(faculty_id, base_port)
+    endpoint, http_address = endpoints or _default_endpoints(faculty_id, base_port)
     pattern = pattern_of(faculty_id, pattern or BOTH)
     return FacultyConfig(
         id=faculty_id,
         name=faculty_name.name,
         pattern=pattern,
         endpoint=endpoint,
-        http=http,
+        http=http_address,
         data=directory / f"faculty-{faculty_id}",
         programs=faculty_name.programs,
         one_round_trip=one_round_trip and pattern == ASYNC,

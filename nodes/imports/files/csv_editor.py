@@ -41,8 +41,8 @@ def edit_csv(data: bytes, separator: str, cells: Mapping[int, Mapping[int, str]]
 
 
 def _encoding_of(data: bytes) -> str:
-    for mark, encoding in _ENCODINGS.items():
-        if data.startswith(mark):
+    for byte_order_mark, encoding in _ENCODINGS.items():
+        if data.startswith(byte_order_mark):
             return encoding
     try:
         return "ascii" if data.decode().isascii() else "utf-8"

@@ -174,17 +174,22 @@ class Diagnostics:
         self._lines: dict[tuple[str, tuple[str, ...], str | None], list[int]] = {}
         self.extend(diagnostics)
 
-    def add(self, code: str, *about: str, rows: Sequence[RowLocation] = ()) -> None:
+    def add(self, code: str, *message_args: str, rows: Sequence[RowLocation] = ()) -> None:
         """Add a diagnostic for the given rows, or for the whole file if there are none."""
-        self.extend([Diagnostic(code, about, (row.line,), row.sheet) for row in rows] or [Diagnostic(code, about)])
+        self.extend(
+            [Diagnostic(code, message_args, (row.line,), row.sheet) for row in rows] or [Diagnostic(code, message_args)]
+        )
 
     def extend(self, diagnostics: Iterable[Diagnostic]) -> None:
-        for code, about, lines, sheet in diagnostics:
-            self._lines.setdefault((code, about, sheet), []).extend(lines)
+        for code, message_args, lines, sheet in diagnostics:
+            self._lines.setdefault((code, message_args, sheet), []).extend(lines)
 
     def all(self) -> Sequence[Diagnostic]:
         """Return all diagnostics in the order in which they were first added."""
-        return [Diagnostic(code, about, tuple(lines), sheet) for (code, about, sheet), lines in self._lines.items()]
+        return [
+            Diagnostic(code, message_args, tuple(lines), sheet)
+            for (code, message_args, sheet), lines in self._lines.items()
+        ]
 
 
 SHOWN_LINES: Final = 3

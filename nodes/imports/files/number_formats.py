@@ -52,11 +52,11 @@ def general(value: float) -> str:
 
 def displayed(value: float, number_format: NumberFormat | str | None) -> str:
     """Return the text that a cell displays, given its format or the localized text that an ODS file stores."""
-    plain = general(value)
+    general_text = general(value)
     if isinstance(number_format, NumberFormat):
-        return _apply(number_format, Decimal(plain))
-    if not number_format or re.sub(r"[\s.,']", "", number_format) == plain.replace(".", ""):
-        return plain
+        return _apply(number_format, Decimal(general_text))
+    if not number_format or re.sub(r"[\s.,']", "", number_format) == general_text.replace(".", ""):
+        return general_text
     return number_format.replace(",", ".") if _DECIMAL_COMMA.fullmatch(number_format) else number_format
 
 

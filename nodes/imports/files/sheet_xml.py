@@ -113,7 +113,7 @@ def _xlsx_sheets(book: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
     formats = _xlsx_formats(book)
     for name, file in xlsx_sheet_files(book):
         xml, details = book.read(file), SheetDetails()
-        details.hidden.update(place[0] for _, place in _find_with_positions(_HIDDEN_ROW, xml))
+        details.hidden.update(cell_position[0] for _, cell_position in _find_with_positions(_HIDDEN_ROW, xml))
         for match, place in _find_with_positions(_ERROR_CELL, xml):
             if value := _VALUE.search(match[1]):
                 details.errors[place] = value[1].decode()

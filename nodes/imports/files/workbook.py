@@ -91,7 +91,7 @@ def _rows(sheet: Any, details: SheetDetails) -> list[SheetRow]:
          for column, value in enumerate(values)]
         for row, values in enumerate(sheet.to_python(skip_empty_area=False))
     ]  # fmt: skip
-    failed_cells = {place: ["", "formula"] for place in details.unevaluated}
+    failed_cells = {cell_position: ["", "formula"] for cell_position in details.unevaluated}
     failed_cells |= {place: [text, "error"] for place, text in details.errors.items()}
     for (row, column), cell in failed_cells.items():
         rows += [[] for _ in range(len(rows), row + 1)]

@@ -120,11 +120,11 @@ def _edit_table(xml: str, cells: SheetCells) -> str:
         return xml
     prefix, ids = columns[1], list(map(int, _TABLE_COLUMN_ID.findall(columns[2])))
     titles = [cells[min(cells)][index + 1] for index in range(column_index(old[3]), column_index(new[3]))]
-    added = "".join(
+    added_xml = "".join(
         f'<{prefix}tableColumn id="{number}" name={quoteattr(title)}/>'
         for number, title in enumerate(titles, max(ids, default=0) + 1)
     )
-    element = f'<{prefix}tableColumns count="{len(ids) + len(titles)}">{columns[2]}{added}</{prefix}tableColumns>'
+    element = f'<{prefix}tableColumns count="{len(ids) + len(titles)}">{columns[2]}{added_xml}</{prefix}tableColumns>'
     return wider[: columns.start()] + element + wider[columns.end() :]
 
 
@@ -155,13 +155,13 @@ def _with_widths(xml: str, cells: SheetCells) -> str:
     for row in cells.values():
         for column, text in row.items():
             widths[column + 1] = max(widths.get(column + 1, 0), min(len(text) + 2, _WIDTH_MAX))
-    added = "".join(
+    added_xml = "".join(
         f'<{prefix}col min="{number}" max="{number}" width="{width}" customWidth="1"/>'
         for number, width in sorted(widths.items()) if number > defined
     )  # fmt: skip
-    if added and not data[1]:
-        added = f"<{prefix}cols>{added}</{prefix}cols>"
-    return xml[: data.start()] + added + xml[data.start() :]
+    if added_xml and not data[1]:
+        added_xml = f"<{prefix}cols>{added_xml}</{prefix}cols>"
+    return xml[: data.start()] + added_xml + xml[data.start() :]
 
 
 def _letters(column: int) -> str:

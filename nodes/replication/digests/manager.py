@@ -170,8 +170,13 @@ class DigestManager:
         if not differing:
             logger().info(MISMATCH_RESOLVED, seq=own_digest.seq)
         for peer in differing:
-            ours, theirs = comparer.latest[peer]
+            local_digest, peer_digest = comparer.latest[peer]
             logger().error(
-                MISMATCH, seq=ours.seq, digest=ours.digest.hex(), peer=peer, peer_digest=theirs.digest.hex(),
-                outliers=outliers, remedy=REMEDY,
-            )  # fmt: skip
+                MISMATCH,
+                seq=local_digest.seq,
+                digest=local_digest.digest.hex(),
+                peer=peer,
+                peer_digest=peer_digest.digest.hex(),
+                outliers=outliers,
+                remedy=REMEDY,
+            )

@@ -47,9 +47,9 @@ def head_path(data: Path, node: str) -> Path:
     return data / HEADS_DIRECTORY / node
 
 
-def record(signed: SignedCheckpoint) -> bytes:
+def record(signed_checkpoint: SignedCheckpoint) -> bytes:
     """Encode a checkpoint as a length-prefixed record."""
-    encoded = encode(signed)
+    encoded = encode(signed_checkpoint)
     return len(encoded).to_bytes(_LENGTH_BYTES, "big") + encoded
 
 
@@ -104,13 +104,13 @@ def append(path: Path, records: bytes, *, durable: bool) -> None:
         os.close(fd)
 
 
-def replace(path: Path, signed: Iterable[SignedCheckpoint], *, durable: bool) -> None:
+def replace(path: Path, checkpoints: Iterable[SignedCheckpoint], *, durable: bool) -> None:
     """Replace a file atomically, even if the process is killed meanwhile. Raises OSError."""
     path.parent.mkdir(mode=0o700, exist_ok=True)
     partial = path.with_name(f".{path.name}.new")  # node names never start with a dot
     fd = open_file(partial, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
     try:
-        _write(fd, b"".join(map(record, signed)))
+        _write(fd, b"".join(map(record, checkpoints)))
         if durable:
             os.fsync(fd)
     finally:

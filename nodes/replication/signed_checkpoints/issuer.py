@@ -96,13 +96,13 @@ class CheckpointIssuer:
 
         Raises LogContradicted.
         """
-        signed = self.keeper.read(message.signed, now.boot_us)
-        if signed is None:
+        signed_checkpoint = self.keeper.read(message.signed, now.boot_us)
+        if signed_checkpoint is None:
             return []
-        if signed.checkpoint.node == self._name:
-            self._check(signed)
+        if signed_checkpoint.checkpoint.node == self._name:
+            self._check(signed_checkpoint)
             return []
-        newer_checkpoint = self.keeper.take(signed)
+        newer_checkpoint = self.keeper.take(signed_checkpoint)
         return (
             []
             if newer_checkpoint is None
@@ -135,13 +135,13 @@ class CheckpointIssuer:
         newest = self._newest
         return [] if newest is None else [SendMessage(node, _message(newest)) for node in self._peers]
 
-    def _check(self, signed: SignedCheckpoint) -> None:
-        if signed == self._newest:
+    def _check(self, signed_checkpoint: SignedCheckpoint) -> None:
+        if signed_checkpoint == self._newest:
             return
-        problem = contradiction(self._log, signed.checkpoint)
+        problem = contradiction(self._log, signed_checkpoint.checkpoint)
         if problem is None:
             return
-        if not is_signed_by(signed, self._keys.of(self._name)):
+        if not is_signed_by(signed_checkpoint, self._keys.of(self._name)):
             self.keeper.ignored[UNSIGNED] += 1
             return
         self._is_contradicted = True
@@ -198,10 +198,10 @@ class CheckpointIssuer:
             return ()
         return () if records is None else records.signed
 
-    def _last_own(self, signed: Sequence[SignedCheckpoint]) -> SignedCheckpoint | None:
+    def _last_own(self, checkpoints: Sequence[SignedCheckpoint]) -> SignedCheckpoint | None:
         """Return the last checkpoint that was signed for this data directory with a key that is still allowed."""
         identity, keys = self._log.identity, self._keys.of(self._name)
-        for candidate in reversed(signed):
+        for candidate in reversed(checkpoints):
             checkpoint = candidate.checkpoint
             owner = (checkpoint.cluster_id, checkpoint.node, checkpoint.incarnation)
             if owner == (identity.cluster_id, identity.node, identity.incarnation) and is_signed_by(candidate, keys):
@@ -218,12 +218,12 @@ def how_to_refill(server: str, data: Path) -> str:
     )
 
 
-def _message(signed: SignedCheckpoint) -> Checkpointed:
-    return Checkpointed(signed.checkpoint.cluster_id, encode(signed))
+def _message(signed_checkpoint: SignedCheckpoint) -> Checkpointed:
+    return Checkpointed(signed_checkpoint.checkpoint.cluster_id, encode(signed_checkpoint))
 
 
-def _head(signed: SignedCheckpoint | None) -> LogHead:
-    if signed is None:
+def _head(signed_checkpoint: SignedCheckpoint | None) -> LogHead:
+    if signed_checkpoint is None:
         return EMPTY
-    checkpoint = signed.checkpoint
+    checkpoint = signed_checkpoint.checkpoint
     return LogHead(checkpoint.seq, checkpoint.epoch, checkpoint.hash, checkpoint.ts_us)

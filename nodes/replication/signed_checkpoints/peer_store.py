@@ -68,7 +68,7 @@ class PeerCheckpointStore:
         self._is_plausible = is_plausible
         self.ignored: Counter[str] = Counter(dict.fromkeys(WHYS, 0))
         self._stored = {name: self._load(head_path(data, name), name) for name in names}
-        self._checked: dict[str, tuple[tuple[bytes, ...], Kept]] = {}
+        self._verification_cache: dict[str, tuple[tuple[bytes, ...], Kept]] = {}
         self._checks = 0
         self._checks_from_us = 0
 
@@ -88,32 +88,32 @@ class PeerCheckpointStore:
             self.ignored[FLOOD] += 1
             return None
         try:
-            signed = decode(encoded)
+            signed_checkpoint = decode(encoded)
         except RemoteProtocolError:
             self.ignored[MALFORMED] += 1
             return None
-        if signed.checkpoint.cluster_id != self._cluster_id:
+        if signed_checkpoint.checkpoint.cluster_id != self._cluster_id:
             self.ignored[ANOTHER_CLUSTER] += 1
             return None
-        return signed
+        return signed_checkpoint
 
-    def take(self, signed: SignedCheckpoint) -> SignedCheckpoint | None:
+    def take(self, signed_checkpoint: SignedCheckpoint) -> SignedCheckpoint | None:
         """Store a checkpoint if its node signed it and it is newer than the one stored for that data directory.
 
         If the stored checkpoint is newer, return it so that it can be sent back: the node may have been rolled back.
         """
-        checkpoint = signed.checkpoint
+        checkpoint = signed_checkpoint.checkpoint
         node = checkpoint.node
         if node not in self._stored:
             self.ignored[STRANGER] += 1
             return None
         valid = self._valid(node)
         previous = valid.get(checkpoint.incarnation)
-        if previous == signed:
+        if previous == signed_checkpoint:
             return None
         if previous is not None and checkpoint.seq < previous.checkpoint.seq:
             return previous
-        if not is_signed_by(signed, self._keys.of(node)):
+        if not is_signed_by(signed_checkpoint, self._keys.of(node)):
             self.ignored[UNSIGNED] += 1
             return None
         if not self._is_plausible(checkpoint):
@@ -123,29 +123,29 @@ class PeerCheckpointStore:
             logger().error("a server signed conflicting checkpoints", node=node, seq=checkpoint.seq)
             self.ignored[TWO_HISTORIES] += 1
             return None
-        self._keep(signed, self._stored[node], valid)
+        self._keep(signed_checkpoint, self._stored[node], valid)
         return None
 
-    def _keep(self, signed: SignedCheckpoint, stored: Kept, valid: Kept) -> None:
-        incarnation = signed.checkpoint.incarnation
-        stored[incarnation] = valid[incarnation] = signed
+    def _keep(self, signed_checkpoint: SignedCheckpoint, stored: Kept, valid: Kept) -> None:
+        incarnation = signed_checkpoint.checkpoint.incarnation
+        stored[incarnation] = valid[incarnation] = signed_checkpoint
         if len(stored) > INCARNATIONS_MAX:
             other_incarnations = (entry for entry in stored if entry != incarnation)
             least = min(other_incarnations, key=lambda entry: (entry in valid, stored[entry].checkpoint.seq))
             del stored[least]
             valid.pop(least, None)
-        self._store(signed.checkpoint.node, stored.values())
+        self._store(signed_checkpoint.checkpoint.node, stored.values())
 
     def _valid(self, node: str) -> Kept:
         """Return the stored checkpoints of a node that are signed with a currently allowed key."""
         keys = self._keys.of(node)
-        checked = self._checked.get(node)
-        if checked is None or checked[0] != keys:
+        cached_result = self._verification_cache.get(node)
+        if cached_result is None or cached_result[0] != keys:
             valid = {inc: entry for inc, entry in self._stored[node].items() if is_signed_by(entry, keys)}
             if len(valid) < len(self._stored[node]):
                 logger().warning("ignoring stored checkpoints that no allowed key has signed", node=node)
-            checked = self._checked[node] = keys, valid
-        return checked[1]
+            cached_result = self._verification_cache[node] = keys, valid
+        return cached_result[1]
 
     def _load(self, path: Path, node: str) -> Kept:
         """Load a node's checkpoints from disk."""

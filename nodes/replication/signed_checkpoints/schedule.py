@@ -69,11 +69,11 @@ class CheckpointSchedule:
         due_us = self.due_us(durable_seq)
         if due_us is None or (now_us < due_us and not last):
             return None
-        due = DueCheckpoint(self._newest, self._is_permanent())
+        due_checkpoint = DueCheckpoint(self._newest, self._is_permanent())
         self._signed, self._signed_us = self._newest, now_us
-        if due.lasting:
+        if due_checkpoint.lasting:
             self._last_permanent = self._newest
-        return due
+        return due_checkpoint
 
     def _is_permanent(self) -> bool:
         newest, last_permanent = self._newest, self._last_permanent

@@ -63,10 +63,10 @@ class WitnessCheckpoints:
             self._keys.refresh()
 
     def _take(self, message: Checkpointed, now_us: int) -> list[Checkpointed]:
-        signed = self.keeper.read(message.signed, now_us)
-        newer_checkpoint = self.keeper.take(signed) if signed is not None else None
+        signed_checkpoint = self.keeper.read(message.signed, now_us)
+        newer_checkpoint = self.keeper.take(signed_checkpoint) if signed_checkpoint is not None else None
         return [] if newer_checkpoint is None else _messages([newer_checkpoint])
 
 
-def _messages(signed: Iterable[SignedCheckpoint]) -> list[Checkpointed]:
-    return [Checkpointed(stored.checkpoint.cluster_id, encode(stored)) for stored in signed]
+def _messages(checkpoints: Iterable[SignedCheckpoint]) -> list[Checkpointed]:
+    return [Checkpointed(stored.checkpoint.cluster_id, encode(stored)) for stored in checkpoints]

@@ -33,19 +33,19 @@ class CheckpointWriter:
         self._thread = Thread(target=self._run, name="checkpoint-writer", daemon=True)
         self._thread.start()
 
-    def append(self, signed: SignedCheckpoint) -> None:
+    def append(self, signed_checkpoint: SignedCheckpoint) -> None:
         """Queue a checkpoint to be appended to the server's own history file."""
         with self._changed:
             if len(self._appended) == APPENDED_MAX:
                 self.failures += 1
                 return
-            self._appended.append(signed)
+            self._appended.append(signed_checkpoint)
             self._changed.notify()
 
-    def keep(self, node: str, signed: Iterable[SignedCheckpoint]) -> None:
+    def keep(self, node: str, checkpoints: Iterable[SignedCheckpoint]) -> None:
         """Queue a write that replaces the stored newest checkpoints of one server."""
         with self._changed:
-            self._heads[node] = tuple(signed)
+            self._heads[node] = tuple(checkpoints)
             self._changed.notify()
 
     def close(self, time_limit_s: float = 2.0) -> None:
@@ -75,7 +75,7 @@ class CheckpointWriter:
         *,
         durable: bool,
     ) -> None:
-        for node, signed in heads.items():
-            checkpoint_files.replace(checkpoint_files.head_path(self._data, node), signed, durable=durable)
+        for node, checkpoints in heads.items():
+            checkpoint_files.replace(checkpoint_files.head_path(self._data, node), checkpoints, durable=durable)
         if records := b"".join(map(checkpoint_files.record, appended)):
             checkpoint_files.append(checkpoint_files.history_path(self._data), records, durable=durable)

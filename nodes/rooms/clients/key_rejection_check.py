@@ -126,11 +126,11 @@ def knock(
     with ExitStack() as stack:
         poller = zmq.Poller()
         probes_by_socket: dict[Socket, tuple[str, str]] = {}
-        for listener, http, connect, frames in probes:
+        for listener, http_address, connect, frames in probes:
             socket = connect(client)
             stack.callback(socket.close)
             poller.register(socket, zmq.POLLIN)
-            probes_by_socket[socket] = listener, http
+            probes_by_socket[socket] = listener, http_address
             if frames:
                 with suppress(zmq.Again):  # a socket that is not connected refuses to send
                     socket.send_multipart(frames, zmq.NOBLOCK)
@@ -139,6 +139,6 @@ def knock(
         while read_clock().boot_us < until_us:
             answered_sockets |= {socket for socket, _ in poller.poll(POLL_MS)}
         return [
-            PortProbeResult(listener, http, socket in answered_sockets)
-            for socket, (listener, http) in probes_by_socket.items()
+            PortProbeResult(listener, http_address, socket in answered_sockets)
+            for socket, (listener, http_address) in probes_by_socket.items()
         ]

@@ -21,14 +21,16 @@ from projections.rooms.history.latency import LEGS
 class FacultyMetrics(Collector):
     """Collect the metrics of one faculty. `ignored` counts the messages that its I/O layer dropped."""
 
-    def __init__(self, core: FacultyCore, faculty_id: int, pattern: str, whys: tuple[str, ...], name: str = "") -> None:
+    def __init__(
+        self, core: FacultyCore, faculty_id: int, pattern: str, drop_reasons: tuple[str, ...], name: str = ""
+    ) -> None:
         self._name = name
         self._core = core
         self._faculty = str(faculty_id)
         self._pattern = pattern
         self._legs = {leg: Histogram(LEG_BOUNDS_US) for leg in LEGS}
         self._outages = {phase: Histogram(FAILOVER_BOUNDS_US) for phase in OUTAGE_PHASES}
-        self.ignored = dict.fromkeys(whys, 0)
+        self.ignored = dict.fromkeys(drop_reasons, 0)
 
     def observe(self, leg: str, us: int) -> None:
         """Record the duration of one stage of a transaction, such as request to proposal, in microseconds."""

@@ -164,8 +164,8 @@ class ServerMetrics(Collector):
 
     def copies(self) -> int:
         """Return how many nodes currently hold the last committed event."""
-        leading = self._replica.leading
-        return 1 if leading is None else leading.copies_of(self._replica.node.commit_seq)
+        primary_role = self._replica.leading
+        return 1 if primary_role is None else primary_role.copies_of(self._replica.node.commit_seq)
 
     # -- collecting
 
@@ -223,8 +223,8 @@ class ServerMetrics(Collector):
             "Requests with a registered program id but a different name; a client may have renumbered its programs.",
             value=self.other_names,
         )
-        leading = self._replica.leading
-        waiting = 0 if leading is None else leading.waiting
+        primary_role = self._replica.leading
+        waiting = 0 if primary_role is None else primary_role.waiting
         yield GaugeMetricFamily("aulario_inflight", "Requests without an answer yet.", value=waiting)
         application = self._replica.node.fold.machines[machine.NAME]
         assert isinstance(application, RoomsMachine)
@@ -297,9 +297,9 @@ def _by_code(name: str, help_: str, counts: Mapping[str, int]) -> CounterMetricF
 
 def _occupancy(term: Term) -> tuple[OccupancyCounts, OccupancyCounts]:
     """Read the occupancy of classrooms and labs, retrying if the event loop changed it between two readings."""
-    reading = term.classrooms(), term.labs()
+    room_counts = term.classrooms(), term.labs()
     for _ in range(READINGS_MAX):
-        previous_reading, reading = reading, (term.classrooms(), term.labs())
-        if reading == previous_reading:
+        previous_reading, room_counts = room_counts, (term.classrooms(), term.labs())
+        if room_counts == previous_reading:
             break
-    return reading
+    return room_counts

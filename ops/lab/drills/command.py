@@ -242,20 +242,22 @@ def _run_cycles(
         began_seq = head_seq(lab.config)
         with under_load(lab, clients, seed) as loads:
             for _ in range(cycles):
-                scene = set_scene_at_full_load(lab, cluster, rng, loads, STRIKE_AFTER_S)
-                course = strike(scene, topology, loads, hold_ms)
+                fault_context = set_scene_at_full_load(lab, cluster, rng, loads, STRIKE_AFTER_S)
+                course = strike(fault_context, topology, loads, hold_ms)
                 if not course.was_seen or course.first_reply_ms is None:
-                    raise CommandExit(f"no server took over from server {scene.primary}; see {directory}", UNREACHABLE)
+                    raise CommandExit(
+                        f"no server took over from server {fault_context.primary}; see {directory}", UNREACHABLE
+                    )
                 courses.append(course)
-                minority += minority_results(scene, topology, course, loads)
+                minority += minority_results(fault_context, topology, course, loads)
                 for load in loads:
                     load.rush(0)
                 click.echo(f"{topology.name}: {course.first_reply_ms:.0f} ms", err=True)
                 await_ready(cluster)
             drain(lab.config, loads)
         verdict = judge(lab.config, loads, began_seq)
-    broken = verdict.broken() + ([f"{minority} results came from an isolated primary"] if minority else [])
-    return _DrillRun(courses, verdict, broken)
+    violations = verdict.broken() + ([f"{minority} results came from an isolated primary"] if minority else [])
+    return _DrillRun(courses, verdict, violations)
 
 
 def _summarize(runs: Sequence[_DrillRun]) -> dict[str, Any]:

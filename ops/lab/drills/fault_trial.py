@@ -129,11 +129,11 @@ def set_scene_at_full_load(
     starts a new epoch, so the cluster is left to recover and the attempt is repeated. Raise `CommandExit` if all fail.
     """
     for _ in range(FULL_LOAD_ATTEMPTS):
-        scene = set_scene(lab, cluster, rng)
+        fault_context = set_scene(lab, cluster, rng)
         rush(loads, FULL_LOAD)
         time.sleep(rng.uniform(*delay_s))
-        if epoch_of(lab.config) == scene.epoch:
-            return scene
+        if epoch_of(lab.config) == fault_context.epoch:
+            return fault_context
         for load in loads:
             load.rush(0)
     raise CommandExit(
@@ -189,28 +189,28 @@ def rush(loads: Sequence[SustainedLoad], count: int = RUSH) -> None:
 
 
 def strike(
-    scene: FaultContext, topology: FaultScenario, loads: Sequence[SustainedLoad], hold_ms: float
+    fault_context: FaultContext, topology: FaultScenario, loads: Sequence[SustainedLoad], hold_ms: float
 ) -> FaultTimeline:
     """Inject the faults, hold them for at least `hold_ms` and until the expected behavior is seen, then revert them."""
     journal, expected = loads[0].journal, topology.expected
-    journal.await_epoch_after(scene.epoch)
+    journal.await_epoch_after(fault_context.epoch)
     with ExitStack() as stack:
         began_us = read_clock().boot_us
-        checks = [stack.enter_context(fault.applied(scene)) for fault in topology.faults]
+        checks = [stack.enter_context(fault.applied(fault_context)) for fault in topology.faults]
         injected_us = read_clock().boot_us
 
         def is_seen() -> bool:
-            over = [check() for check in checks]
+            faults_ended = [check() for check in checks]
             epoch = journal.new_result is not None or expected not in (
                 ExpectedBehavior.ALONE,
                 ExpectedBehavior.TAKEOVER,
             )
             served = not expected.serves or (bool(journal.spans) and journal.spans[-1].began_us > injected_us)
-            return all(over) and epoch and served and read_clock().boot_us >= injected_us + hold_ms * 1_000
+            return all(faults_ended) and epoch and served and read_clock().boot_us >= injected_us + hold_ms * 1_000
 
         was_seen = until(is_seen, SEEN_WITHIN_S, loads)
         ended_us = read_clock().boot_us
-        epoch = epoch_of(scene.lab.config)
+        epoch = epoch_of(fault_context.lab.config)
         for load in loads:
             load.rush(RUSH)  # make the cluster recover under full load
     first = journal.new_result
@@ -229,17 +229,17 @@ def longest_gap_us(spans: Sequence[RequestSpan], from_us: int) -> int:
     return max((later - earlier for earlier, later in pairwise(end_times_us)), default=0)
 
 
-def asked_and_answered(spans: Sequence[RequestSpan], course: FaultTimeline) -> int:
+def asked_and_answered(spans: Sequence[RequestSpan], timeline: FaultTimeline) -> int:
     """Count the transactions that both started and completed during the fault."""
-    return sum(course.began_us < span.began_us and span.ended_us < course.ended_us for span in spans)
+    return sum(timeline.began_us < span.began_us and span.ended_us < timeline.ended_us for span in spans)
 
 
 def minority_results(
-    scene: FaultContext, topology: FaultScenario, course: FaultTimeline, loads: Sequence[SustainedLoad]
+    fault_context: FaultContext, topology: FaultScenario, timeline: FaultTimeline, loads: Sequence[SustainedLoad]
 ) -> int:
     """Count the transactions started and completed during a network partition by clients on its minority side."""
     if topology.minority is None or len(loads) == 1:
         return 0
-    hosts = [server.name for server in scene.lab.config.servers]
-    minority_load = loads[1 + hosts.index(scene.points(topology.minority)[0])]
-    return asked_and_answered(minority_load.journal.spans, course)
+    hosts = [server.name for server in fault_context.lab.config.servers]
+    minority_load = loads[1 + hosts.index(fault_context.points(topology.minority)[0])]
+    return asked_and_answered(minority_load.journal.spans, timeline)

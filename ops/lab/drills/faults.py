@@ -81,7 +81,7 @@ class FaultContext:
 class DrillFault(Protocol):
     """A fault that can be injected into a cluster and reverted."""
 
-    def applied(self, scene: FaultContext) -> AbstractContextManager[IsOver]:
+    def applied(self, fault_context: FaultContext) -> AbstractContextManager[IsOver]:
         """Inject the fault and revert it on exit. Raise `UnsupportedHost` if this environment does not support it."""
         ...
 
@@ -93,20 +93,20 @@ class CutLinks:
     links: tuple[tuple[FaultTarget, FaultTarget], ...]
 
     @contextmanager
-    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
-        scene.lab.cut(self.resolved(scene))
+    def applied(self, fault_context: FaultContext) -> Iterator[IsOver]:
+        fault_context.lab.cut(self.resolved(fault_context))
         try:
             yield lambda: True
         finally:
-            scene.lab.cut(())
+            fault_context.lab.cut(())
 
-    def resolved(self, scene: FaultContext) -> set[Link]:
+    def resolved(self, fault_context: FaultContext) -> set[Link]:
         """Return the links to block, with each role (such as primary) replaced by its current network nodes."""
         return {
             (source, target)
             for sources, targets in self.links
-            for source in scene.points(sources)
-            for target in scene.points(targets)
+            for source in fault_context.points(sources)
+            for target in fault_context.points(targets)
             if source != target and {source, target} != {"w", "c"}  # both are on the same host
         }
 
@@ -125,9 +125,9 @@ class PauseProcess:
     most_ms: int
 
     @contextmanager
-    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
-        group = scene.cluster.supervisor.pids()[scene.process(self.role)]
-        duration_s = math.exp(scene.drawn.uniform(math.log(self.least_ms), math.log(self.most_ms))) / 1_000
+    def applied(self, fault_context: FaultContext) -> Iterator[IsOver]:
+        group = fault_context.cluster.supervisor.pids()[fault_context.process(self.role)]
+        duration_s = math.exp(fault_context.drawn.uniform(math.log(self.least_ms), math.log(self.most_ms))) / 1_000
         os.killpg(group, signal.SIGSTOP)
         deadline_s = time.monotonic() + duration_s
 
@@ -150,14 +150,14 @@ class KillProcess:
     role: FaultTarget
 
     @contextmanager
-    def applied(self, scene: FaultContext) -> Iterator[IsOver]:
-        name = scene.process(self.role)
-        pid = scene.cluster.supervisor.pids()[name]
+    def applied(self, fault_context: FaultContext) -> Iterator[IsOver]:
+        name = fault_context.process(self.role)
+        pid = fault_context.cluster.supervisor.pids()[name]
         os.kill(pid, signal.SIGKILL)
         try:
             yield lambda: not runs(pid)
         finally:
-            scene.cluster.supervisor.revive(name)
+            fault_context.cluster.supervisor.revive(name)
 
 
 def runs(pid: int) -> bool:

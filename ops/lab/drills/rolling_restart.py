@@ -84,29 +84,31 @@ def _run_cycles(
         with under_load(lab, CLIENTS, seed) as loads:
             for _ in range(cycles):
                 for role in ORDER:
-                    scene = set_scene_at_full_load(lab, cluster, rng, loads, RESTART_AFTER_S)
-                    restarts.append(_restart(scene, cluster, role, loads[0]))
+                    fault_context = set_scene_at_full_load(lab, cluster, rng, loads, RESTART_AFTER_S)
+                    restarts.append(_restart(fault_context, cluster, role, loads[0]))
                     click.echo(f"{role} restarted: {restarts[-1].pause_ms:.0f} ms", err=True)
             drain(lab.config, loads)
         verdict = judge(lab.config, loads, began_seq)
     return restarts, verdict
 
 
-def _restart(scene: FaultContext, cluster: RunningCluster, role: FaultTarget, load: SustainedLoad) -> RestartResult:
+def _restart(
+    fault_context: FaultContext, cluster: RunningCluster, role: FaultTarget, load: SustainedLoad
+) -> RestartResult:
     """Restart a process at full load, and wait until the cluster is in sync and its clients get results again."""
     began_us = read_clock().boot_us
-    exit_code = cluster.supervisor.renew(scene.process(role))
+    exit_code = cluster.supervisor.renew(fault_context.process(role))
     await_ready(cluster)
     load.rush(0)
     ready_us = read_clock().boot_us
-    served = until(lambda: bool(spans_of(scene, role, load, ready_us)), SERVED_WITHIN_S, [load])
-    pause_ms = longest_gap_us(spans_of(scene, role, load, began_us), began_us) / 1_000
+    served = until(lambda: bool(spans_of(fault_context, role, load, ready_us)), SERVED_WITHIN_S, [load])
+    pause_ms = longest_gap_us(spans_of(fault_context, role, load, began_us), began_us) / 1_000
     errors = [f"exited with status {exit_code}"] * (exit_code != OK)
     errors += [f"no result within {SERVED_WITHIN_S:g} s of the restart"] * (not served)
     return RestartResult(role, pause_ms, f"{role}: {'; '.join(errors)}" if errors else None)
 
 
-def spans_of(scene: FaultContext, role: FaultTarget, load: SustainedLoad, from_us: int) -> list[RequestSpan]:
+def spans_of(fault_context: FaultContext, role: FaultTarget, load: SustainedLoad, from_us: int) -> list[RequestSpan]:
     """Return the timings of the transactions completed after `from_us`.
 
     If `role` is a faculty, only that faculty's accepted transactions are included.
@@ -114,7 +116,7 @@ def spans_of(scene: FaultContext, role: FaultTarget, load: SustainedLoad, from_u
     spans = list(takewhile(lambda span: span.ended_us > from_us, reversed(load.journal.spans)))
     if role not in (FaultTarget.FACULTY, FaultTarget.BROKER):
         return spans
-    faculty_id = int(scene.process(role).rpartition("-")[2])
+    faculty_id = int(fault_context.process(role).rpartition("-")[2])
     seqs = {
         allocation.seq
         for allocation in islice(reversed(load.journal.accepted), len(spans))

@@ -45,8 +45,8 @@ class TcpRelay:
         self._mute_after: bytes | None = None
         self.muted = threading.Event()
         self._passing = {direction: threading.Event() for direction in Direction}
-        for passing in self._passing.values():
-            passing.set()
+        for forwarding_event in self._passing.values():
+            forwarding_event.set()
         self._threads = [threading.Thread(target=self._accept, daemon=True)]
         self._threads[0].start()
 
@@ -59,11 +59,11 @@ class TcpRelay:
 
         As with packet loss, connections stay open, and the stalled data is delivered once its direction is released.
         """
-        for direction, passing in self._passing.items():
+        for direction, forwarding_event in self._passing.items():
             if direction in directions:
-                passing.clear()
+                forwarding_event.clear()
             else:
-                passing.set()
+                forwarding_event.set()
 
     def cut(self) -> None:
         """Close all connections and refuse new ones."""

@@ -174,19 +174,19 @@ def _programs(cells: Sequence[RequestGroup], names: Mapping[int, str]) -> list[P
 
 
 def _strike(run: RunRecord, requests: Iterable[RequestLatency]) -> Plain | None:
-    strike = run.strike
-    if strike is None:
+    primary_kill = run.strike
+    if primary_kill is None:
         return None
-    terms = set(strike.terms)
+    terms = set(primary_kill.terms)
     affected = [request for request in requests if request.term in terms and request.began_us is not None]
     return {
-        "server": strike.server,
-        "epoch": strike.epoch,
-        "first_reply_ms": strike.first_reply_ms,
+        "server": primary_kill.server,
+        "epoch": primary_kill.epoch,
+        "first_reply_ms": primary_kill.first_reply_ms,
         "requests": len(affected),
         "satisfied": sum(request.is_satisfied for request in affected),
         "timeline": sorted(
-            (round((request.began_us - strike.killed_us) / 1_000, 2), round(request.program_us / 1_000, 2),
+            (round((request.began_us - primary_kill.killed_us) / 1_000, 2), round(request.program_us / 1_000, 2),
              request.pattern)
             for request in affected if request.began_us is not None and request.program_us is not None
         ),

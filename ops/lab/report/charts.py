@@ -74,30 +74,30 @@ def _decades(low: float, high: float) -> list[float]:
         for power in range(math.floor(math.log10(low)), math.ceil(math.log10(high)) + 1) for factor in (1, 2, 5)
     ]  # fmt: skip
     first = max(i for i, tick in enumerate(ticks) if tick <= low * 1.000001)
-    last = next((i for i, mark in enumerate(ticks) if mark >= high), len(ticks) - 1)
+    last = next((i for i, tick in enumerate(ticks) if tick >= high), len(ticks) - 1)
     return ticks[first : max(last, first + 1) + 1]
 
 
 def lines(series: Sequence[Series], x_label: str, y_label: str, *, log_x: bool = False, log_y: bool = False) -> str:
     """Render a line chart, or return an empty string if there is no data."""
-    return _plot(series, x_label, y_label, log_x=log_x, log_y=log_y, marks=(), as_dots=False)
+    return _plot(series, x_label, y_label, log_x=log_x, log_y=log_y, markers=(), as_dots=False)
 
 
 def dots(
-    series: Sequence[Series], x_label: str, y_label: str, marks: Sequence[AxisMarker], *, log_y: bool = False
+    series: Sequence[Series], x_label: str, y_label: str, markers: Sequence[AxisMarker], *, log_y: bool = False
 ) -> str:
     """Render a scatter plot with vertical markers, or return an empty string if there is no data."""
-    return _plot(series, x_label, y_label, log_x=False, log_y=log_y, marks=marks, as_dots=True)
+    return _plot(series, x_label, y_label, log_x=False, log_y=log_y, markers=markers, as_dots=True)
 
 
 def _plot(
-    series: Sequence[Series], x_label: str, y_label: str, *, log_x: bool, log_y: bool, marks: Sequence[AxisMarker],
+    series: Sequence[Series], x_label: str, y_label: str, *, log_x: bool, log_y: bool, markers: Sequence[AxisMarker],
     as_dots: bool,
 ) -> str:  # fmt: skip
     series = [item for item in series if any(value is not None for _, value in item.points)]
     if not series:
         return ""
-    xs = [x for item in series for x, _ in item.points] + [mark.x for mark in marks]
+    xs = [x for item in series for x, _ in item.points] + [marker.x for marker in markers]
     values = [value for item in series for _, value in item.points if value is not None]
     x = Axis(xs, LEFT, WIDTH - RIGHT, log=log_x, from_zero=False)
     y = Axis(values, HEIGHT - BOTTOM, TOP, log=log_y, from_zero=True)
@@ -105,9 +105,9 @@ def _plot(
     for number, item in enumerate(series):
         pieces = [[(x.px(a), y.px(b)) for a, b in piece] for piece in _segments(item.points)]
         parts.append(_dots(number, pieces) if as_dots else _line(number, pieces))
-    parts += [_mark(x, mark, to_the_left=number == 0 and len(marks) > 1) for number, mark in enumerate(marks)]
+    parts += [_mark(x, mark, to_the_left=number == 0 and len(markers) > 1) for number, mark in enumerate(markers)]
     swatch = _dot_swatch if as_dots else _line_swatch
-    svg = _svg(parts, f"{y_label}; {x_label}", above=MARK_WORDS if marks else 0)
+    svg = _svg(parts, f"{y_label}; {x_label}", above=MARK_WORDS if markers else 0)
     return svg + _legend([(swatch(i), item.name) for i, item in enumerate(series)])
 
 
@@ -209,13 +209,13 @@ def _y_grid(y: Axis, y_label: str) -> str:
     return "".join(parts)
 
 
-def _mark(x: Axis, mark: AxisMarker, *, to_the_left: bool) -> str:
+def _mark(x: Axis, marker: AxisMarker, *, to_the_left: bool) -> str:
     """Render a vertical marker, with its label above the plot so that it covers no points."""
-    position = x.px(mark.x)
+    position = x.px(marker.x)
     anchor, offset = ("end", -4) if to_the_left else ("start", 4)
     return (
         f'<line x1="{position}" y1="{TOP - MARK_WORDS}" x2="{position}" y2="{HEIGHT - BOTTOM}" class="mark"/>'
-        f'<text x="{position + offset}" y="{TOP - 6}" text-anchor="{anchor}" class="label">{escape(mark.name)}</text>'
+        f'<text x="{position + offset}" y="{TOP - 6}" text-anchor="{anchor}" class="label">{escape(marker.name)}</text>'
     )
 
 

@@ -141,8 +141,8 @@ def _print(data: dict[str, Any], language: str, output: str, only_table3: bool) 
     _print_table(tables.legs(data, words), words["legs"])
     _print_table(tables.recoveries(data, words), words["recovery"])
     _print_table(tables.steps(data, words), words["stress"])
-    for name, _, observed, verdict in tables.cases(data, words).rows:
-        click.echo(textwrap.fill(f"{name:<5} {verdict}: {observed}", width, subsequent_indent=" " * 6))
+    for name, _, observation, verdict in tables.cases(data, words).rows:
+        click.echo(textwrap.fill(f"{name:<5} {verdict}: {observation}", width, subsequent_indent=" " * 6))
     for message in tables.conclusions(data, words):
         click.echo(textwrap.fill(message, width))
 

@@ -85,18 +85,18 @@ def page(figures: Plain, words: Words, language: str) -> str:
 def _header(figures: Plain, words: Words) -> str:
     run = figures["run"]
     if run is None:
-        about = words["no_run"].format(cluster_id=figures["cluster_id"])
+        description = words["no_run"].format(cluster_id=figures["cluster_id"])
     else:
         started_at = datetime.fromisoformat(run["began"]).strftime("%Y-%m-%d %H:%M UTC")
-        about = words["began"].format(**(run | run["host"] | {"began": started_at}))
-    return f"<h1>{escape(words['title'])}</h1>\n<p>{escape(about)}</p>\n"
+        description = words["began"].format(**(run | run["host"] | {"began": started_at}))
+    return f"<h1>{escape(words['title'])}</h1>\n<p>{escape(description)}</p>\n"
 
 
 def _table3(figures: Plain, words: Words) -> str:
     if not figures["loads"]:
         return f"<p>{escape(words['no_timings'])}</p>\n"
-    about = words["table3_about" if figures["run"] else "table3_read"]
-    notes = [about, words["server_about"]]
+    description = words["table3_about" if figures["run"] else "table3_read"]
+    notes = [description, words["server_about"]]
     if any(load["seen_by"] == "faculty" for load in figures["loads"]):
         notes.append(words["seen_by_faculty"])
     charts = [
@@ -125,34 +125,36 @@ def _legs(figures: Plain, words: Words) -> str:
 def _recovery(figures: Plain, words: Words) -> str:
     if not figures["recoveries"]:
         return _section(words["recovery"], words["no_recovery"])
-    strike = figures["strike"]
-    about = words["recovery_log"]
+    primary_kill = figures["strike"]
+    description = words["recovery_log"]
     chart = ""
-    if strike is not None:
-        about = f"{words['recovery_about'].format(**strike)} {about}"
-        chart = _timeline(strike, words)
-    return _section(words["recovery"], about) + _table(tables.recoveries(figures, words), "figures numbered") + chart
+    if primary_kill is not None:
+        description = f"{words['recovery_about'].format(**primary_kill)} {description}"
+        chart = _timeline(primary_kill, words)
+    return (
+        _section(words["recovery"], description) + _table(tables.recoveries(figures, words), "figures numbered") + chart
+    )
 
 
-def _timeline(strike: Plain, words: Words) -> str:
+def _timeline(primary_kill: Plain, words: Words) -> str:
     """Render a scatter plot of each request's duration against its start time since the primary was killed."""
-    patterns = sorted({pattern for _, _, pattern in strike["timeline"]})
+    patterns = sorted({pattern for _, _, pattern in primary_kill["timeline"]})
     series = [
         Series(
             words[pattern],
             [
                 (began_ms, max(took_ms, 0.1))
-                for began_ms, took_ms, request_pattern in strike["timeline"]
+                for began_ms, took_ms, request_pattern in primary_kill["timeline"]
                 if request_pattern == pattern
             ],
         )
         for pattern in patterns
     ]
-    marks = [AxisMarker(0, words["killed"])]
-    if strike["first_reply_ms"] is not None:
-        marks.append(AxisMarker(strike["first_reply_ms"], words["first_result"]))
+    markers = [AxisMarker(0, words["killed"])]
+    if primary_kill["first_reply_ms"] is not None:
+        markers.append(AxisMarker(primary_kill["first_reply_ms"], words["first_result"]))
     return _charts([_figure(words["timeline"], dots(
-        series, words["since_kill"], words["request_ms"], marks, log_y=True,
+        series, words["since_kill"], words["request_ms"], markers, log_y=True,
     ))])  # fmt: skip
 
 
@@ -219,8 +221,8 @@ def _cases(figures: Plain, words: Words) -> str:
     if not figures["cases"]:
         return ""
     verdicts = {True: "met", False: "not_met", None: "not_measured"}
-    marks = [verdicts[case["is_met"]] for case in figures["cases"]]
-    return _section(words["cases"], "") + _table(tables.cases(figures, words), last_cell_classes=marks)
+    verdict_labels = [verdicts[case["is_met"]] for case in figures["cases"]]
+    return _section(words["cases"], "") + _table(tables.cases(figures, words), last_cell_classes=verdict_labels)
 
 
 def _conclusion(figures: Plain, words: Words) -> str:
@@ -231,8 +233,8 @@ def _conclusion(figures: Plain, words: Words) -> str:
     return _section(words["conclusion"], "") + f"<ul>{items}</ul>\n"
 
 
-def _section(title: str, about: str) -> str:
-    return f"<h2>{escape(title)}</h2>\n" + (f"<p>{escape(about)}</p>\n" if about else "")
+def _section(title: str, description: str) -> str:
+    return f"<h2>{escape(title)}</h2>\n" + (f"<p>{escape(description)}</p>\n" if description else "")
 
 
 def _collapsible(title: str, content: str) -> str:

@@ -139,12 +139,12 @@ def read_run(directory: Path) -> RunRecord | None:
         data = json.loads(path.read_text(encoding="utf-8"))
         if data.pop("format") != FORMAT:
             raise ValueError("unsupported format version")
-        strike = data["strike"]
+        primary_kill = data["strike"]
         rounds = [LoadRound(**{**item, "load": LoadSpec(**item["load"])}) for item in data["rounds"]]
         return RunRecord(**{
             **data,
             "rounds": rounds,
-            "strike": None if strike is None else PrimaryKill(**strike),
+            "strike": None if primary_kill is None else PrimaryKill(**primary_kill),
             "steps": [ConcurrencyStep(**item) for item in data["steps"]],
             "cases": [AcceptanceResult(**item) for item in data["cases"]],
             "usage": [ResourceUsage(**item) for item in data["usage"]],

@@ -105,13 +105,13 @@ def _measure(stage: LoadDriver, plan: RunOptions, directory: Path, say: Callable
     for item in workloads.rounds(stage, columns, plan.repeat):
         rounds.append(item)
         say(f"{item.term}: {(item.ended_us - item.began_us) / 1e6:.2f} s")
-    strike = workloads.strike(stage) if plan.failover or plan.cases else None
-    if strike is not None and strike.first_reply_ms is not None:
-        say(f"server {strike.server} killed; next result after {strike.first_reply_ms:.0f} ms")
+    primary_kill = workloads.strike(stage) if plan.failover or plan.cases else None
+    if primary_kill is not None and primary_kill.first_reply_ms is not None:
+        say(f"server {primary_kill.server} killed; next result after {primary_kill.first_reply_ms:.0f} ms")
     if not plan.cases:
-        return _Measurements(rounds, strike, [], [])
+        return _Measurements(rounds, primary_kill, [], [])
     steps = list(workloads.stress(stage))
-    case_results = [_cp7(stage, rounds), _cp8(stage, strike), _cp9(stage, steps)]
+    case_results = [_cp7(stage, rounds), _cp8(stage, primary_kill), _cp9(stage, steps)]
     cp10 = partial(acceptance_runner.cp10, directory=directory / CLUSTER)
     checks: list[Callable[[LoadDriver], AcceptanceResult]] = [
         acceptance_runner.cp1,
@@ -125,7 +125,7 @@ def _measure(stage: LoadDriver, plan: RunOptions, directory: Path, say: Callable
     for case in checks:
         case_results.append(case(stage))
         say(f"{case_results[-1].name}: {case_results[-1].is_met}")
-    return _Measurements(rounds, strike, steps, case_results)
+    return _Measurements(rounds, primary_kill, steps, case_results)
 
 
 def _cp7(stage: LoadDriver, rounds: list[LoadRound]) -> AcceptanceResult:
@@ -139,13 +139,13 @@ def _cp7(stage: LoadDriver, rounds: list[LoadRound]) -> AcceptanceResult:
                 {"filled": filled, "loads": loads, "requests": requests})  # fmt: skip
 
 
-def _cp8(stage: LoadDriver, strike: PrimaryKill | None) -> AcceptanceResult:
-    assert strike is not None, "a run with acceptance cases must include the failover"
-    results = [item for item in stage.told if item.term in strike.terms]
+def _cp8(stage: LoadDriver, primary_kill: PrimaryKill | None) -> AcceptanceResult:
+    assert primary_kill is not None, "a run with acceptance cases must include the failover"
+    results = [item for item in stage.told if item.term in primary_kill.terms]
     satisfied = sum(item.status == "ACCEPTED" for item in results)
-    ms = strike.first_reply_ms
+    ms = primary_kill.first_reply_ms
     return AcceptanceResult("CP8", ms is not None and satisfied == len(results), "observed_CP8",
-                {"server": strike.server, "ms": None if ms is None else round(ms), "satisfied": satisfied,
+                {"server": primary_kill.server, "ms": None if ms is None else round(ms), "satisfied": satisfied,
                  "requests": len(results)})  # fmt: skip
 
 

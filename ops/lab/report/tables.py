@@ -82,11 +82,13 @@ def legs(figures: Plain, words: Words) -> ReportTable:
 
 def recoveries(figures: Plain, words: Words) -> ReportTable:
     """Build the table of failovers and their phase durations. The kill's row has the delay that programs saw."""
-    strike = figures["strike"]
-    after_kill = [recovery for recovery in figures["recoveries"] if strike and recovery["epoch"] > strike["epoch"]]
+    primary_kill = figures["strike"]
+    after_kill = [
+        recovery for recovery in figures["recoveries"] if primary_kill and recovery["epoch"] > primary_kill["epoch"]
+    ]
     rows = []
     for recovery in figures["recoveries"]:
-        first_reply_ms = strike["first_reply_ms"] if recovery in after_kill[:1] else None
+        first_reply_ms = primary_kill["first_reply_ms"] if recovery in after_kill[:1] else None
         phases = (recovery["detect_ms"], recovery["promote_ms"], recovery["first_event_ms"], first_reply_ms)
         rows.append([str(recovery["epoch"]), recovery["primary"], *map(shown, phases)])
     return _table([words[key] for key in ("epoch", "by", "detect", "promote", "first_event", "first_reply")], rows)

@@ -23,12 +23,12 @@ def cp11(stage: LoadDriver) -> AcceptanceResult:
     if stage.config.security == "none":
         return AcceptanceResult("CP11", None, "unencrypted")
     faculty, server = stage.config.faculties[0], stage.config.server(stage.primary()["name"])
-    https = (faculty.http, server.http, stage.config.witness.http)
-    refusals_before = {http: refusals(http) for http in https}
+    http_addresses = (faculty.http, server.http, stage.config.witness.http)
+    refusals_before = {http_address: refusals(http_address) for http_address in http_addresses}
     attempts = knock(stage.config, server, faculty, stage.sockets)
 
     def counted() -> list[int]:
-        refusals_after = {http: refusals(http) for http in https}
+        refusals_after = {http_address: refusals(http_address) for http_address in http_addresses}
         return [
             refusals_after[attempt.http].get(attempt.door, 0) - refusals_before[attempt.http].get(attempt.door, 0)
             for attempt in attempts

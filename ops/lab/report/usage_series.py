@@ -43,7 +43,7 @@ def over_time(usage: Sequence[Mapping[str, Any]], values: str) -> dict[str, list
 
 
 def _bin_s(sampled_at_s: Sequence[Sequence[float]]) -> float:
-    intervals_s = [later - sooner for at_s in sampled_at_s for sooner, later in pairwise(at_s)]
+    intervals_s = [later - earlier for at_s in sampled_at_s for earlier, later in pairwise(at_s)]
     least_s = SAMPLES_A_BIN * median(intervals_s) if intervals_s else 0.0
     return max(max(at_s[-1] for at_s in sampled_at_s) / BINS, least_s) or 1.0
 

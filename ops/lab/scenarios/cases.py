@@ -62,13 +62,13 @@ def expiry(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
 
     until(has_expired, config.timing.ack_timeout_ms / 1_000 + EXPIRY_SEEN_WITHIN_S)
     timeline.record("late_answer")
-    late = _send_as_faculty(driver, timeline, Answer(request.transaction_id, faculty.id, accept=True))
+    late_reply = _send_as_faculty(driver, timeline, Answer(request.transaction_id, faculty.id, accept=True))
     status_after = _request_rooms(driver)
     timeline.flush()
 
     times = timeline.count("Expired")
-    is_met = (during, times, late, status_after) == (DENIED, 1, CANCELED, ACCEPTED)
-    return Outcome(is_met, "expiry", {"during": during, "times": times, "late": late, "after": status_after})
+    is_met = (during, times, late_reply, status_after) == (DENIED, 1, CANCELED, ACCEPTED)
+    return Outcome(is_met, "expiry", {"during": during, "times": times, "late": late_reply, "after": status_after})
 
 
 def cp5(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:

@@ -59,9 +59,9 @@ def run_scenario(name: str, directory: Path, language: str, output: str) -> None
         timeline.record("ready", primary=primary["name"], epoch=primary["epoch"])
         narrator.say("")
         outcome = SCENARIOS[name](driver, timeline, directory)
-    observed = texts["observed"][outcome.summary].format_map(outcome.values)
-    narrator.say(f"\n{observed}\n{texts['passed' if outcome.passed else 'failed']}")
+    observation = texts["observed"][outcome.summary].format_map(outcome.values)
+    narrator.say(f"\n{observation}\n{texts['passed' if outcome.passed else 'failed']}")
     if output == JSON:
-        print_json({"scenario": name, "passed": outcome.passed, "observed": observed, "steps": narrator.lines})
+        print_json({"scenario": name, "passed": outcome.passed, "observed": observation, "steps": narrator.lines})
     if not outcome.passed:
         raise CommandExit(f"scenario {name} did not end as expected", REFUSED)

@@ -50,7 +50,7 @@ def test_range_or_list_of_dates_has_a_meeting_on_each_day(text):
 
 
 @pytest.mark.parametrize("second_time", ["14-16", "2-4 pm", "14.00-16.00"])
-def test_further_time_belongs_to_the_date_before_it(second_time):
+def test_time_without_a_date_belongs_to_the_preceding_date(second_time):
     expected = ("2027-01-12", 600, 720), ("2027-01-12", 840, 960), ("2027-01-19", 480, 540)
     assert parse_dates(f"Jan 12 10-12, {second_time}, Jan 19 8-9", YEAR) == expected
 

@@ -1,4 +1,4 @@
-"""Read models receive each batch that commits while the node runs exactly once, and no older batches."""
+"""Read models receive each newly committed batch exactly once, and no batch from before the node started."""
 
 from __future__ import annotations
 

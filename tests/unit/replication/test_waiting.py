@@ -52,7 +52,7 @@ def test_silent_witness_is_reported_as_the_reason_for_no_primary(register: Regis
     assert node.waits_for(LATER) == "the witness is unreachable, so no server can become primary; restart the witness"
 
 
-def test_backup_reports_no_reason_while_it_receives_beacons() -> None:
+def test_backup_is_not_reported_as_waiting_while_it_receives_beacons() -> None:
     register = Register("c", 5, A, members(A, B), 1)
     backup = replica(register)
     backup.step(Beacon(register, 0, bytes(32), 0, 1, 1), "a", LATER)

@@ -201,7 +201,7 @@ def test_missing_log_may_reappear_within_the_timeout(follower: Follower) -> None
     assert "was replaced" in replaced
 
 
-def test_the_same_log_may_be_put_back(follower: Follower) -> None:
+def test_following_resumes_after_the_log_directory_is_moved_away_and_back(follower: Follower) -> None:
     away = follower.directory.with_name("away")
     for began_s in (0.0, GONE_MAX_S):
         follower.now_s = began_s

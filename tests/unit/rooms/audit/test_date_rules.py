@@ -242,7 +242,7 @@ def test_collisions_between_terms_are_found_by_date(older_campus, hours, weeks, 
     assert [violation.sentence for violation in check_rooms(older_campus.batches, across_terms=True)] == expected
 
 
-def test_closed_part_collides_with_a_joined_room_of_another_term(older_campus):
+def test_closing_half_of_a_combined_room_collides_with_its_booking_in_another_term(older_campus):
     rooms = (*ROOMS.rooms, Room("A1+2", "classroom", "A", 100, parts=("A1", "A2")))
     older_campus.do(OpenTerm("rooms", TERM, rooms, OPERATOR))
     older_campus.reserve("large", 1, 0, term=TERM, fit=Requirements(100, hours=MONDAY), accept=True)

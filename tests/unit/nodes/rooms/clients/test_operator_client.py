@@ -100,7 +100,7 @@ def test_silent_server_is_ignored_once_another_answers(context: Context) -> None
     assert reply.answer == CLOSED
 
 
-def test_invalid_result_is_returned_as_the_answer(context: Context) -> None:
+def test_reply_with_status_invalid_is_returned_to_the_caller(context: Context) -> None:
     refusal = Res("t1", "INVALID", "UNKNOWN_TRANSACTION", "never heard of")
     with servers(a=[BACKUP], b=[refusal]) as endpoints:
         reply = ask(context, endpoints, RELEASE, LONG_US)

@@ -347,7 +347,7 @@ BUSY = Res("t1", "UNAVAILABLE", "BUSY", "full")
 NOT_ACTIVE = Res("t1", "UNAVAILABLE", "NOT_ACTIVE", "not me")
 
 
-def test_busy_is_passed_on_if_every_attempt_got_it(faculty: Faculty) -> None:
+def test_busy_is_returned_to_the_program_if_every_attempt_was_busy(faculty: Faculty) -> None:
     faculty.ask()
     effects = faculty.receive(BUSY)
     assert answers(effects) == [("r1", "UNAVAILABLE", "BUSY")]
@@ -740,7 +740,7 @@ def reasons(effects: list[Effect]) -> list[str | None]:
     return [answer.res.reason for answer in only(effects, AnswerProgram)]
 
 
-def test_reason_reports_what_a_passive_server_is_waiting_for() -> None:
+def test_timeout_message_reports_what_a_passive_server_is_waiting_for() -> None:
     """The server's own explanation takes precedence over the other server being unreachable."""
     faculty = Faculty()
     faculty.core.unreached = {"a": [ENDPOINTS["a"]]}
@@ -751,7 +751,7 @@ def test_reason_reports_what_a_passive_server_is_waiting_for() -> None:
     assert reason == "no active server is known; the witness does not answer"
 
 
-def test_reason_ignores_the_last_status_of_a_server_that_has_gone_silent() -> None:
+def test_timeout_message_ignores_the_last_status_of_a_silent_server() -> None:
     faculty = Faculty()
     faculty.heartbeat("b", active=False, waits_for="the witness does not answer")
     faculty.ask()
@@ -762,7 +762,7 @@ def test_reason_ignores_the_last_status_of_a_server_that_has_gone_silent() -> No
     assert reason == f"no active server is known; {unreachable_text}"
 
 
-def test_reason_omits_an_unreachable_server_that_is_not_followed(faculty: Faculty) -> None:
+def test_timeout_message_omits_an_unreachable_server_that_the_faculty_is_not_using(faculty: Faculty) -> None:
     faculty.core.unreached = {"b": [ENDPOINTS["b"]]}
     faculty.ask()
     [reason] = reasons(faculty.advance(ANSWER_MS))
