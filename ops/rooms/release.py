@@ -84,10 +84,10 @@ def release(
 
     \b
     Examples:
-      aulario release 362546fd-a4c2-4dc8-89f4-c8e34292d80a --faculty 1 --reason "the roof leaks" --dir cluster
+      aulario release 362546fd --faculty 1 --reason "the roof leaks" --dir cluster
       aulario release 362546fd --faculty 1 --reason "course canceled" --as faculty:1
       aulario release 362546fd --faculty 1 --on 2026-10-14 --reason "conference"
-      aulario release 362546fd-a4c2-4dc8-89f4-c8e34292d80a --faculty 1 --room B-201 --reason "group canceled"
+      aulario release 362546fd --faculty 1 --room B-201 --reason "group canceled"
     """
     config, scope = cluster.configuration(), limits.scope()
     require_name("--reason", reason)

@@ -21,6 +21,7 @@ from es.testing.mutants.timeouts import SILENCE_MUTANTS
 from ops.lab.sim.faculty_mutants import FACULTY_MUTANTS
 from projections.rooms.commands import Reserve
 from projections.rooms.decisions import corrections, reserve
+from projections.rooms.decisions.results import result_of
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.transaction_ids import act_key, request_id_of
 from projections.rooms.machine import RoomsMachine
@@ -98,7 +99,7 @@ def _extend_nothing(self: Holds, by_us: int) -> None:
 
 
 def _repeat_without_compare(state: WriteModel, command: Reserve, outcome: TransactionOutcome) -> Decision:
-    return ReadResult(reserve._result_of(state, command.transaction_id, command.faculty_id, outcome), outcome.seq)
+    return ReadResult(result_of(state, command.transaction_id, command.faculty_id, outcome), outcome.seq)
 
 
 ROOMS_MUTANTS: dict[str, Mutant] = {
@@ -108,7 +109,7 @@ ROOMS_MUTANTS: dict[str, Mutant] = {
     "no duplicate table": Mutant("A10", "a retry is decided again", ((RoomsMachine, "decide", _decide_again),)),
     "conflict taken for a repetition": Mutant(
         "A10", "a different request with a known id gets the original request's result",
-        ((reserve, "_repeat_finished", _repeat_without_compare),),
+        ((reserve, "repeat_finished", _repeat_without_compare),),
     ),
     "mobile lab counted twice": Mutant(
         "A14", "a classroom lent as a lab stays free as a classroom",

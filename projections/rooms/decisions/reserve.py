@@ -10,7 +10,6 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import date
 from functools import lru_cache
-from typing import Final
 
 from es.machine import Accepted, Decision, Event, ReadResult, Refused
 from es.name_validation import is_name
@@ -18,35 +17,38 @@ from projections.rooms import commands, events
 from projections.rooms.commands import Answer, Proposal, Reserve, Result
 from projections.rooms.decisions.field_validation import (
     bad_field,
-    bad_field_reason,
-    bad_name_reason,
-    conflict_reason,
     cut,
     is_text,
-    name_on_wire,
     term_reason,
 )
 from projections.rooms.decisions.prechecks import no_such_room, slip_in
 from projections.rooms.decisions.quotas import NOT_EXPIRED_YET, lack_for
+from projections.rooms.decisions.results import (
+    accepted_result,
+    denied_result,
+    rejected_result,
+    result_of,
+    unknown_result,
+)
+from projections.rooms.decisions.results import bad_field_result as bad_field_result
+from projections.rooms.decisions.results import bad_name_result as bad_name_result
+from projections.rooms.decisions.results import expiry_of as expiry_of
+from projections.rooms.decisions.results import invalid as invalid
+from projections.rooms.decisions.results import timed_out as timed_out
+from projections.rooms.decisions.retries import repeat_finished, repeat_hold
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import ID_MAX, Quotas
-from projections.rooms.domain.requested_dates import as_retry_of, from_day, has_met, resolve_dates
-from projections.rooms.domain.requirements import ANY, FLAT_FIELDS, Requirements
+from projections.rooms.domain.requested_dates import from_day, has_met, resolve_dates
+from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.events import Reserved, event_of, faculty_actor
+from projections.rooms.events import event_of, faculty_actor
 from projections.rooms.policies.base import PLANNED, Policy, RoomSelection
-from projections.rooms.policies.best_fit import BY_FIT, choose, kept_away
+from projections.rooms.policies.best_fit import BY_FIT, choose
 from projections.rooms.policies.planned import planned_room
-from projections.rooms.state import outcomes
 from projections.rooms.state.holds import Hold
-from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
-
-_COMPARED_FIELDS: Final = ("program_id", "semester", "salones", "laboratorios", "parcial")
-_IDENTITY_FIELDS: Final = tuple(map(name_on_wire, (*Requirements._fields[:FLAT_FIELDS], "first", "last", "dates")))
-"""The wire names of the values that distinguish a retry from a different request."""
 
 
 @dataclass(slots=True, frozen=True)
@@ -83,10 +85,10 @@ def reserve(state: WriteModel, settings: DecisionSettings, command: Reserve, now
     request_id = request_id_of(command.transaction_id)
     hold = state.holds.find(command.faculty_id, request_id)
     if hold is not None:
-        return _repeat_hold(state, command, hold, now_us)
+        return repeat_hold(state, command, hold, now_us)
     outcome = state.finished(command.faculty_id, request_id)
     if outcome is not None:
-        return _repeat_finished(state, command, outcome)
+        return repeat_finished(state, command, outcome)
     if command.term in state.closed_terms:
         closed_reason = term_reason("the term (semester)", command.term, "is closed")
         return ReadResult(invalid(command.transaction_id, commands.TERM_CLOSED, closed_reason))
@@ -171,7 +173,7 @@ def answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
     if hold is not None:
         return _end_hold(state, hold, transaction_id, command.accept, now_us)
     if not is_text(transaction_id) or not 0 <= (command.faculty_id or 0) <= ID_MAX:
-        return ReadResult(_unknown_result(transaction_id))
+        return ReadResult(unknown_result(transaction_id))
     faculty_ids = state.faculties if command.faculty_id is None else (command.faculty_id,)
     finished_transactions = [
         (owner, outcome) for owner in faculty_ids if (outcome := state.finished(owner, request_id)) is not None
@@ -180,22 +182,9 @@ def answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
         reason = "several faculties have used this transaction id; send faculty_id"
         return ReadResult(invalid(transaction_id, commands.AMBIGUOUS, reason))
     if not finished_transactions:
-        return ReadResult(_unknown_result(transaction_id))
+        return ReadResult(unknown_result(transaction_id))
     [(faculty_id, outcome)] = finished_transactions
-    return ReadResult(_result_of(state, transaction_id, faculty_id, outcome), outcome.seq)
-
-
-def timed_out(transaction_id: str) -> Result:
-    """Return the result for a proposal that was not answered in time (requirement A9).
-
-    Servers also push this result to the client when the `Expired` event is committed.
-    """
-    return Result(transaction_id, commands.CANCELED, commands.ACK_TIMEOUT, "no answer came before the deadline")
-
-
-def expiry_of(hold: Hold) -> Event:
-    """Return the `Expired` event that frees the rooms of an unanswered proposal."""
-    return event_of(events.Expired(hold.reserved.faculty_id), events.SYSTEM_ACTOR, hold.request_id)
+    return ReadResult(result_of(state, transaction_id, faculty_id, outcome), outcome.seq)
 
 
 def _bad_new_name(state: WriteModel, command: Reserve, request_id: str | bytes) -> tuple[str, str] | None:
@@ -231,133 +220,10 @@ def _refuse_unsatisfiable(
     return None
 
 
-def bad_field_result(transaction_id: str, field: str) -> Result:
-    """Return a BAD_FIELD refusal for a field with an invalid value, given its name in the wire format."""
-    return invalid(transaction_id, commands.BAD_FIELD, bad_field_reason(field))
-
-
-def bad_name_result(transaction_id: str, field: str, value: str) -> Result:
-    """Return a BAD_FIELD refusal for a field whose value is not a valid name."""
-    return invalid(transaction_id, commands.BAD_FIELD, bad_name_reason(field, value))
-
-
-def invalid(transaction_id: str, code: str, reason: str) -> Result:
-    """Return a result with the status INVALID."""
-    return Result(transaction_id, commands.INVALID, code, reason)
-
-
-def _unknown_result(transaction_id: str) -> Result:
-    return invalid(transaction_id, commands.UNKNOWN_TRANSACTION, "no transaction with this id is known")
-
-
 @lru_cache(maxsize=8)
 def _sorted_terms(terms: frozenset[str]) -> tuple[str, ...]:
     """Sort the configured terms. Cached, because there may be a thousand and a client may repeat an unknown one."""
     return tuple(sorted(terms))
-
-
-def _differing_fields(
-    command: Reserve, term: Term, first_request: Reserved | TransactionOutcome, stored: Requirements
-) -> list[str]:
-    """Return the wire names of the values in which a request differs from the first one with its transaction id."""
-    requested = as_retry_of(stored, command.fit or ANY, term.calendar)
-    old = (
-        first_request.program_id,
-        term.name,
-        first_request.asked_classrooms,
-        first_request.asked_labs,
-        first_request.partial,
-        *stored.identity,
-    )
-    new = (command.program_id, command.term, command.classrooms, command.labs, command.partial, *requested.identity)
-    values = zip((*_COMPARED_FIELDS, *_IDENTITY_FIELDS), old, new, strict=True)
-    return [field for field, old_value, new_value in values if old_value != new_value]
-
-
-def _conflict_result(command: Reserve, fields: list[str]) -> ReadResult:
-    return ReadResult(invalid(command.transaction_id, commands.CONFLICT, conflict_reason(fields)))
-
-
-def _repeat_hold(state: WriteModel, command: Reserve, hold: Hold, now_us: int) -> Decision:
-    reserved = hold.reserved
-    requirements = events.fit_of(reserved)
-    if differing := _differing_fields(command, hold.term, reserved, requirements or ANY):
-        return _conflict_result(command, differing)
-    deadline_us = state.holds.deadline_us(hold)
-    if now_us >= deadline_us:
-        return Accepted((expiry_of(hold),), timed_out(command.transaction_id))
-    names = state.catalog_at(hold.term, hold.seq).names
-    return ReadResult(
-        Proposal(
-            command.transaction_id,
-            names(reserved.classrooms),
-            names(reserved.labs),
-            names(reserved.mobile),
-            deadline_us,
-            requirements,
-        ),
-        hold.seq,
-    )
-
-
-def _repeat_finished(state: WriteModel, command: Reserve, outcome: TransactionOutcome) -> Decision:
-    """Answer a retry, which may repeat the original request or the request as it was amended since."""
-    term = state.term_numbered(outcome.term)
-    original = state.requested((command.faculty_id, request_id_of(command.transaction_id)), outcome)
-    differing = _differing_fields(command, term, outcome, outcome.fit)
-    if differing and _differing_fields(command, term, outcome, original):
-        return _conflict_result(command, differing)
-    return ReadResult(_result_of(state, command.transaction_id, command.faculty_id, outcome), outcome.seq)
-
-
-def _result_of(state: WriteModel, transaction_id: str, faculty_id: int, outcome: TransactionOutcome) -> Result:
-    """Rebuild a transaction's original result. If its rooms were moved or renamed since, `now` has the current ones."""
-    term = state.term_numbered(outcome.term)
-    catalog = state.catalog_at(term, outcome.seq)
-    if outcome.ending == outcomes.CONFIRMED:
-        names = catalog.names
-        original_requirements = state.requested((faculty_id, request_id_of(transaction_id)), outcome)
-        requirements = None if original_requirements == ANY else original_requirements
-        result = _accepted_result(
-            transaction_id, names(outcome.classrooms), names(outcome.labs), names(outcome.mobile), requirements
-        )
-        if outcome.now is None and catalog is term.catalog:
-            return result
-        current_rooms = term.catalog.names(outcome.positions)
-        is_unchanged = outcome.now is None and current_rooms == names(outcome.positions)
-        return result if is_unchanged else result._replace(now=current_rooms)
-    if outcome.ending == outcomes.DENIED:
-        if outcome.fit.origin and (
-            reason := no_such_room(catalog, outcome.asked_classrooms, outcome.asked_labs, outcome.fit)
-        ):
-            return invalid(transaction_id, commands.NO_SUCH_ROOM, reason)
-        return _denied_result(transaction_id, catalog, faculty_id, outcome.asked_labs, outcome.fit)
-    return _rejected_result(transaction_id) if outcome.ending == outcomes.REJECTED else timed_out(transaction_id)
-
-
-def _accepted_result(
-    transaction_id: str,
-    classrooms: tuple[str, ...],
-    labs: tuple[str, ...],
-    mobile: tuple[str, ...],
-    requirements: Requirements | None,
-) -> Result:
-    return Result(transaction_id, commands.ACCEPTED, None, None, classrooms, labs, mobile, requirements)
-
-
-def _denied_result(
-    transaction_id: str, catalog: Catalog, faculty_id: int, labs: int, requirements: Requirements
-) -> Result:
-    """Return a denial, naming the other faculties for which suitable rooms are reserved."""
-    needs_text = f" with {needs}" if (needs := str(requirements)) else ""
-    owners = ", ".join(catalog.keepers(kept_away(catalog, faculty_id, labs, requirements))) if catalog.kept else ""
-    owners_text = f", besides those kept for {owners}" if owners else ""
-    reason = cut(f"not enough rooms{needs_text} are free{requirements.when}{owners_text}")
-    return Result(transaction_id, commands.DENIED, commands.NOT_ENOUGH_ROOMS, reason)
-
-
-def _rejected_result(transaction_id: str) -> Result:
-    return Result(transaction_id, commands.CANCELED, commands.REJECTED, "the faculty rejected the proposal")
 
 
 def _end_hold(state: WriteModel, hold: Hold, transaction_id: str, accept: bool, now_us: int) -> Accepted:
@@ -366,12 +232,12 @@ def _end_hold(state: WriteModel, hold: Hold, transaction_id: str, accept: bool, 
     faculty_id = hold.reserved.faculty_id
     if not accept:
         rejected = event_of(events.Rejected(faculty_id), faculty_actor(faculty_id), hold.request_id)
-        return Accepted((rejected,), _rejected_result(transaction_id))
+        return Accepted((rejected,), rejected_result(transaction_id))
     confirmed = event_of(events.Confirmed(faculty_id), faculty_actor(faculty_id), hold.request_id)
     names = hold.term.catalog.names
     reserved = hold.reserved
     rooms = names(reserved.classrooms), names(reserved.labs), names(reserved.mobile)
-    return Accepted((confirmed,), _accepted_result(transaction_id, *rooms, events.fit_of(reserved)))
+    return Accepted((confirmed,), accepted_result(transaction_id, *rooms, events.fit_of(reserved)))
 
 
 def _propose(
@@ -414,7 +280,7 @@ def _propose(
     if selection is None:
         denied = events.Denied(*request_fields, commands.NOT_ENOUGH_ROOMS, *events.requirement_fields(requirements))
         new_events.append(event_of(denied, actor, request_id))
-        reply = _denied_result(command.transaction_id, catalog, faculty_id, labs, requirements or ANY)
+        reply = denied_result(command.transaction_id, catalog, faculty_id, labs, requirements or ANY)
     else:
         reserved = events.Reserved._make(
             (*request_fields, hold_ms, *selection, *events.requirement_fields(requirements))
@@ -423,7 +289,7 @@ def _propose(
         names = catalog.names
         rooms = names(selection.classrooms), names(selection.labs), names(selection.mobile)
         if accept:
-            reply = _accepted_result(command.transaction_id, *rooms, None if requirements == ANY else requirements)
+            reply = accepted_result(command.transaction_id, *rooms, None if requirements == ANY else requirements)
         else:
             reply = Proposal(command.transaction_id, *rooms, now_us + hold_ms * 1_000, requirements)
     reported_index = len(new_events) - 1

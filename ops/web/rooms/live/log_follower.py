@@ -215,6 +215,7 @@ class LogFollower:
             self._errors.pop(name, None)
         else:
             self._errors[name] = error_text
+        self.has_caught_up()  # under steady writes, a later caller might never find all logs level
         if update.is_all and update.end_seq >= self.history.seq and self._unknown_event_error is None:
             self._live_s, self._live_us = time.monotonic(), time.time_ns() // 1_000
         if self.history.seq > known_seq:

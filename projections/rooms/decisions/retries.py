@@ -1,0 +1,85 @@
+"""Answer a room request whose transaction id is already known (requirement A10)."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from es.machine import Accepted, Decision, ReadResult
+from projections.rooms import commands, events
+from projections.rooms.commands import Proposal, Reserve
+from projections.rooms.decisions.field_validation import (
+    conflict_reason,
+    name_on_wire,
+)
+from projections.rooms.decisions.results import (
+    expiry_of,
+    invalid,
+    result_of,
+    timed_out,
+)
+from projections.rooms.domain.requested_dates import as_retry_of
+from projections.rooms.domain.requirements import ANY, FLAT_FIELDS, Requirements
+from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.events import Reserved
+from projections.rooms.state.holds import Hold
+from projections.rooms.state.outcomes import TransactionOutcome
+from projections.rooms.state.term import Term
+from projections.rooms.state.write_model import WriteModel
+
+_COMPARED_FIELDS: Final = ("program_id", "semester", "salones", "laboratorios", "parcial")
+_IDENTITY_FIELDS: Final = tuple(map(name_on_wire, (*Requirements._fields[:FLAT_FIELDS], "first", "last", "dates")))
+"""The wire names of the values that distinguish a retry from a different request."""
+
+
+def repeat_hold(state: WriteModel, command: Reserve, hold: Hold, now_us: int) -> Decision:
+    reserved = hold.reserved
+    requirements = events.fit_of(reserved)
+    if differing := _differing_fields(command, hold.term, reserved, requirements or ANY):
+        return _conflict_result(command, differing)
+    deadline_us = state.holds.deadline_us(hold)
+    if now_us >= deadline_us:
+        return Accepted((expiry_of(hold),), timed_out(command.transaction_id))
+    names = state.catalog_at(hold.term, hold.seq).names
+    return ReadResult(
+        Proposal(
+            command.transaction_id,
+            names(reserved.classrooms),
+            names(reserved.labs),
+            names(reserved.mobile),
+            deadline_us,
+            requirements,
+        ),
+        hold.seq,
+    )
+
+
+def repeat_finished(state: WriteModel, command: Reserve, outcome: TransactionOutcome) -> Decision:
+    """Answer a retry, which may repeat the original request or the request as it was amended since."""
+    term = state.term_numbered(outcome.term)
+    original = state.requested((command.faculty_id, request_id_of(command.transaction_id)), outcome)
+    differing = _differing_fields(command, term, outcome, outcome.fit)
+    if differing and _differing_fields(command, term, outcome, original):
+        return _conflict_result(command, differing)
+    return ReadResult(result_of(state, command.transaction_id, command.faculty_id, outcome), outcome.seq)
+
+
+def _differing_fields(
+    command: Reserve, term: Term, first_request: Reserved | TransactionOutcome, stored: Requirements
+) -> list[str]:
+    """Return the wire names of the values in which a request differs from the first one with its transaction id."""
+    requested = as_retry_of(stored, command.fit or ANY, term.calendar)
+    old = (
+        first_request.program_id,
+        term.name,
+        first_request.asked_classrooms,
+        first_request.asked_labs,
+        first_request.partial,
+        *stored.identity,
+    )
+    new = (command.program_id, command.term, command.classrooms, command.labs, command.partial, *requested.identity)
+    values = zip((*_COMPARED_FIELDS, *_IDENTITY_FIELDS), old, new, strict=True)
+    return [field for field, old_value, new_value in values if old_value != new_value]
+
+
+def _conflict_result(command: Reserve, fields: list[str]) -> ReadResult:
+    return ReadResult(invalid(command.transaction_id, commands.CONFLICT, conflict_reason(fields)))
