@@ -39,10 +39,10 @@ def run(coroutine: Coroutine[Any, Any, Found]) -> Found:
     """Run a coroutine and return its result. If a chat request fails, exit with its error code and reason."""
     try:
         return asyncio.run(coroutine)
-    except RequestFailed as failed:
-        reason = failed.reason or ("the chat cannot serve this request right now" if failed.may_pass else "")
-        message = f"{failed.code}: {reason}" if reason else failed.code
-        raise CommandExit(message, UNREACHABLE if failed.may_pass else REFUSED) from None
+    except RequestFailed as error:
+        reason = error.reason or ("the chat cannot serve this request right now" if error.may_pass else "")
+        message = f"{error.code}: {reason}" if reason else error.code
+        raise CommandExit(message, UNREACHABLE if error.may_pass else REFUSED) from None
 
 
 def ask_manager(location: ChatLocation, *requests: Any) -> Sequence[Said]:

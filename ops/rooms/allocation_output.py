@@ -141,9 +141,11 @@ def _dated_fields(
         return {}
     fields = _descriptive_fields(allocation, output)
     if allocation.ended and history.dated_releases:
-        past = past_placements_of(history, allocation.request)
-        past = [placement for placement in past if not is_one_room or allocation.has(placement.room)]
-        fields |= filled(past="; ".join(placements_in_words(past, None, texts_of("en"))))
+        past_placements = past_placements_of(history, allocation.request)
+        past_placements = [
+            placement for placement in past_placements if not is_one_room or allocation.has(placement.room)
+        ]
+        fields |= filled(past="; ".join(placements_in_words(past_placements, None, texts_of("en"))))
     if not (allocation.placements or _has_dates(allocation)):
         return fields
     if is_one_room and allocation.placements:

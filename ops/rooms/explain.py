@@ -92,27 +92,27 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
 
     explanations = from_longest_log(cluster, RequestHistory(), read)
     if output == JSON:
-        for explained in explanations.explained:
-            print_json(_fields(explained))
+        for explanation in explanations.explained:
+            print_json(_fields(explanation))
         return
     if explanations.about is not None:
         echo(explanations.about)
-    for index, explained in enumerate(explanations.explained):
+    for index, explanation in enumerate(explanations.explained):
         if index or explanations.about is not None:
             click.echo()
-        echo("\n".join(_lines(explained)))
-        _print_shortfall(explained)
+        echo("\n".join(_lines(explanation)))
+        _print_shortfall(explanation)
     if explanations.more:
         omitted = count(explanations.more, "older request")
         echo(f"\n{omitted} left out: `aulario allocations --all` has those that got rooms.")
 
 
-def _find(history: RequestHistory, what: str, today: date) -> Explanations:
-    """Explain the requests of the transaction, room or program named `what`. Raise CommandExit if it is unknown."""
+def _find(history: RequestHistory, search_text: str, today: date) -> Explanations:
+    """Explain the requests of the named transaction, room or program. Raise CommandExit if it is unknown."""
     requests = RequestQuery(history)
-    lifecycles = sorted(requests.with_id(what, today), reverse=True)
+    lifecycles = sorted(requests.with_id(search_text, today), reverse=True)
     room_status = None
-    if not lifecycles and (room := _room(history, what)) is not None:
+    if not lifecycles and (room := _room(history, search_text)) is not None:
         tenures = RoomStatusQuery(history).history(room)
         lifecycles = [
             lifecycle
@@ -124,20 +124,23 @@ def _find(history: RequestHistory, what: str, today: date) -> Explanations:
         room_status = f"{printable(room)} {state}.{notes}"
     elif not lifecycles:
         lifecycles = [
-            lifecycle for lifecycle in requests.search(program=what, limit=history.seq, today=today)
-            if plain(what) in (plain(lifecycle.program), plain(lifecycle.asked_as or ""))
-            or is_listed_under(plain(what), [plain(name) for name in (lifecycle.fit.also if lifecycle.fit else ())])
-        ]  # fmt: skip
+            lifecycle
+            for lifecycle in requests.search(program=search_text, limit=history.seq, today=today)
+            if plain(search_text) in (plain(lifecycle.program), plain(lifecycle.asked_as or ""))
+            or is_listed_under(
+                plain(search_text), [plain(name) for name in (lifecycle.fit.also if lifecycle.fit else ())]
+            )
+        ]
         # Abbreviations and details are tried last, so that a room or program with exactly this name wins.
         lifecycles = lifecycles or sorted(
-            requests.with_id(full_id(what, history.transaction_ids()), today), reverse=True
+            requests.with_id(full_id(search_text, history.transaction_ids()), today), reverse=True
         )
         lifecycles = lifecycles or [
-            lifecycle for lifecycle in requests.search(text=what, limit=history.seq, today=today)
-            if any(plain(what) in plain(text) for text in lifecycle.details.values())
+            lifecycle for lifecycle in requests.search(text=search_text, limit=history.seq, today=today)
+            if any(plain(search_text) in plain(text) for text in lifecycle.details.values())
         ]  # fmt: skip
         if not lifecycles:
-            raise CommandExit(f"no transaction, room or program is called {what!r}", USAGE)
+            raise CommandExit(f"no transaction, room or program is called {search_text!r}", USAGE)
     explained = [_explained(history, requests, lifecycle, today) for lifecycle in lifecycles[:SHOWN_MAX]]
     return Explanations(explained, len(lifecycles[SHOWN_MAX:]), room_status)
 
@@ -153,7 +156,7 @@ def _state(history: RequestHistory, room: str, today: date, *, was_allocated: bo
             states |= term_states
             closed_in += [term.name] if term_states == {CLOSED} else []
             by_room = bookings_of(history, term.name, part_ids, today=today)
-            term_of_booking |= {booking: term.name for single in part_ids for booking in by_room.get(single, ())}
+            term_of_booking |= {booking: term.name for part_id in part_ids for booking in by_room.get(part_id, ())}
     if not term_of_booking:
         if states == {CLOSED}:
             return "is closed"
@@ -204,8 +207,13 @@ def _describe_closures(history: RequestHistory, room: str, today: date) -> str:
 def _describe_reservation(history: RequestHistory, room: str) -> str:
     """Return a sentence naming the faculties that a room is reserved for in open terms, or an empty string."""
     catalogs = [term.catalog for term in history.terms.values() if term.closed_seq is None]
-    kept_for = {str(faculty): None for catalog in catalogs for also in catalog.offered if also.id == room
-                for faculty in also.kept_for}  # fmt: skip
+    kept_for = {
+        str(faculty): None
+        for catalog in catalogs
+        for offered_room in catalog.offered
+        if offered_room.id == room
+        for faculty in offered_room.kept_for
+    }
     return f" It is kept for {printable(', '.join(kept_for))}." if kept_for else ""
 
 
@@ -220,12 +228,12 @@ def _explained(
     history: RequestHistory, requests: RequestQuery, lifecycle: RequestLifecycle, today: date
 ) -> ExplainedRequest:
     reason = reason_of(history, lifecycle.number)
-    others = [other for number in reason.others if (other := requests.story(number)) is not None]
+    other_requests = [other for number in reason.others if (other := requests.story(number)) is not None]
     shortfall, say = shortfall_of(history, lifecycle.number, reason, today), texts_of(LANGUAGE)
     return ExplainedRequest(
         lifecycle=lifecycle,
         reason=reason,
-        others=others,
+        others=other_requests,
         shortfall=shortfall,
         schedule=schedule_of(history, lifecycle.number, today=today),
         steps=list(steps(history, lifecycle, say)),
@@ -234,8 +242,8 @@ def _explained(
     )
 
 
-def _lines(explained: ExplainedRequest) -> Iterator[str]:
-    lifecycle, say = explained.lifecycle, texts_of(LANGUAGE)
+def _lines(explanation: ExplainedRequest) -> Iterator[str]:
+    lifecycle, say = explanation.lifecycle, texts_of(LANGUAGE)
     yield printable(f"{lifecycle.called}, {lifecycle.faculty}, term {lifecycle.term}: {lifecycle.result}")
     yield f"transaction  {printable(lifecycle.transaction_id)}"
     for title, rooms in (
@@ -247,27 +255,27 @@ def _lines(explained: ExplainedRequest) -> Iterator[str]:
             yield f"{title:<12} {len(rooms)}: {shortened(rooms)}"
     if lifecycle.now is not None:
         yield f"now          {len(lifecycle.now)}: {shortened(lifecycle.now)}"
-    if (schedule := explained.schedule).is_split:
+    if (schedule := explanation.schedule).is_split:
         for phrase in placements_in_words(schedule.placements, schedule.unplaced, say):
             yield f"dates        {printable(phrase)}"
     elif is_scheduled(schedule.when.hours):
         yield f"dates        {meetings_in_words(schedule.when, say)}"
-    for phrase in placements_in_words(explained.past, None, say):
+    for phrase in placements_in_words(explanation.past, None, say):
         yield f"past         {printable(phrase)}"
     for name, text in lifecycle.details.items():
         yield printable(f"detail       {name}: {text}")
     if lifecycle.fit and lifecycle.fit.also:
         yield f"also         {printable('; '.join(lifecycle.fit.also))}"
-    for seq, ts_us, sentence in explained.steps:
+    for seq, ts_us, sentence in explanation.steps:
         yield f"  {time_text(ts_us)}  event {seq}: {printable(sentence)}"
-    yield printable(in_words(explained.reason, LANGUAGE, lists_rooms=False, calendar=schedule.when.calendar))
+    yield printable(in_words(explanation.reason, LANGUAGE, lists_rooms=False, calendar=schedule.when.calendar))
 
 
-def _print_shortfall(explained: ExplainedRequest) -> None:
-    shortfall, say = explained.shortfall, texts_of(LANGUAGE)
+def _print_shortfall(explanation: ExplainedRequest) -> None:
+    shortfall, say = explanation.shortfall, texts_of(LANGUAGE)
     rows = [
         {"room": "" if line else rooms, "seats": "" if line else seats, "when": blocker.when, "taken by": blocker.who}
-        for rooms, seats, blockers in explained.blocked
+        for rooms, seats, blockers in explanation.blocked
         for line, blocker in enumerate(blockers)
     ]
     if rows:
@@ -277,7 +285,7 @@ def _print_shortfall(explained: ExplainedRequest) -> None:
         click.echo(say("shortfall.more", count=shortfall.more_blocked))
     if shortfall.competitors:
         echo(f"{say('request.others')}:")
-    for other in explained.others:
+    for other in explanation.others:
         if other.number in shortfall.competitors:
             requested = rooms_in_words(say, other.asked_classrooms, other.asked_labs)
             when = f" {when_in_words(other.hours, say)}" if other.hours else ""
@@ -288,15 +296,15 @@ def _print_shortfall(explained: ExplainedRequest) -> None:
         echo(f"  {printable(remedy_in_words(remedy, say))}")
 
 
-def _fields(explained: ExplainedRequest) -> dict[str, Any]:
-    schedule = explained.schedule
-    sentence = in_words(explained.reason, LANGUAGE, calendar=schedule.when.calendar)
-    reason = {**_plain_fields(explained.reason), "in_words": sentence}
+def _fields(explanation: ExplainedRequest) -> dict[str, Any]:
+    schedule = explanation.schedule
+    sentence = in_words(explanation.reason, LANGUAGE, calendar=schedule.when.calendar)
+    reason = {**_plain_fields(explanation.reason), "in_words": sentence}
     dates = schedule_in_words(schedule, texts_of(LANGUAGE))
     appended = filled(dates=dates, placements=dates and placement_fields(schedule.placements, schedule.unplaced))
-    appended |= filled(past=placement_fields(explained.past, None), details=explained.lifecycle.details)
-    others = [{name: _plain(getattr(other, name)) for name in _OF_OTHERS} for other in explained.others]
-    return {**_plain_fields(explained.lifecycle), "reason": reason, "others": others, **appended}
+    appended |= filled(past=placement_fields(explanation.past, None), details=explanation.lifecycle.details)
+    other_requests = [{name: _plain(getattr(other, name)) for name in _OF_OTHERS} for other in explanation.others]
+    return {**_plain_fields(explanation.lifecycle), "reason": reason, "others": other_requests, **appended}
 
 
 _OF_OTHERS = ("number", "transaction_id", "faculty_id", "program", "asked_classrooms", "asked_labs", "result", "fit")

@@ -164,16 +164,19 @@ def _rows(
 def _appended_fields(
     history: RequestHistory, sections: Sequence[PlacedSection]
 ) -> Mapping[_Program, Mapping[str, str]]:
-    also, dates = defaultdict[_Program, list[str]](list), defaultdict[_Program, list[str]](list)
+    cross_listed, dates = defaultdict[_Program, list[str]](list), defaultdict[_Program, list[str]](list)
     for section in sections:
         program = _program_of(history, history.row_of(section.request))
-        also[program] += section.fit.also
+        cross_listed[program] += section.fit.also
         if section.revisions and (
             section.unplaced or not all(placement.when.is_whole for placement in section.placements)
         ):
             rooms = "; ".join(placements_in_words(section.placements, section.unplaced, texts_of("en")))
             dates[program].append(f"{section.name}: {rooms}")
-    return {program: filled(also="; ".join(also[program]), dates=". ".join(dates[program])) for program in also}
+    return {
+        program: filled(also="; ".join(cross_listed[program]), dates=". ".join(dates[program]))
+        for program in cross_listed
+    }
 
 
 def _program_of(history: RequestHistory, row: int | None) -> _Program:

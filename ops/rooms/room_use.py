@@ -67,11 +67,11 @@ def use(
     print_rows(rows, (by, *(OF_ROOM if by == ROOM else ["rooms"]), *FIGURES), output)
 
 
-def _rows(query: UtilizationQuery, by: str) -> Iterator[Mapping[str, Any]]:
-    if by == ROOM:
+def _rows(query: UtilizationQuery, group_by: str) -> Iterator[Mapping[str, Any]]:
+    if group_by == ROOM:
         for room, utilization in query.by_room().items():
             room_fields = {ROOM: room.id, "building": room.building, "kind": room.kind, "seats": room.seats or None}
             yield room_fields | dict(zip(FIGURES, figures(utilization), strict=True))
         return
-    for name, utilization in (query.by_building() if by == BUILDING else query.by_faculty()).items():
-        yield {by: name, "rooms": utilization.rooms} | dict(zip(FIGURES, figures(utilization), strict=True))
+    for name, utilization in (query.by_building() if group_by == BUILDING else query.by_faculty()).items():
+        yield {group_by: name, "rooms": utilization.rooms} | dict(zip(FIGURES, figures(utilization), strict=True))

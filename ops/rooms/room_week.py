@@ -113,11 +113,11 @@ def week(
         return
 
     def read(history: RequestHistory) -> tuple[list[dict[str, Any]], Sequence[str]]:
-        typed = TimetableFilters(room, building, program)
+        filters = TimetableFilters(room, building, program)
         if on is not None:
-            return _day(history, _terms_of_day(history, cluster, term, on.date()), typed, on.date()), ()
+            return _day(history, _terms_of_day(history, cluster, term, on.date()), filters, on.date()), ()
         term_name = default_term(cluster, history.terms) if term is None else term
-        return _week(history, term_name, typed, None if whole_term else viewed_day(history, at))
+        return _week(history, term_name, filters, None if whole_term else viewed_day(history, at))
 
     rows, notes = from_longest_log(cluster, RequestHistory(), read, at=at)
     _print_week(rows, notes, output, COLUMNS if on is None else ("date", "term", *COLUMNS))
@@ -129,11 +129,11 @@ def _print_week(rows: list[dict[str, Any]], notes: Sequence[str], output: str, f
     columns = [*fields, *used_columns(rows, APPENDED_COLUMNS), *detail_columns]
     if output == TABLE:
         empty = [column for column in ("group", "weeks") if not any(row[column] for row in rows)]
-        shown = [column for column in columns if column not in empty]
+        visible_columns = [column for column in columns if column not in empty]
         rows = [{**row, "day": row["day"] or "all week"} for row in rows]
         kept_columns = "day", "start", "end", "room", "program", "group", "dates"
         optional = "seats", "faculty", "building", "also", *detail_columns
-        print_listing(rows, shown, keep=kept_columns, optional=optional)
+        print_listing(rows, visible_columns, keep=kept_columns, optional=optional)
     else:
         print_rows(rows, columns, output)
     for note in notes:
@@ -175,7 +175,7 @@ def _calendar(
 
 
 def _week(
-    history: RequestHistory, term: str, typed: TimetableFilters, today: date | None
+    history: RequestHistory, term: str, typed_filters: TimetableFilters, today: date | None
 ) -> tuple[list[dict[str, Any]], Sequence[str]]:
     """Return the rows that match the filters, and notes on breaks, closures, other terms and meetings without a room.
 
@@ -184,7 +184,7 @@ def _week(
     require_term(term, history.terms)
     catalog, say = history.terms[term].catalog, texts_of("en")
     try:
-        filters = resolve_filters(history, term, catalog.offered, typed)
+        filters = resolve_filters(history, term, catalog.offered, typed_filters)
     except UnknownName as error:
         raise CommandExit(str(error), USAGE) from None
     rows = [
@@ -230,13 +230,15 @@ def _terms_of_day(history: RequestHistory, cluster: ClusterOptions, term: str | 
     return [term]
 
 
-def _day(history: RequestHistory, terms: Sequence[str], typed: TimetableFilters, day: date) -> list[dict[str, Any]]:
+def _day(
+    history: RequestHistory, terms: Sequence[str], typed_filters: TimetableFilters, day: date
+) -> list[dict[str, Any]]:
     """Return the rows of a date's meetings. Raise CommandExit if no term knows the room, building or program."""
     rows, errors = [], []
     for term in terms:
         catalog = history.terms[term].catalog
         try:
-            filters = resolve_filters(history, term, catalog.rooms, typed)
+            filters = resolve_filters(history, term, catalog.rooms, typed_filters)
         except UnknownName as error:
             errors.append(error)
             continue

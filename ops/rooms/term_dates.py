@@ -127,9 +127,9 @@ def _result(command: SetTermDates, cluster: ClusterOptions, output: str, receipt
 
 def _details(calendar: TermCalendar, effects: Sequence[BookingEffect] | None, output: str) -> ReplyDetails:
     # A new holiday may affect every section of the term, which would push the result off the screen.
-    shown = effects[:SHOWN_MAX] if effects and output != JSON and terminal_width() is not None else effects
-    fields, lines = effect_details(shown, output)
-    if omitted := len(effects or ()) - len(shown or ()):
+    visible_effects = effects[:SHOWN_MAX] if effects and output != JSON and terminal_width() is not None else effects
+    fields, lines = effect_details(visible_effects, output)
+    if omitted := len(effects or ()) - len(visible_effects or ()):
         lines = [*lines, f"and {count(omitted, 'more section')}; -o json or a pipe lists them all"]
     return ReplyDetails({**calendar_fields(calendar), **fields}, [*_lines(calendar), *lines])
 

@@ -119,14 +119,14 @@ def _schedule_in_words(when: DatedTimes, calendar: TermCalendar, say: Translatio
     days_by_time = defaultdict[tuple[int, int], list[date]](list)
     for day, start, end in sorted(chain.from_iterable(calendar.occurrences(Times((span,))) for span in single_spans)):
         days_by_time[start, end].append(day)
-    single = "; ".join(
+    single_dates_text = "; ".join(
         f"{listed([date_in_words(day, say) for day in days], say)}, {times_in_words(*time)}"
         for time, days in days_by_time.items()
     )
     if not weekly_spans:
-        return single
+        return single_dates_text
     weekly = _weekly_in_words(weekly_spans, is_weekly(when.hours), calendar, say, with_hours=with_hours)
-    return "; ".join(filter(None, (weekly, single and say("dates.also", dates=single))))
+    return "; ".join(filter(None, (weekly, single_dates_text and say("dates.also", dates=single_dates_text))))
 
 
 def _weekly_in_words(

@@ -72,16 +72,18 @@ def in_words(
 def _taken_in_words(reason: ResultExplanation, say: Translations) -> str:
     """Describe the suitable rooms that were unavailable, and the requests that occupied them."""
     parts = []
-    for rooms, by in reason.taken:
-        who: list[str] = []
+    for rooms, occupants in reason.taken:
+        occupant_names: list[str] = []
         names = listed(rooms, say)
-        for blocker in by[:HAD_MAX]:
+        for blocker in occupants[:HAD_MAX]:
             when = when_in_words(blocker.hours, say)
-            who.append(say("reason.had_too" if who else "reason.had", program=blocker.called, when=when))
-        if more := len(by[HAD_MAX:]):
-            who.append(say("reason.more", count=more))
-        if who:
-            parts.append(say("reason.taken_by", rooms=names, who=", ".join(who)))
+            occupant_names.append(
+                say("reason.had_too" if occupant_names else "reason.had", program=blocker.called, when=when)
+            )
+        if more := len(occupants[HAD_MAX:]):
+            occupant_names.append(say("reason.more", count=more))
+        if occupant_names:
+            parts.append(say("reason.taken_by", rooms=names, who=", ".join(occupant_names)))
         else:
             parts.append(say("reason.taken_closed", count=len(rooms), rooms=names))
     if reason.taken_more:
@@ -116,10 +118,14 @@ def asked_in_words(
 
 def rooms_in_words(say: Translations, classrooms: int, labs: int, *, is_whole: bool = False) -> str:
     """Describe a number of classrooms and labs in words. A count of zero is omitted or, with `is_whole`, put last."""
-    some, others = say("reason.classrooms", count=classrooms), say("reason.labs", count=labs)
+    classrooms_text, labs_text = say("reason.classrooms", count=classrooms), say("reason.labs", count=labs)
     if not classrooms:
-        some, others = others, some
-    return say("reason.both", some=some, others=others) if is_whole or (classrooms and labs) else some
+        classrooms_text, labs_text = labs_text, classrooms_text
+    return (
+        say("reason.both", some=classrooms_text, others=labs_text)
+        if is_whole or (classrooms and labs)
+        else classrooms_text
+    )
 
 
 class LifecycleStep(NamedTuple):
@@ -158,10 +164,10 @@ def steps(history: RequestHistory, lifecycle: RequestLifecycle, say: Translation
             yield LifecycleStep(revision.seq, revision.ts_us, sentence)
     if lifecycle.ended is not None:
         is_own = lifecycle.ended.actor == f"faculty:{lifecycle.faculty_id}"
-        who = lifecycle.faculty if is_own else actor_in_words(lifecycle.ended.actor, say)
+        actor_name = lifecycle.faculty if is_own else actor_in_words(lifecycle.ended.actor, say)
         reason = reason_in_words(lifecycle.ended, say)
-        why = f": {reason}" if reason else "."
-        yield LifecycleStep(*lifecycle.ended[:2], say(f"story.{lifecycle.result}", who=who, why=why))
+        reason_suffix = f": {reason}" if reason else "."
+        yield LifecycleStep(*lifecycle.ended[:2], say(f"story.{lifecycle.result}", who=actor_name, why=reason_suffix))
 
 
 def revision_in_words(revision: Revision, say: Translations) -> Iterator[str]:

@@ -137,8 +137,8 @@ def _confirmed_rows(history: RequestHistory, term: TermRoomHistory, positions: I
 
 def _programs(history: RequestHistory, row: int) -> tuple[str, ...]:
     """Return a request's program, and the names of its cross-listed sections with and without their last word."""
-    also = (history.wish_of(row).fit or ANY).also
-    return history.program_of(row), *also, *(name.rpartition(" ")[0] or name for name in also)
+    cross_listed = (history.wish_of(row).fit or ANY).also
+    return history.program_of(row), *cross_listed, *(name.rpartition(" ")[0] or name for name in cross_listed)
 
 
 def _section(history: RequestHistory, term: TermRoomHistory, row: int) -> CalendarSection:

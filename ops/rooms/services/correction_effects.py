@@ -62,11 +62,11 @@ def dry_run(state: Fold, command: BookingCommand, today: date | None = None) -> 
     if isinstance(decision := machine.decide(command, now_us=0), Accepted):
         machine.evolve(decision.events[0], state.seq + 1, 0)
     term, alternatives = machine.inventory.terms[command.term], {}
-    scratch, catalog = FreeRooms(term), term.catalog
+    free_rooms, catalog = FreeRooms(term), term.catalog
     for faculty_id, transaction_id in unplaced.keys() & {change[:2] for change in command.changes}:
         missing = unplaced[faculty_id, transaction_id]
         _, placements = machine.inventory.placements((faculty_id, request_id_of(transaction_id)))
-        free = scratch.free_during(missing.times, missing.hours) & catalog.open_to(faculty_id)
+        free = free_rooms.free_during(missing.times, missing.hours) & catalog.open_to(faculty_id)
         allows_labs = bool(placements) and all(placement.as_lab for placement in placements)
         rooms = (catalog.rooms[position] for position in positions_in(free))
         usable = sorted((room for room in rooms if allows_labs or room.kind != LAB), key=lambda room: -room.seats)

@@ -97,9 +97,9 @@ class CorrectionBuilder:
         return nearest_day(days, first)
 
 
-def nearest_day(days: Iterable[date], wanted: date) -> date | None:
-    """Return the first of `days` from `wanted` on or, if there is none, the last one before it."""
-    return min(days, key=lambda day: (day < wanted, abs(day - wanted)), default=None)
+def nearest_day(days: Iterable[date], requested_day: date) -> date | None:
+    """Return the first of `days` from `requested_day` on or, if there is none, the last one before it."""
+    return min(days, key=lambda day: (day < requested_day, abs(day - requested_day)), default=None)
 
 
 def _changes(occupants: Iterable[Occupant], to: str | None) -> tuple[Change, ...]:
@@ -133,7 +133,10 @@ def conflicts(history: RequestHistory, command: CorrectPlacements, seq: int) -> 
     if seq >= history.seq:
         return []
     now = sections_in(history, command)
-    pairs = (ConcurrentChange(shown, now.get(key)) for key, shown in sections_in(history, command, seq).items())
+    pairs = (
+        ConcurrentChange(previewed_section, now.get(key))
+        for key, previewed_section in sections_in(history, command, seq).items()
+    )
     return [pair for pair in pairs if pair.now is None or _state(pair.shown) != _state(pair.now)]
 
 

@@ -51,9 +51,9 @@ class _Reopening:
         # For each event that closed one of the rooms: the times of that closure which end now, by room.
         self._lifted: dict[int, dict[str, Times]] = {}
         ending_times = {room: closed.get(room, NEVER) & scope for room in parts}
-        for seq, position, _, times, closes in reversed(term.closure_changes):
+        for seq, position, _, times, is_closure in reversed(term.closure_changes):
             if seq <= self._seq and (room := ids[position]) in parts:
-                if closes:
+                if is_closure:
                     self._lifted.setdefault(seq, {})[room] = ending_times[room] & times
                 else:
                     ending_times[room] -= times

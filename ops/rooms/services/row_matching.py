@@ -98,7 +98,7 @@ class TermRequests:
         Confirmed requests come first. Among the others, the latest one explains why a row has no room.
         """
         matched: dict[str, TermRequest] = {}
-        taken, ambiguous = set[tuple[str, int]](), set[str]()
+        matched_keys, ambiguous = set[tuple[str, int]](), set[str]()
         pending = [(row, _name(row), self._candidates(row)) for row in map(self.resolved, rows)]
 
         def assign(matches: Callable[[ImportedRequest, TermRequest], bool], *, confirmed: bool) -> None:
@@ -109,14 +109,14 @@ class TermRequests:
                     candidate
                     for candidate in candidates
                     if (candidate.section is not None) == confirmed
-                    and (name, candidate.number) not in taken
+                    and (name, candidate.number) not in matched_keys
                     and matches(row, candidate)
                 ]
                 if row.faculty_id == ANY_FACULTY and len({candidate.faculty_id for candidate in unmatched}) > 1:
                     ambiguous.add(row.transaction_id)
                 elif unmatched:
                     matched[row.transaction_id] = request = unmatched[0 if confirmed else -1]
-                    taken.add((name, request.number))
+                    matched_keys.add((name, request.number))
 
         for test in (_is_identical, _has_same_values, _has_same_times, self._is_rescheduled):
             assign(test, confirmed=True)

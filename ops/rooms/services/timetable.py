@@ -45,24 +45,24 @@ class UnknownName(LookupError):
 
 
 def resolve_filters(
-    history: RequestHistory, term: str, rooms: Sequence[Room], typed: TimetableFilters
+    history: RequestHistory, term: str, rooms: Sequence[Room], filters: TimetableFilters
 ) -> TimetableFilters:
     """Return the registered spelling of each name, given the term's rooms. Raises UnknownName."""
-    single = [room for room in rooms if not room.parts]
-    programs = [] if typed.program is None else [*history.programs.values(), *programs_in(history, term)]
+    single_rooms = [room for room in rooms if not room.parts]
+    programs = [] if filters.program is None else [*history.programs.values(), *programs_in(history, term)]
     return TimetableFilters(
-        _resolve_name("room", typed.room, [room.id for room in rooms]),
-        _resolve_name("building", typed.building, [room.building for room in single]),
-        _resolve_name("program", typed.program, programs),
+        _resolve_name("room", filters.room, [room.id for room in rooms]),
+        _resolve_name("building", filters.building, [room.building for room in single_rooms]),
+        _resolve_name("program", filters.program, programs),
     )
 
 
-def _resolve_name(kind: str, typed: str | None, names: Sequence[str]) -> str | None:
-    if typed is None or typed in names:
-        return typed
-    match = next((name for name in names if spelling(name) == spelling(typed)), None)
+def _resolve_name(kind: str, typed_name: str | None, names: Sequence[str]) -> str | None:
+    if typed_name is None or typed_name in names:
+        return typed_name
+    match = next((name for name in names if spelling(name) == spelling(typed_name)), None)
     if match is None:
-        raise UnknownName(kind, typed)
+        raise UnknownName(kind, typed_name)
     return match
 
 

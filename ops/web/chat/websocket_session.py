@@ -263,8 +263,15 @@ class WebSocketSession:
             case Censor() as censor, "leave":
                 await censor.stop()
             case Censor(), "note":
-                about = {"group": group, "number": fields.get("number"), "author": fields.get("author"), "text": text}
-                take_note(self._shared.place.directory, self._principal.name, about, str(fields.get("note", "")))
+                message_fields = {
+                    "group": group,
+                    "number": fields.get("number"),
+                    "author": fields.get("author"),
+                    "text": text,
+                }
+                take_note(
+                    self._shared.place.directory, self._principal.name, message_fields, str(fields.get("note", ""))
+                )
         return {}
 
     def _error_text(self, error: RequestFailed) -> str:

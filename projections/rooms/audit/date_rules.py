@@ -44,15 +44,15 @@ def misstated_days(booking: CheckedBooking, term_calendar: CheckedCalendar | Non
     request = booking.request
     calendar = term_calendar or _senders_calendar(request)
     first, last = (date.fromisoformat(day) if day else None for day in (request.first or request.since, request.last))
-    listed = [(date.fromisoformat(day), start, end) for day, start, end in request.dates]
+    listed_dates = [(date.fromisoformat(day), start, end) for day, start, end in request.dates]
     expected = times_of(request.hours, request.weeks)
-    if stated_days := [day for day in (first, last, *(day for day, _, _ in listed)) if day is not None]:
+    if stated_days := [day for day in (first, last, *(day for day, _, _ in listed_dates)) if day is not None]:
         if calendar is None or not all(day in calendar for day in stated_days):
             return "states a day that is not within its term"
-        if listed and booking.skips_breaks:
+        if listed_dates and booking.skips_breaks:
             return "lists its dates, but skips breaks"
-        expected = 0 if listed else expected & calendar.days(first, last)
-        for meeting in listed:
+        expected = 0 if listed_dates else expected & calendar.days(first, last)
+        for meeting in listed_dates:
             expected |= calendar.meeting(*meeting)
     return None if booking.times == expected else "has a schedule that differs from the days that it states"
 
@@ -68,15 +68,15 @@ def changed_past(old: CheckedBooking, new: CheckedBooking, scope: int, calendar:
         return None
     earlier_days = ~calendar.days(first_day)
     old_days, new_days = (_days_in_effect(booking, calendar) & earlier_days for booking in (old, new))
-    past, new_past = old.times & old_days, new.times & new_days
-    if not past:
+    old_past_times, new_past = old.times & old_days, new.times & new_days
+    if not old_past_times:
         return None
-    changed = past & ~new_past
+    changed = old_past_times & ~new_past
     if (old.weeks, old.request.first, old.request.dates) == (new.weeks, new.request.first, new.request.dates):
-        changed |= new_past & ~past
+        changed |= new_past & ~old_past_times
     for room in old.rooms.keys() | new.rooms.keys():
-        changed |= (old.rooms.get(room, 0) ^ new.rooms.get(room, 0)) & past
-    for day in calendar.dates(past | changed):
+        changed |= (old.rooms.get(room, 0) ^ new.rooms.get(room, 0)) & old_past_times
+    for day in calendar.dates(old_past_times | changed):
         if calendar.on_day(changed, day) or old.seats_on(day) != new.seats_on(day):
             return f"is amended from {first_day} on, but its meeting on {day} changes"
     return None
@@ -93,11 +93,13 @@ def lost_dates(booking: CheckedBooking, term_calendar: CheckedCalendar | None, n
         return None
     if old.week_one != new.week_one:
         return "is shifted to other dates by the term's new dates" if booking.times & old.term_days else None
-    lost = booking.times & _days_in_effect(booking, old) & ~new.term_days
+    lost_times = booking.times & _days_in_effect(booking, old) & ~new.term_days
     if booking.skips_breaks or not booking.hours:
-        lost &= new.days(None if request.first else new.first, None if request.last or booking.weeks else new.last)
+        lost_times &= new.days(
+            None if request.first else new.first, None if request.last or booking.weeks else new.last
+        )
     listed_days = (date.fromisoformat(day) for day, _, _ in request.dates)
-    day = min((*old.dates(lost), *(day for day in listed_days if day not in new)), default=None)
+    day = min((*old.dates(lost_times), *(day for day in listed_days if day not in new)), default=None)
     return None if day is None else f"loses its meeting on {day} to the term's new dates"
 
 

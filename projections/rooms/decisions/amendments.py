@@ -67,7 +67,7 @@ def _with_seats(requirements: Requirements, seats: int, scope: DateScope) -> Req
         steps.append((first, next(count for until, count in old_steps if until >= first)))
     steps.append((end, seats))
     steps += [(until, count) for until, count in old_steps if until > end]
-    changes = tuple(step for step, following in pairwise(steps) if step[1] != following[1])
+    changes = tuple(step for step, next_step in pairwise(steps) if step[1] != next_step[1])
     return requirements._replace(seats=steps[-1][1], earlier_seats=changes)
 
 

@@ -131,19 +131,19 @@ class _Correction:
     def event(self) -> events.Corrected:
         requested_changes, event = self._requested, self._closure_event()
         closures = closures_after(event, self._catalog, self._term.closed_times)
-        scratch = self._vacated(closures)
-        self._keep_rooms(scratch)
-        self._close(scratch, event, closures)
+        free_rooms = self._vacated(closures)
+        self._keep_rooms(free_rooms)
+        self._close(free_rooms, event, closures)
         for step in requested_changes.steps:
             if not step.is_open:
                 step.result = [step.move]
                 if step.move.to is not None:
-                    self._take(scratch, step.move.to, step.move.times, step.section.fit.times)
+                    self._take(free_rooms, step.move.to, step.move.times, step.section.fit.times)
         for section in requested_changes.sections.values():
             if section.is_amended:
-                self._apply_amendment(scratch, section)
+                self._apply_amendment(free_rooms, section)
         failed_steps = ReplacementSearch(
-            self._catalog, scratch, requested_changes.steps, may_split=self._may_split
+            self._catalog, free_rooms, requested_changes.steps, may_split=self._may_split
         ).run()
         if failed_steps := [
             step for step in failed_steps if step.section.is_amended or not self._command.allow_unplaced
@@ -232,69 +232,69 @@ class _Correction:
 
     def _vacated(self, closures: Iterable[int]) -> FreeRooms:
         """Return the term's occupancy without the affected allocations and closures."""
-        scratch = FreeRooms(self._term)
+        free_rooms = FreeRooms(self._term)
         for key in self._requested.sections:
-            scratch.vacate(self._state, key)
+            free_rooms.vacate(self._state, key)
         for room in closures:
-            scratch.reopen(room)
-        return scratch
+            free_rooms.reopen(room)
+        return free_rooms
 
-    def _keep_rooms(self, scratch: FreeRooms) -> None:
+    def _keep_rooms(self, free_rooms: FreeRooms) -> None:
         for section in self._requested.sections.values():
             for room, times, _ in section.staying():
                 # An amendment may leave the room for only the meetings in its scope, so those are taken separately.
                 untouched_times = times & section.untouched if section.is_amended else times
                 other_times = NEVER if section.is_rescheduled else times - untouched_times
                 for kept_times in filter(None, (untouched_times, other_times)):
-                    scratch.take_during(self._catalog.bits[room], kept_times, section.fit.times)
+                    free_rooms.take_during(self._catalog.bits[room], kept_times, section.fit.times)
 
-    def _close(self, scratch: FreeRooms, event: events.Corrected, closures: dict[int, Times]) -> None:
+    def _close(self, free_rooms: FreeRooms, event: events.Corrected, closures: dict[int, Times]) -> None:
         named_rooms = {part: room for room in event.closed for part in positions_in(self._catalog.bits[room])}
         for room, times in closures.items():
             if times:
-                self._check_free(scratch, 1 << room, named_rooms.get(room, room), times, ())
-                scratch.take_during(1 << room, times, ())
+                self._check_free(free_rooms, 1 << room, named_rooms.get(room, room), times, ())
+                free_rooms.take_during(1 << room, times, ())
 
-    def _apply_amendment(self, scratch: FreeRooms, section: AffectedAllocation) -> None:
+    def _apply_amendment(self, free_rooms: FreeRooms, section: AffectedAllocation) -> None:
         """Keep the rooms that are free at an amended section's times, and add steps for those that it must replace."""
         exact = self._command.exact
         for room, all_times, as_lab in section.staying():
             move = Move(room, None, all_times - section.untouched, as_lab)
-            if not move.times or (section.is_rescheduled and not self._try_to_stay(scratch, section, move)):
+            if not move.times or (section.is_rescheduled and not self._try_to_stay(free_rooms, section, move)):
                 continue
             is_too_small = self._catalog.rooms[room].seats < section.seats_during(move.times)
-            if not exact and is_too_small and self._needs_larger_room(scratch, section, move):
+            if not exact and is_too_small and self._needs_larger_room(free_rooms, section, move):
                 self._requested.add(Step(section, move, is_open=True, is_optional=True))
         if section.is_rescheduled and not exact:
-            for old_room, times, as_lab in missing_rooms(scratch, section):
+            for old_room, times, as_lab in missing_rooms(free_rooms, section):
                 preferred = old_room if old_room is not None and self._requested.may_take(section, old_room) else None
                 self._requested.add(Step(section, Move(None, None, times, as_lab), is_open=True, preferred=preferred))
 
-    def _needs_larger_room(self, scratch: FreeRooms, section: AffectedAllocation, move: Move) -> bool:
+    def _needs_larger_room(self, free_rooms: FreeRooms, section: AffectedAllocation, move: Move) -> bool:
         """Return whether an amendment is a reason to leave a room that is too small. New details are not."""
         changes_demand = section.is_rescheduled or section.sets_seats
-        return changes_demand and bool(scratch.in_effect(move.times, section.fit.times))
+        return changes_demand and bool(free_rooms.in_effect(move.times, section.fit.times))
 
-    def _try_to_stay(self, scratch: FreeRooms, section: AffectedAllocation, move: Move) -> bool:
+    def _try_to_stay(self, free_rooms: FreeRooms, section: AffectedAllocation, move: Move) -> bool:
         """Take a rescheduled section's room at its new times. If that is impossible, add a step to replace it."""
         room, times, hours = move.room, move.times, section.fit.times
         assert room is not None
         is_forbidden = not self._requested.may_take(section, room) and section.extends(room, times)
-        free = scratch.free_in_term(times, hours) & ~self._term.taken_by_neighbors(
-            self._gain(scratch, section, room, times)
+        free = free_rooms.free_in_term(times, hours) & ~self._term.taken_by_neighbors(
+            self._gain(free_rooms, section, room, times)
         )
         if not self._command.exact and (is_forbidden or self._catalog.bits[room] & ~free):
             self._requested.add(Step(section, move, is_open=True, preferred=None if is_forbidden else room))
             return False
         if is_forbidden:
             self._requested.check_allowed(section, room)
-        self._take(scratch, room, times, hours)
+        self._take(free_rooms, room, times, hours)
         return True
 
-    def _gain(self, scratch: FreeRooms, section: AffectedAllocation, room: int, times: Times) -> Times:
+    def _gain(self, free_rooms: FreeRooms, section: AffectedAllocation, room: int, times: Times) -> Times:
         """Return the part of `times` in which a section will use a room, but did not before."""
         old_times = next((placement.times for placement in section.original if placement.room == room), NEVER)
-        return scratch.in_effect(times, section.fit.times) - scratch.in_effect(old_times, section.stored.hours)
+        return free_rooms.in_effect(times, section.fit.times) - free_rooms.in_effect(old_times, section.stored.hours)
 
     def _changes(self) -> Iterator[events.Moved | events.PlacementMoved]:
         """Yield the decided moves in their shortest stored form."""
@@ -324,16 +324,18 @@ class _Correction:
 
         Placements may merge into one that needs its room all week, which is more than each of them needed.
         """
-        new_allocations, scratch = allocations_after(event, self._state.placements), self._vacated(closures)
+        new_allocations, free_rooms = allocations_after(event, self._state.placements), self._vacated(closures)
         self._check_past(event, new_allocations)
-        self._close(scratch, event, closures)
+        self._close(free_rooms, event, closures)
         for key, section in self._requested.sections.items():
             for room, times, _ in new_allocations[key].placements if key in new_allocations else section.placements:
-                self._take(scratch, room, times, section.fit.times)
+                self._take(free_rooms, room, times, section.fit.times)
                 if self._term.neighbors:
-                    self._check_other_terms(room, self._gain(scratch, section, room, times), is_closure=False)
+                    self._check_other_terms(room, self._gain(free_rooms, section, room, times), is_closure=False)
         for room, times in closures.items() if self._term.neighbors else ():
-            self._check_other_terms(room, scratch.in_effect(times - self._term.closed_times(room), ()), is_closure=True)
+            self._check_other_terms(
+                room, free_rooms.in_effect(times - self._term.closed_times(room), ()), is_closure=True
+            )
 
     def _check_past(self, event: events.Corrected, results: Mapping[TransactionKey, CorrectedAllocation]) -> None:
         if event.at is None or self._term.calendar is None:
@@ -367,16 +369,16 @@ class _Correction:
         assert self._term.calendar is not None
         return users_in_other_terms(self._state, self._term, self._term.calendar)
 
-    def _take(self, scratch: FreeRooms, room: int, times: Times, hours: Hours) -> None:
-        self._check_free(scratch, self._catalog.bits[room], room, times, hours)
-        scratch.take_during(self._catalog.bits[room], times, hours)
+    def _take(self, free_rooms: FreeRooms, room: int, times: Times, hours: Hours) -> None:
+        self._check_free(free_rooms, self._catalog.bits[room], room, times, hours)
+        free_rooms.take_during(self._catalog.bits[room], times, hours)
 
-    def _check_free(self, scratch: FreeRooms, rooms: int, position: int, times: Times, hours: Hours) -> None:
+    def _check_free(self, free_rooms: FreeRooms, rooms: int, position: int, times: Times, hours: Hours) -> None:
         """Refuse the correction, naming the occupant of the room at `position`, unless `rooms` are free at `times`."""
-        blocked_rooms = rooms & ~scratch.free_in_term(times, hours)
+        blocked_rooms = rooms & ~free_rooms.free_in_term(times, hours)
         if not blocked_rooms:
             return
-        room, wanted_times = self._catalog.ids[position], scratch.in_effect(times, hours)
+        room, wanted_times = self._catalog.ids[position], free_rooms.in_effect(times, hours)
         for allocation, other, placed_times in self._state.occupants(self._term):
             if not self._catalog.bits[other] & blocked_rooms:
                 continue
@@ -387,7 +389,8 @@ class _Correction:
                 )
                 own_hours = section.fit.times
             if staying_times and (
-                ALWAYS in (times, staying_times) or scratch.in_effect(staying_times, own_hours).overlaps(wanted_times)
+                ALWAYS in (times, staying_times)
+                or free_rooms.in_effect(staying_times, own_hours).overlaps(wanted_times)
             ):
                 program = self._state.programs[allocation.faculty_id, allocation.program_id]
                 text = cut(f"room {room} is not free: {allocation.verb} {program}")

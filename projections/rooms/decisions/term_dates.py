@@ -152,13 +152,13 @@ def _dropped_meetings_reason(state: WriteModel, calendar: TermCalendar, bookings
     dropped = {}
     for booking in bookings:
         requirements, hours = booking.requirements, booking.requirements.times
-        lost = requested_times(booking.calendar, hours) - calendar.days(calendar.first, calendar.last)
+        lost_times = requested_times(booking.calendar, hours) - calendar.days(calendar.first, calendar.last)
         if (is_weekly(hours) or not requirements.hours) and requested_times(calendar, hours):
             has_own_end = requirements.last or requirements.weeks
-            lost &= calendar.days(
+            lost_times &= calendar.days(
                 None if requirements.first else calendar.first, None if has_own_end else calendar.last
             )
-        days = [occurrence.day for occurrence in booking.calendar.occurrences(lost)]
+        days = [occurrence.day for occurrence in booking.calendar.occurrences(lost_times)]
         # Meetings of a series that were moved to another time are on specific dates too.
         days += [day for text, _, _ in requirements.dates if (day := parse_date(text)) not in calendar]
         if days:

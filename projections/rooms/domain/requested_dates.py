@@ -53,8 +53,8 @@ def resolve_dates(requirements: Requirements, calendar: TermCalendar | None) -> 
     """
     if not requirements.is_extended:
         return requirements
-    stated = Requirements(**{name: getattr(requirements, name) for name in _STATED_FIELDS})
-    resolved = _resolve_times(stated, calendar)
+    stated_requirements = Requirements(**{name: getattr(requirements, name) for name in _STATED_FIELDS})
+    resolved = _resolve_times(stated_requirements, calendar)
     values = {name: getattr(resolved, name) for name in _STATED_FIELDS}
     return requirements._replace(**values, schedule=resolved.schedule, cancelled=(), earlier_seats=())
 
@@ -97,19 +97,19 @@ def _resolve_listed_dates(requirements: Requirements, calendar: TermCalendar) ->
 def _resolve_series(requirements: Requirements, calendar: TermCalendar, *, is_dated: bool) -> Requirements:
     if not requirements.hours:
         raise InvalidDates("a first or last day needs meeting times (horario)")
-    stated = requirements._replace(since="")
-    spans = regular_meetings(stated, calendar)
-    is_series = skips_breaks(stated, spans, calendar)
+    stated_requirements = requirements._replace(since="")
+    spans = regular_meetings(stated_requirements, calendar)
+    is_series = skips_breaks(stated_requirements, spans, calendar)
     # Weeks and a first day that the user states are booked as given, even if they are over.
     if is_dated and requirements.since and not (requirements.weeks or requirements.first):
         today = parse_date(requirements.since)
         has_ended = bool(requirements.last) and requirements.last < requirements.since
         if not has_ended and has_met(scheduled(spans, is_series), calendar, today):
-            stated = requirements
-            spans = regular_meetings(stated, calendar)
+            stated_requirements = requirements
+            spans = regular_meetings(stated_requirements, calendar)
     if not spans:
-        raise InvalidDates(f"there is no meeting{stated.when}")
-    return with_schedule(stated, spans, is_series)
+        raise InvalidDates(f"there is no meeting{stated_requirements.when}")
+    return with_schedule(stated_requirements, spans, is_series)
 
 
 def from_day(requirements: Requirements, calendar: TermCalendar, today: date) -> Requirements:

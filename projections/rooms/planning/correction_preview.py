@@ -71,19 +71,19 @@ def _booking(state: WriteModel, key: TransactionKey) -> Booking:
     outcome = state.finished(*key)
     assert outcome is not None, "an allocation in an open term has no stored outcome"
     term = state.term_numbered(outcome.term)
-    past = term.past.get(key)
+    past_placements = term.past.get(key)
     booking = Booking(
         faculty_id=key[0],
         transaction_id=transaction_id_of(key[1]),
         program=state.programs[key[0], outcome.program_id],
         requirements=outcome.fit,
-        placements=state.placements(key)[1] if past is None else past.placements,
+        placements=state.placements(key)[1] if past_placements is None else past_placements.placements,
         catalog=term.catalog,
         calendar=term.calendar,
     )
-    if past is None:
+    if past_placements is None:
         return booking
-    return booking._replace(released=ALWAYS - union(placement.times for placement in past.placements))
+    return booking._replace(released=ALWAYS - union(placement.times for placement in past_placements.placements))
 
 
 class PreviewedMove(NamedTuple):

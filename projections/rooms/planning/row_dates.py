@@ -30,10 +30,12 @@ def has_same_times(
     calendar, days = counting_calendar(current, calendar), date_scope(calendar, since).times
     if row.dates:
         return _stated_times(_times_only(row), calendar) & days == requested_times(calendar, current.times) & days
-    stated = _times_only(current)
+    stated_requirements = _times_only(current)
     if is_series:
-        stated = stated._replace(dates=(), last=current.last if row.last or original.last else "")
-    return _stated_times(_times_only(row), calendar) & days == _stated_times(stated, calendar) & days
+        stated_requirements = stated_requirements._replace(
+            dates=(), last=current.last if row.last or original.last else ""
+        )
+    return _stated_times(_times_only(row), calendar) & days == _stated_times(stated_requirements, calendar) & days
 
 
 def was_rounded(row: Requirements, current: Requirements) -> bool:

@@ -69,23 +69,23 @@ def whole_then_mobile(catalog: Catalog, free: int, classrooms: int, labs: int, p
     return RoomSelection(positions[:classrooms], _lowest_positions(free_labs, real_labs, 0), positions[classrooms:])
 
 
-def _lowest_positions(rooms: int, count: int, base: int) -> tuple[int, ...]:
-    """Return the indexes of the `count` lowest set bits of the bitmask `rooms`, each plus `base`.
+def _lowest_positions(room_mask: int, count: int, base: int) -> tuple[int, ...]:
+    """Return the indexes of the `count` lowest set bits of the bitmask `room_mask`, each plus `base`.
 
     At least `count` bits must be set.
     """
     if not count:
         return ()
-    start = (rooms & -rooms).bit_length() - 1
+    start = (room_mask & -room_mask).bit_length() - 1
     run = (1 << count) - 1
-    if rooms >> start & run == run:
+    if room_mask >> start & run == run:
         return tuple(range(base + start, base + start + count))
     positions = []
     base -= 1
     for _ in range(count):
-        lowest = rooms & -rooms
+        lowest = room_mask & -room_mask
         positions.append(base + lowest.bit_length())
-        rooms ^= lowest
+        room_mask ^= lowest
     return tuple(positions)
 
 

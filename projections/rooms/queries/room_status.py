@@ -180,10 +180,10 @@ class RoomStatusQuery:
         history, catalog, calendar = self._history, term.catalog_at(seq), term.calendar_at(seq)
         if calendar is None:
             return
-        wanted = requested_times(calendar, searched_hours(hours, calendar, today))
-        past = past_uses(history, term, seq) if with_past else []
-        for _, holder, rooms, times in (*past, *uses_in_other_terms(history, term, seq)):
-            for position in positions_in(rooms & catalog.every) if times.overlaps(wanted) else ():
+        searched_times = requested_times(calendar, searched_hours(hours, calendar, today))
+        earlier_uses = past_uses(history, term, seq) if with_past else []
+        for _, holder, rooms, times in (*earlier_uses, *uses_in_other_terms(history, term, seq)):
+            for position in positions_in(rooms & catalog.every) if times.overlaps(searched_times) else ():
                 room = catalog.rooms[position]
                 if hours and holder is not None:
                     yield RoomState(room, HELD if holder.waits else TAKEN, history.decided[holder.row], holder.mobile)

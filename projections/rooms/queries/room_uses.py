@@ -85,8 +85,12 @@ def overlapping_terms(history: RequestHistory, term: TermRoomHistory, seq: int) 
     """Return the other terms that are open after event `seq` and share their rooms with this one."""
     if (calendar := term.calendar_at(seq)) is None:
         return []
-    others = (other for other in history.terms.values() if other is not term and not 0 < (other.closed_seq or 0) <= seq)
-    return [other for other in others if (dates := other.calendar_at(seq)) is not None and dates.overlaps(calendar)]
+    other_terms = (
+        other for other in history.terms.values() if other is not term and not 0 < (other.closed_seq or 0) <= seq
+    )
+    return [
+        other for other in other_terms if (dates := other.calendar_at(seq)) is not None and dates.overlaps(calendar)
+    ]
 
 
 def uses_in_other_terms(history: RequestHistory, term: TermRoomHistory, seq: int) -> list[RoomUse]:

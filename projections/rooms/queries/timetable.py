@@ -137,8 +137,8 @@ def meeting_dates(history: RequestHistory, meeting: Meeting, seq: int | None = N
         return DatedTimes(ALWAYS, (), calendar)
     start = meeting.day * SLOTS_A_DAY + meeting.start // SLOT_MINUTES
     hours = start, start + meeting.minutes // SLOT_MINUTES
-    every_week = hours if is_weekly((parameters.fit or ANY).times) else in_weeks(hours, ALL_WEEKS)
-    return DatedTimes(Times.of(in_weeks(hours, meeting.weeks)), every_week, calendar)
+    weekly_hours = hours if is_weekly((parameters.fit or ANY).times) else in_weeks(hours, ALL_WEEKS)
+    return DatedTimes(Times.of(in_weeks(hours, meeting.weeks)), weekly_hours, calendar)
 
 
 def further_names(history: RequestHistory, meeting: Meeting) -> Sequence[str]:

@@ -126,8 +126,8 @@ class WriteModel:
         """Return the other open terms that would share their rooms with the term `name` if it had this calendar."""
         if calendar is None:
             return []
-        others = (term for term in self.terms.values() if term.name != name)
-        return [term for term in others if term.calendar is not None and term.calendar.overlaps(calendar)]
+        other_terms = (term for term in self.terms.values() if term.name != name)
+        return [term for term in other_terms if term.calendar is not None and term.calendar.overlaps(calendar)]
 
     def link_neighbors(self, term: Term) -> None:
         """Update the `neighbors` of all terms after this one got new dates or was closed."""

@@ -126,15 +126,17 @@ async def list_meetings(call: Call, parameters: MeetingQuery) -> MeetingPage:
     return MeetingPage(term.name, term.seq, next_url, rows)
 
 
-def _first_day(stated: date | None, term: TermState, *, is_closed: bool) -> date | None:
+def _first_day(requested_day: date | None, term: TermState, *, is_closed: bool) -> date | None:
     """Return the day from which a term is described, or None for all of it. Raises a 422."""
-    if stated is None:
+    if requested_day is None:
         return None if is_closed else running_day(term.calendar, today())
     if term.calendar is None:
         raise bad_field("from", f"term {term.name} has no dates")
-    if stated not in term.calendar:
-        raise bad_field("from", f"{stated} is not within the term, {term.calendar.first} to {term.calendar.last}")
-    return stated
+    if requested_day not in term.calendar:
+        raise bad_field(
+            "from", f"{requested_day} is not within the term, {term.calendar.first} to {term.calendar.last}"
+        )
+    return requested_day
 
 
 def _row(history: RequestHistory, meeting: Meeting, seq: int) -> MeetingRow:

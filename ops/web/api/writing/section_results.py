@@ -145,7 +145,9 @@ def missing_sections(
 
     def is_listed(section: PlacedSection, name: str) -> bool:
         if section.fit.also:  # the other names may be those of other faculties
-            return name in all_names or any((one, name_key(name)) in unclear_names for one in (None, *faculties.names))
+            return name in all_names or any(
+                (faculty_name, name_key(name)) in unclear_names for faculty_name in (None, *faculties.names)
+            )
         key = name_key(name)
         return (section.faculty_id, name) in listed_names or not unclear_names.isdisjoint(
             {(None, key), (section.faculty_id, key)}

@@ -55,34 +55,39 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
     def calendar_for(lifecycle: RequestLifecycle) -> TermCalendar | None:
         return calendar_of(follower.history, lifecycle.term, {})
 
-    def render_form(request: Request, lifecycle: RequestLifecycle, typed: Mapping[str, str], **errors: str) -> Response:
+    def render_form(
+        request: Request, lifecycle: RequestLifecycle, form_values: Mapping[str, str], **errors: str
+    ) -> Response:
         requirements, calendar = lifecycle.fit or ANY, calendar_for(lifecycle)
         current = {
             ENROLLMENT: str(requirements.seats or ""),
             TIMES: _editable_times(requirements, calendar, texts_in(request)),
         }
         return page(
-            request, "rooms/hours.html", 400 if errors else 200, story=lifecycle, typed=current | dict(typed),
+            request, "rooms/hours.html", 400 if errors else 200, story=lifecycle, typed=current | dict(form_values),
             errors=errors, has_dates=calendar is not None,
-            **scope_context(typed, calendar, texts_in(request), requirements),
+            **scope_context(form_values, calendar, texts_in(request), requirements),
         )  # fmt: skip
 
     async def preview(request: Request, lifecycle: RequestLifecycle, fields: Mapping[str, object]) -> Response:
         """Redirect to the preview, or show the form again if a value is invalid or no room is free at the new times."""
         requirements, say = lifecycle.fit or ANY, texts_in(request)
-        typed = {name: text for name in FIELDS if (text := str(fields.get(name, "")).strip()[:500])}
-        enrollment, times = typed.get(ENROLLMENT, ""), times_typed(typed.get(TIMES, ""), calendar_for(lifecycle), say)
+        form_values = {name: text for name in FIELDS if (text := str(fields.get(name, "")).strip()[:500])}
+        enrollment, times = (
+            form_values.get(ENROLLMENT, ""),
+            times_typed(form_values.get(TIMES, ""), calendar_for(lifecycle), say),
+        )
         if enrollment and not (enrollment.isdecimal() and 1 <= int(enrollment) <= SEATS_MAX):
-            return render_form(request, lifecycle, typed, inscritos=say("amend.bad_enrollment", most=SEATS_MAX))
+            return render_form(request, lifecycle, form_values, inscritos=say("amend.bad_enrollment", most=SEATS_MAX))
         if times.problem:
-            return render_form(request, lifecycle, typed, cuando=times.problem)
+            return render_form(request, lifecycle, form_values, cuando=times.problem)
         current = current_booking(follower.history, lifecycle.faculty_id, lifecycle.transaction_id)
         is_rescheduled = times.text not in ("", _editable_times(requirements, calendar_for(lifecycle), say)) and (
             times.times != requirements.times if times.dates else times.hours != requirements.hours
         )
         if current is None or not (enrollment or is_rescheduled):
             return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
-        booking, scope = current[1], form_scope(typed)
+        booking, scope = current[1], form_scope(form_values)
         amendment = Amendment(lifecycle.faculty_id, lifecycle.transaction_id, int(enrollment) if enrollment else None)
         if is_rescheduled and times.weeks:
             amendment = move_to_dates(booking, amendment, times.dates, scope)
@@ -94,7 +99,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
         url = f"{PATH}/{lifecycle.number}/cambiar"
         result = await previews.preview(CorrectionOrigin(AMEND, lifecycle.called, url), command)
         if isinstance(result, Res) and result.code == NOT_FREE:
-            return render_form(request, lifecycle, typed, cuando=say("amend.no_room"))
+            return render_form(request, lifecycle, form_values, cuando=say("amend.no_room"))
         return refused_at(url, result, say) if isinstance(result, Res) else result
 
     async def form(request: Request) -> Response:

@@ -124,13 +124,13 @@ class SectionRow(NamedTuple):
 def left_out_row(row: SkippedRow, say: Translations) -> SectionRow:
     """Build the table row for an input row that could not be parsed, with the reason."""
     sentences = diagnostics_in_words([remark._replace(lines=(), sheet=None) for remark in row.why], say)
-    why = " ".join(f"{sentence[:1].upper()}{sentence[1:]}." for sentence in sentences)
-    return SectionRow(row.row.line, row.program, row.group, row.seats, row.typed, None, why=why)
+    reason_text = " ".join(f"{sentence[:1].upper()}{sentence[1:]}." for sentence in sentences)
+    return SectionRow(row.row.line, row.program, row.group, row.seats, row.typed, None, why=reason_text)
 
 
 def section_row(
     imported_request: ImportedRequest,
-    typed: str,
+    times_text: str,
     result: Result | Res | None,
     rooms: Collection[str],
     say: Translations,
@@ -144,23 +144,23 @@ def section_row(
     `rooms` holds all room ids, to distinguish preferences for a specific room from those for a feature or building.
     """
     requirements = imported_request.fit or ANY
-    gets = why = instead = None
+    room_text = reason_text = instead = None
     if result is not None and result.status == ACCEPTED:
         granted_rooms = rooms_now(result)
-        gets, preferred_rooms = (
+        room_text, preferred_rooms = (
             shortened(granted_rooms) or say("wishes.nothing"),
             [room for room in requirements.wishes if room in rooms],
         )
         if preferred_rooms:
             instead = "" if set(preferred_rooms) & set(granted_rooms) else ", ".join(preferred_rooms)
     elif result is not None and result.status == DENIED:
-        why = say("sections.nothing", count=requirements.seats)
+        reason_text = say("sections.nothing", count=requirements.seats)
     elif result is not None:
-        why = localization.in_words(result.reason, say)
+        reason_text = localization.in_words(result.reason, say)
     return SectionRow(
         line=imported_request.line, program=imported_request.program, group=requirements.group,
-        seats=requirements.seats or "", typed=typed,
-        understood=unbroken(requested_in_words(requirements.times, calendar, say)), gets=gets, why=why,
+        seats=requirements.seats or "", typed=times_text,
+        understood=unbroken(requested_in_words(requirements.times, calendar, say)), gets=room_text, why=reason_text,
         instead=instead, is_known=is_known, request=request, also=requirements.also,
     )  # fmt: skip
 
@@ -185,8 +185,8 @@ def section_rows(
     shortages = job.preview.unassigned if job.preview else {}
     calendar = job.preview.calendar if job.preview else None
     for index, (request, preview_row, result, is_known, number) in enumerate(_row_results(job, follower)):
-        typed = job.parsed_file.typed[job.parsed_file.requests[index].transaction_id]
-        row = section_row(request, typed, result, rooms, say, is_known=is_known, request=number, calendar=calendar)
+        times_text = job.parsed_file.typed[job.parsed_file.requests[index].transaction_id]
+        row = section_row(request, times_text, result, rooms, say, is_known=is_known, request=number, calendar=calendar)
         if preview_row and not preview_row.has_room and result and result.status == preview_row.result.status:
             shortage = shortages.get(index)
             other_times = [unbroken(text) for text in other_times_in_words(shortage, say, calendar)]
@@ -249,13 +249,13 @@ def section_page(
 ) -> Response:
     """Render an import with meeting times: its progress, its preview, or its results once sending has ended."""
     say, person, submission = texts_in(request), person_of(request), job.submission
-    planning, done = job.planning, len(submission.results) if submission else 0
+    planning, done_count = job.planning, len(submission.results) if submission else 0
     if planning is not None or job.is_sending:
-        return page(request, "rooms/sections.html", job=job, is_busy=True, planning=planning, done=done)
+        return page(request, "rooms/sections.html", job=job, is_busy=True, planning=planning, done=done_count)
     rows = list(section_rows(job, follower, {cell.room.id for cell in map_builder.plan(job.term).cells}, say))
     return page(
         request, "rooms/sections.html", job=job, parts=group_by_result(rows), **_file_summary(job, say),
-        new=sum(not (row.is_known or row.is_refused) for row in rows), done=done, is_busy=False,
+        new=sum(not (row.is_known or row.is_refused) for row in rows), done=done_count, is_busy=False,
         halted=why_halted(submission, follower.history, say) if submission and submission.is_halted else (),
         differing=mismatches_in_words(submission, follower.history, say) if submission else (),
         plan=plan_summary(job.preview, say) if job.preview and not submission else None,

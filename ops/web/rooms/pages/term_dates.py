@@ -49,7 +49,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSe
             raise HTTPException(404, texts_in(request)("rooms.no_term", term=term))
         return term
 
-    async def show(request: Request, error: str | None = None, typed: FormData | None = None) -> Response:
+    async def show(request: Request, error: str | None = None, form_values: FormData | None = None) -> Response:
         term, say = term_in(request), texts_in(request)
         calendar = map_builder.calendar(term)
         breaks = [
@@ -62,7 +62,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSe
         ]
         return page(
             request, "rooms/term_dates.html", 200 if error is None else 400, term=term, calendar=calendar,
-            breaks=breaks, error=error, typed=typed or {}, is_saved="hecho" in request.query_params and not error,
+            breaks=breaks, error=error, typed=form_values or {}, is_saved="hecho" in request.query_params and not error,
             effects=effects,
         )  # fmt: skip
 
@@ -97,14 +97,14 @@ def _saved_effects(history: RequestHistory, seq_text: str) -> list[BookingEffect
 
 def _requested_change(term: str, form: FormData) -> DatesRequest:
     """Build the request for whichever of the page's three forms was posted."""
-    typed = {name: composed(str(value).strip()) for name, value in form.items()}
+    form_values = {name: composed(str(value).strip()) for name, value in form.items()}
     change = DatesRequest(str(uuid4()), term)
-    if "quita" in typed:
-        return change._replace(drops=(typed["quita"],))
-    if "pausa" in typed:
-        first = typed.get("inicio", "")
-        return change._replace(pauses=((first, typed.get("fin") or first, typed["pausa"]),))
-    return change._replace(first=typed.get("desde", ""), last=typed.get("hasta", ""))
+    if "quita" in form_values:
+        return change._replace(drops=(form_values["quita"],))
+    if "pausa" in form_values:
+        first = form_values.get("inicio", "")
+        return change._replace(pauses=((first, form_values.get("fin") or first, form_values["pausa"]),))
+    return change._replace(first=form_values.get("desde", ""), last=form_values.get("hasta", ""))
 
 
 def _problem(error: InvalidDates, say: Translations) -> str:

@@ -163,12 +163,12 @@ def routes(
 
     async def close(request: Request) -> Response:
         form, person = await form_of(request), person_of(request)
-        name, typed = str(form.get("periodo", "")), composed(str(form.get("nombre", "")).strip())
+        name, typed_name = str(form.get("periodo", "")), composed(str(form.get("nombre", "")).strip())
         operator = operator_of(person)
         if operator is None or person is None:
             raise HTTPException(403)
         url = request.url.include_query_params(periodo=name, id=str(form.get("id", "")))
-        if typed != name:
+        if typed_name != name:
             return RedirectResponse(str(url.include_query_params(mal=1)), 303)
         sessions: UserSessions = request.state.people
         command = CloseRequest(str(form.get("id", "")) or str(uuid4()), name)

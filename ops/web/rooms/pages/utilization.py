@@ -43,8 +43,8 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
     @long_page
     def shares(request: Request) -> Response:
         room_map, say, opening_hours = map_for_request(request, map_builder), texts_in(request), _when(request)
-        utilization, by = utilization_of(room_map, opening_hours), request.query_params.get("por", "")
-        by = by if by in BY else next(iter(BY))
+        utilization, group_by = utilization_of(room_map, opening_hours), request.query_params.get("por", "")
+        group_by = group_by if group_by in BY else next(iter(BY))
         return page(
             request,
             "rooms/shares.html",
@@ -52,13 +52,13 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             rows=_shares(utilization) if utilization else (),
             heads=_heads(say),
             address=address_of(room_map, map_builder),
-            by=by,
+            by=group_by,
             all_by=BY,
             opening_hours=opening_hours,
             when=urlencode({"cuando": opening_hours.text}),
             whole=figures(utilization.whole()) if utilization else None,
-            use=list(_use(utilization, BY[by])) if utilization else (),
-            use_heads=_use_heads(say, BY[by]),
+            use=list(_use(utilization, BY[group_by])) if utilization else (),
+            use_heads=_use_heads(say, BY[group_by]),
         )
 
     @download
@@ -66,12 +66,14 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         room_map, say, opening_hours = map_for_request(request, map_builder), texts_in(request), _when(request)
         if opening_hours.problem:
             raise HTTPException(400, opening_hours.problem)
-        utilization, by = utilization_of(room_map, opening_hours), BY.get(request.query_params.get("por", ""))
-        if by is None:
+        utilization, group_by = utilization_of(room_map, opening_hours), BY.get(request.query_params.get("por", ""))
+        if group_by is None:
             name = f"{say('shares.title')} {room_map.term}"
             return file_of(name, request.url.path, _heads(say), _shares(utilization) if utilization else ())
         name = f"{say('shares.use')} {room_map.term}"
-        return file_of(name, request.url.path, _use_heads(say, by), _use(utilization, by) if utilization else ())
+        return file_of(
+            name, request.url.path, _use_heads(say, group_by), _use(utilization, group_by) if utilization else ()
+        )
 
     return [Route(PATH, shares), *(Route(f"{PATH}.{kind}", exported) for kind in EXPORTS)]
 
@@ -104,16 +106,19 @@ def _kind(usage: RoomUsage) -> str:
     return MOBILE if usage.mobile else usage.room.kind
 
 
-def _use_heads(say: Translations, by: str) -> Sequence[str]:
-    about = ("rooms.building", "rooms.seats") if by == ROOM else ("terms.rooms",)
-    return [say({ROOM: "rooms.room", BUILDING: "rooms.building", FACULTY: "request.faculty"}[by]), *map(say, about),
-            *(say(f"shares.{name}") for name in USED)]  # fmt: skip
+def _use_heads(say: Translations, group_by: str) -> Sequence[str]:
+    column_keys = ("rooms.building", "rooms.seats") if group_by == ROOM else ("terms.rooms",)
+    return [
+        say({ROOM: "rooms.room", BUILDING: "rooms.building", FACULTY: "request.faculty"}[group_by]),
+        *map(say, column_keys),
+        *(say(f"shares.{name}") for name in USED),
+    ]
 
 
-def _use(utilization_of: UtilizationQuery, by: str) -> Iterator[Sequence[str | float | None]]:
-    if by == ROOM:
+def _use(utilization_of: UtilizationQuery, group_by: str) -> Iterator[Sequence[str | float | None]]:
+    if group_by == ROOM:
         for room, use in utilization_of.by_room().items():
             yield room.id, room.building, room.seats or None, *figures(use)
         return
-    for name, use in (utilization_of.by_building() if by == BUILDING else utilization_of.by_faculty()).items():
+    for name, use in (utilization_of.by_building() if group_by == BUILDING else utilization_of.by_faculty()).items():
         yield name, use.rooms, *figures(use)
