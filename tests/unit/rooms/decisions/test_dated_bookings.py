@@ -330,3 +330,17 @@ def test_new_hours_for_a_list_of_dates_must_cover_its_weekdays(campus):
     assert "other weekdays" in campus.amend("talks", FROM_TODAY, hours=hours_of(["MO 10:00-12:00"])).reason
     campus.amend("talks", FROM_TODAY, hours=hours_of(["MO 10:00-12:00", "TU 10:00-12:00"]))
     assert campus.meetings("talks") == ["03-15 10:00 A1", "03-30 10:00 A1"]
+
+
+def test_amendment_of_an_unknown_transaction_is_refused(campus):
+    assert campus.amend("unknown", FROM_TODAY, seats=10).code == "UNKNOWN_TRANSACTION"
+
+
+def test_move_without_another_room_is_refused_if_one_weekday_falls_in_a_break(campus):
+    campus.book("choir", hours=hours_of(["MO 08:00-10:00", "SA 08:00-10:00"]), seats=50)
+    assert campus.move("choir", "A3", None, {"first": "2027-03-22", "last": "2027-03-27"}).code == "NOT_FREE"
+
+
+def test_new_weeks_can_skip_breaks(running):
+    running.amend("algebra", {}, weeks=weeks_of(["4-6"]), skips_breaks=True)
+    assert running.meetings("algebra") == ["03-15 08:00 A1", "03-29 08:00 A1"]
