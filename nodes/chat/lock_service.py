@@ -51,7 +51,7 @@ class LockService(ChatService):
         self._answer = around.reception.answer
         self._locks: LockTable[IncomingRequest] = LockTable()
         self._run_id = secrets.token_hex(8)
-        self._ask_us = self._register_us = 0
+        self._next_confirmation_us = self._register_us = 0
         for server in around.config.servers:
             around.lines.call(principals.server(server.name), server.requests, self._on_manager)
         around.lines.call(BINDER, around.config.part("binder").endpoint, self._on_binder)
@@ -71,8 +71,8 @@ class LockService(ChatService):
         """Answer waiting lock requests, obtain or confirm this service's epoch, and register with the name service."""
         for answer in self._locks.tick(now.boot_us):
             self._reply(answer)
-        if now.boot_us >= self._ask_us:
-            self._ask_us = now.boot_us + CONFIRM_US
+        if now.boot_us >= self._next_confirmation_us:
+            self._next_confirmation_us = now.boot_us + CONFIRM_US
             request = Confirm() if self._locks.epoch else BeginEpoch(self._run_id)
             for server in self._env.config.servers:
                 self._env.lines.ask(principals.server(server.name), request, now)
@@ -82,7 +82,7 @@ class LockService(ChatService):
 
     def deadline(self) -> int:
         waiting_us = self._locks.deadline()
-        return self._ask_us if waiting_us is None else min(waiting_us, self._ask_us)
+        return self._next_confirmation_us if waiting_us is None else min(waiting_us, self._next_confirmation_us)
 
     def facts(self) -> Mapping[str, int]:
         return {"lock_epoch": self._locks.epoch, "locks_held": len(self._locks.held)}

@@ -18,10 +18,10 @@ def agreement(servers: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     """
     reports = {server["name"]: server["state_digest"] for server in servers if server["state_digest"]}
     comparisons = [(name, comparison) for name, report in reports.items() for comparison in report["comparisons"]]
-    differed = [(name, comparison) for name, comparison in comparisons if not comparison["equal"]]
-    decisive = differed or [(name, comparison) for name, comparison in comparisons if comparison["server"] in reports]
+    mismatches = [(name, comparison) for name, comparison in comparisons if not comparison["equal"]]
+    decisive = mismatches or [(name, comparison) for name, comparison in comparisons if comparison["server"] in reports]
     return {
-        "agree": not differed if decisive else None,
+        "agree": not mismatches if decisive else None,
         "servers": sorted({server for name, comparison in decisive for server in (name, comparison["server"])}),
         "seq": min((comparison["seq"] for _, comparison in decisive), default=None),
         "outliers": sorted({name for report in reports.values() for name in report["outliers"]}),

@@ -168,7 +168,7 @@ class _Copies:
     """Track the in-sync set: the servers that store every new event."""
 
     def __init__(self, servers: Iterable[str], in_sync: Iterable[str]) -> None:
-        self._reported = self._expected = frozenset(servers)
+        self._reported_in_sync = self._expected = frozenset(servers)
         self._in_sync = frozenset(in_sync)
         self._rejoin_by_s = REJOIN_WITHIN_S
         self._changed_us: int | None = None
@@ -180,16 +180,16 @@ class _Copies:
             self._expected = self._in_sync
         elif epoch["cause"] != "grow":
             failed = {previous_primary} if epoch["cause"] == "failover" else set()
-            self._expected = self._reported - failed
+            self._expected = self._reported_in_sync - failed
             self._rejoin_by_s = now_s + REJOIN_WITHIN_S
 
     def changes(self, now_s: float) -> Iterator[EventLine]:
         if now_s < self._rejoin_by_s and not self._expected <= self._in_sync:
             return
-        before, after = self._reported, self._in_sync
+        before, after = self._reported_in_sync, self._in_sync
         if before == after or not after:
             return
-        self._reported = after
+        self._reported_in_sync = after
         if len(after) == 1:
             text = f"second copy lost: only {_servers(after)} stores new events"
         elif len(before) == 1:

@@ -78,7 +78,7 @@ def _chat(directory: Path) -> Iterator[ClusterConfig]:
 
 
 async def _measure(config: ClusterConfig, victim: str, kills: int) -> dict[str, Any]:
-    """All users write one message after the other all the time."""
+    """Measure while all users send messages continuously."""
     people = {f"user-{number}": Counter[str]() for number in range(PEOPLE)}
     delivered: dict[str, float] = {}
     back, notices, missed = Counter[str](), Counter[str](), Counter[str]()

@@ -42,7 +42,7 @@ def test_history_depends_only_on_its_seed() -> None:
 @pytest.mark.parametrize(
     ("acknowledged", "started", "expected"), [(6, 6, None), (5, 7, None), (7, 7, "lost"), (4, 5, "altered")]
 )
-def test_missing_acknowledged_write_is_lost_and_unstarted_write_is_altered(
+def test_missing_acknowledged_write_is_classified_as_lost_and_an_extra_write_as_altered(
     tmp_path: Path, acknowledged: int, started: int, expected: str | None
 ) -> None:
     assert fault_kind(write_log(tmp_path / "log", 6), acknowledged, started) == expected

@@ -50,7 +50,7 @@ def examples_in(text: str) -> Iterator[Example]:
 
 
 class Reader:
-    """Runs commands as a page shows them, except that `aulario` gets free ports."""
+    """Runs commands as the manual shows them, except that `aulario` gets free ports."""
 
     def __init__(self, home: Path, *, in_terminal: bool = False) -> None:
         self._in_terminal = in_terminal

@@ -80,7 +80,7 @@ def test_omitting_a_fault_keeps_the_kind_and_time_of_the_other_faults() -> None:
     assert all(faults(reduced_run)[number] == faults(full_run)[number] for number in in_both)
 
 
-def test_calmed_rates_cause_no_loss_duplication_or_stall() -> None:
+def test_disabled_fault_rates_cause_no_loss_duplication_or_stall() -> None:
     seed = next(seed for seed in range(100) if _fault_counts(seed, frozenset())["lost"])
     assert _fault_counts(seed, frozenset(RATES)) == {"lost": 0, "duplicated": 0, "fsync stall": 0}
 

@@ -76,8 +76,8 @@ def legs(figures: Plain, words: Words) -> ReportTable:
         ]
         for leg in figures["legs"]
     ]  # fmt: skip
-    heads = ("load", "measured_by", "leg", "count", "mean", "min", "p50", "p95", "p99", "max")
-    return _table([words[head] for head in heads], rows)
+    headings = ("load", "measured_by", "leg", "count", "mean", "min", "p50", "p95", "p99", "max")
+    return _table([words[head] for head in headings], rows)
 
 
 def recoveries(figures: Plain, words: Words) -> ReportTable:

@@ -70,10 +70,10 @@ def routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
         if selected_name:
             links = {person: new_link(request, person) for person in selected_people}
             return await run_in_threadpool(show, request, query, links)
-        heads = [say(f"chat.people.{name}") for name in ("name", "role", "link")]
+        headings = [say(f"chat.people.{name}") for name in ("name", "role", "link")]
         rows = [
             (person.name, say(f"chat.roles.{person.kind}"), new_link(request, person)) for person in selected_people
         ]
-        return file_of(say("chat.people.file"), "links.xlsx", heads, rows)
+        return file_of(say("chat.people.file"), "links.xlsx", headings, rows)
 
     return [Route(PATH, index), Route(PATH, create_links, methods=["POST"])]

@@ -265,12 +265,12 @@ def _propose(
     catalog = term.catalog
     selection, policy_number, shortages = _select_rooms(settings, command, term)
     if commands.NOT_ENOUGH_ROOMS in shortages and (
-        limited := _without_past(settings, command, term, now_us, sender_day)
+        future_command := _without_past(settings, command, term, now_us, sender_day)
     ):
         # Past meetings block nothing, also for senders that do not know about dates.
-        second_try = _select_rooms(settings, limited, term)
+        second_try = _select_rooms(settings, future_command, term)
         if _room_count(second_try[0]) > _room_count(selection):
-            command, (selection, policy_number, shortages) = limited, second_try
+            command, (selection, policy_number, shortages) = future_command, second_try
     faculty_id, classrooms, labs, requirements = command.faculty_id, command.classrooms, command.labs, command.fit
     hold_ms, accept = command.hold_ms or settings.hold_ms, command.accept
     if shortages and state.holds.are_overdue(now_us):
@@ -332,9 +332,9 @@ def _without_past(
     today = parse_date(sender_day) if sender_day else settings.today and settings.today(now_us)
     if not today or not has_met(requirements.times, calendar, today):
         return None
-    limited = from_day(requirements, calendar, today)
-    has_future = limited.schedule and requested_times(calendar, limited.times)
-    return command._replace(fit=limited) if has_future else None
+    future_requirements = from_day(requirements, calendar, today)
+    has_future = future_requirements.schedule and requested_times(calendar, future_requirements.times)
+    return command._replace(fit=future_requirements) if has_future else None
 
 
 def _registrations(state: WriteModel, command: Reserve, actor: str, request_id: str | bytes) -> list[Event]:

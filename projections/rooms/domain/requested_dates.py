@@ -114,8 +114,8 @@ def _resolve_series(requirements: Requirements, calendar: TermCalendar, *, is_da
 
 def from_day(requirements: Requirements, calendar: TermCalendar, today: date) -> Requirements:
     """Limit requirements that name no weeks and no first day, including those for all week, to `today` onward."""
-    limited = requirements._replace(since=str(today))
-    return with_schedule(limited, regular_meetings(limited, calendar), bool(requirements.hours))
+    future_requirements = requirements._replace(since=str(today))
+    return with_schedule(future_requirements, regular_meetings(future_requirements, calendar), bool(requirements.hours))
 
 
 def has_met(hours: Hours, calendar: TermCalendar, today: date) -> bool:
@@ -168,14 +168,14 @@ def regular_meetings(requirements: Requirements, calendar: TermCalendar) -> tupl
 
 def within(spans: Iterable[Span], times: Times) -> tuple[Span, ...]:
     """Return the meetings that overlap `times`."""
-    limited = ((start, end, weeks & times.weeks_during(start, end)) for start, end, weeks in spans)
-    return tuple(span for span in limited if span[2])
+    clipped_spans = ((start, end, weeks & times.weeks_during(start, end)) for start, end, weeks in spans)
+    return tuple(span for span in clipped_spans if span[2])
 
 
 def outside(spans: Iterable[Span], times: Times) -> tuple[Span, ...]:
     """Return the meetings that do not overlap `times`."""
-    limited = ((start, end, weeks & ~times.weeks_during(start, end)) for start, end, weeks in spans)
-    return tuple(span for span in limited if span[2])
+    clipped_spans = ((start, end, weeks & ~times.weeks_during(start, end)) for start, end, weeks in spans)
+    return tuple(span for span in clipped_spans if span[2])
 
 
 def dated_spans(dates: Iterable[DatedSpan], calendar: TermCalendar) -> tuple[Span, ...]:

@@ -418,12 +418,12 @@ class Term:
         Only the labs are totalled separately: if the total of all rooms and that of the labs are right, so is that of
         the classrooms. Overlapping bookings of a shared room are checked by `Timetable.take`, not here.
         """
-        catalog, closed, shared = self.catalog, self.closed, self.timetable.rooms
-        free, held, confirmed = self.free | closed | shared, self.held, self.confirmed
+        catalog, closed, hourly_rooms = self.catalog, self.closed, self.timetable.rooms
+        free, held, confirmed = self.free | closed | hourly_rooms, self.held, self.confirmed
         held_total, confirmed_total = held.bit_count(), confirmed.bit_count()
         assert (
-            not self.free & (closed | shared)
-            and not closed & shared
+            not self.free & (closed | hourly_rooms)
+            and not closed & hourly_rooms
             and free ^ held ^ confirmed == catalog.every
             and free.bit_count() + held_total + confirmed_total == catalog.total
             and held_total == self.held_classrooms + self.held_labs

@@ -106,8 +106,8 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVeri
             for room, to, when in revision.moves
             if (lifecycle := follower.requests.story(revision.request)) is not None
         ]
-        heads = [say(key) for key in (*MOVES_HEADS, *(["placements.dates"] if any(row[-1] for row in rows) else ()))]
-        return file_of(f"{say('log.moves')} {seq}", request.url.path, heads, [row[: len(heads)] for row in rows])
+        headings = [say(key) for key in (*MOVES_HEADS, *(["placements.dates"] if any(row[-1] for row in rows) else ()))]
+        return file_of(f"{say('log.moves')} {seq}", request.url.path, headings, [row[: len(headings)] for row in rows])
 
     async def prove(_request: Request) -> Response:
         verifier.renew(now=True)

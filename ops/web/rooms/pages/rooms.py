@@ -118,17 +118,17 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
     def table(request: Request) -> Response:
         room_map, say, search = map_for_request(request, map_builder), texts_in(request), _search(request)
         matching = _matching_rooms(room_map, map_buildings(room_map, say, search))
-        heads, rows = _table(follower, room_map, map_builder.bookings(room_map), say, search)
+        headings, rows = _table(follower, room_map, map_builder.bookings(room_map), say, search)
         return page(
-            request, "rooms/table.html", room_map=room_map, summary=summary(matching, say), heads=heads, rows=rows,
+            request, "rooms/table.html", room_map=room_map, summary=summary(matching, say), heads=headings, rows=rows,
             search_query=_search_query(room_map, map_builder, search), search=search,
         )  # fmt: skip
 
     @download
     def exported(request: Request) -> Response:
         room_map, say = map_for_request(request, map_builder), texts_in(request)
-        heads, rows = _table(follower, room_map, map_builder.bookings(room_map), say, _search(request))
-        return file_of(room_map.term, request.url.path, heads, rows)
+        headings, rows = _table(follower, room_map, map_builder.bookings(room_map), say, _search(request))
+        return file_of(room_map.term, request.url.path, headings, rows)
 
     return [
         Route("/aulas", rooms), Route("/aulas/tabla", table), *(Route(f"/aulas.{kind}", exported) for kind in EXPORTS),

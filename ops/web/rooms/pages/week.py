@@ -284,8 +284,8 @@ def _download_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequ
         say = texts_in(request)
         rows = [timetable_row(follower.history, meeting, say) for meeting in meetings]
         appended = used_columns(rows, APPENDED_COLUMNS)
-        heads = [*map(say, HEADS), *(say(f"placements.{column}") for column in appended)]
+        headings = [*map(say, HEADS), *(say(f"placements.{column}") for column in appended)]
         cells = [[row.get(column) for column in (*COLUMNS, *appended)] for row in rows]
-        return file_of(name, request.url.path, heads, cells)
+        return file_of(name, request.url.path, headings, cells)
 
     return [Route(f"{PATH}.{kind}", table) for kind in EXPORTS]

@@ -16,14 +16,14 @@ EXPORTS: Final = (CSV, XLSX)
 _XLSX: Final = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
 
 
-def file_of(name: str, path: str, heads: Sequence[str], rows: Iterable[Sequence[Any]]) -> Response:
+def file_of(name: str, path: str, headings: Sequence[str], rows: Iterable[Sequence[Any]]) -> Response:
     """Return a table as a download, in the format given by the suffix of `path`."""
     kind = path.rpartition(".")[2]
     if kind != CSV:
-        return attached(f"{name}.{kind}", workbook(heads, rows), _XLSX)
+        return attached(f"{name}.{kind}", workbook(headings, rows), _XLSX)
     file = StringIO("\ufeff")  # the byte order mark makes spreadsheet applications read the file as UTF-8
     file.seek(0, 2)
-    write_csv(file, heads, rows)
+    write_csv(file, headings, rows)
     return attached(f"{name}.{kind}", file.getvalue(), "text/csv")
 
 

@@ -219,7 +219,7 @@ def test_rebuild_refuses_to_replace_another_clusters_register(cluster: StoppedCl
         rebuild_witness(cluster.config)
 
 
-def test_advice_to_replace_a_log_first_requires_another_server_in_sync(tmp_path: Path) -> None:
+def test_log_replacement_advice_says_to_check_for_an_in_sync_server_first(tmp_path: Path) -> None:
     server = one_host(tmp_path / "a b", cluster_id="c", faculties=0).server("a")
     for advice in str(with_advice(LogDamaged("damaged"), server)), how_to_refill(server.name, server.data):
         condition, _, commands = advice.partition("another server up and in sync")

@@ -80,7 +80,7 @@ def test_meetings_in_a_calendar_keep_their_time_when_clocks_change(campus: Path)
     ]  # fmt: skip
 
 
-def test_a_calendar_has_one_event_for_all_days_and_rooms_and_keeps_names(campus: Path) -> None:
+def test_calendar_merges_days_and_rooms_into_one_event_and_escapes_names(campus: Path) -> None:
     command = campus, "--program", PROGRAM, "-o", "ics"
     text = week(*command, *SUMMER_TIME).stdout
     late, early = sorted(Calendar.from_ical(text).walk("VEVENT"), key=lambda event: str(event["uid"]))

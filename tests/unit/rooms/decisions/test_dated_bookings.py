@@ -289,7 +289,7 @@ def test_moving_the_only_meeting_keeps_its_earlier_enrollment(campus):
     assert requirements.seats_on(date(2027, 3, 3)) == 15
 
 
-def test_new_hours_give_no_past_to_a_section_that_has_not_met(campus):
+def test_amending_hours_adds_no_past_meetings_to_a_section_that_has_not_met(campus):
     campus.book("seminar", hours=hours_of(["TH 08:00-10:00"]), first="2027-03-08", last="2027-03-19")
     campus.amend("seminar", FROM_TODAY, hours=MONDAY)
     assert campus.meetings("seminar") == ["03-15 08:00 A1"]

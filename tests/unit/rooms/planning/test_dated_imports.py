@@ -122,7 +122,7 @@ def test_changed_row_leaves_past_meetings_alone(registrar):
     assert not registrar.preview("Art,A,60,Tu 8-10,", since="2026-11-04").changed
 
 
-def test_replacement_of_a_part_term_course_does_not_book_its_past_again(registrar):
+def test_replacement_of_a_part_term_course_does_not_rebook_past_meetings(registrar):
     header = "Course,Section,Students,Hours,Weeks,Needs\n"
     registrar.send("Art,A,35,Mo 8-10,7-10,", header)
     preview = registrar.send("Art,A,30,Mo 8-10,7-10,pc", header, since=TODAY, releases=False)

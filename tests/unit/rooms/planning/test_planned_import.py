@@ -1,4 +1,4 @@
-"""An import with a plan: its preview, the order of sending, and why results differ."""
+"""Imports that plan room assignments: the preview, the order of requests, and results that differ from the preview."""
 
 from __future__ import annotations
 

@@ -40,7 +40,7 @@ def test_a_request_waits_for_overlapping_ones_in_flight_and_in_the_queue():
     assert rounds([request(1, EARLY), request(2, MIDDLE), request(3, LATE), request(4, TUESDAY)]) == [[0, 3], [1], [2]]
 
 
-def test_overlapping_requests_of_one_faculty_go_together_only_if_it_keeps_their_order():
+def test_overlapping_requests_are_sent_concurrently_only_to_an_order_preserving_faculty():
     requests = [request(1, EARLY), request(1, EARLY), request(1, TUESDAY)]
     assert rounds(requests) == [[0, 1, 2]]
     assert rounds(requests, keeps_order=False) == [[0, 2], [1]]

@@ -39,7 +39,7 @@ def call_at(campus, tmp_path, monkeypatch):
     return call_at
 
 
-def test_a_sign_follows_the_clock_and_the_log(campus, call_at):
+def test_door_sign_updates_as_time_passes_and_bookings_are_added(campus, call_at):
     def sign(moment):
         day = call_at(moment, get_day, DayQuery("A-1", term=TERM))
         return [meeting and meeting.start.isoformat() for meeting in (day.now, day.next)]
