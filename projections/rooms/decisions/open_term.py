@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
 from typing import Final
 
 import msgpack
@@ -22,6 +23,7 @@ from projections.rooms.decisions.reserve import (
     invalid,
     opening,
 )
+from projections.rooms.decisions.room_users import users_by_room, users_in_other_terms
 from projections.rooms.domain.catalog import Catalog, CatalogInvalid
 from projections.rooms.domain.name_matching import perhaps_renamed, renamed
 from projections.rooms.domain.transaction_ids import request_id_of
@@ -91,12 +93,31 @@ def open_term(state: WriteModel, settings: DecisionSettings, command: OpenTerm) 
             reason = _room_in_use_reason(state, term, new_list, names, *affected_allocations[0])
             return ReadResult(Result(transaction_id, commands.INVALID, commands.NOT_FREE, reason))
         positions = tuple(sorted(map(term.catalog.ids.index, names)))
+        if (collision := _rename_collision_reason(state, term, catalog, positions)) is not None:
+            return ReadResult(invalid(transaction_id, commands.NOT_FREE, collision))
         relisted_event = events.TermRelisted(term.number, catalog.catalog_id, new_list.catalog_id, positions)
         new_events = [*adopting(state, catalog, actor, request_id), event_of(relisted_event, actor, request_id)]
     refusal = lack_for_list(state, settings.bounds, is_new_term=term is None, is_new_list=len(new_events) > 1)
     if refusal is not None:
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
     return Accepted([*release_events, *new_events, *date_events], reply, reports=-1 - len(date_events))
+
+
+def _rename_collision_reason(
+    state: WriteModel, term: Term, catalog: Catalog, renamed_rooms: Sequence[int]
+) -> str | None:
+    """Return a reason if a room's new name makes it the same room as one that an overlapping term uses at its times."""
+    if not (renamed_rooms and term.neighbors and term.calendar):
+        return None
+    users = users_by_room(state, term, term.calendar)
+    other_users = users_in_other_terms(state, term, term.calendar, catalog)
+    for room in renamed_rooms:
+        for user, other in product(users.get(room, ()), other_users.get(room, ())):
+            if (user.transaction or other.transaction) and user.times.overlaps(other.times):
+                day = term.calendar.occurrences(user.times & other.times)[0].day
+                old_id, new_id = term.catalog.ids[room], catalog.ids[room]
+                return cut(f"cannot rename room {old_id} to {new_id}: term {other.term.name} also uses that on {day}")
+    return None
 
 
 def _affected_allocations(state: WriteModel, term: Term, catalog: Catalog) -> Iterator[tuple[CurrentAllocation, int]]:

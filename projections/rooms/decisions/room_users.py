@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from projections.rooms.domain.catalog import positions_in
+from projections.rooms.domain.catalog import Catalog, positions_in
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.shared_rooms import same_rooms
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, occupied
@@ -35,14 +35,16 @@ def users_by_room(state: WriteModel, term: Term, calendar: TermCalendar) -> dict
     return dict(users)
 
 
-def users_in_other_terms(state: WriteModel, term: Term, calendar: TermCalendar) -> dict[int, list[RoomUser]]:
-    """Return the users that overlapping terms have for each single room of a term, if it had this calendar."""
+def users_in_other_terms(
+    state: WriteModel, term: Term, calendar: TermCalendar, catalog: Catalog | None = None
+) -> dict[int, list[RoomUser]]:
+    """Return the users that overlapping terms have for a term's single rooms, if it had this calendar and catalog."""
     users = defaultdict[int, list[RoomUser]](list)
     for other in state.overlapping_terms(term.name, calendar):
         assert other.calendar is not None
         for other_room, other_users in users_by_room(state, other, other.calendar).items():
             converted = [user._replace(times=other.calendar.convert(user.times, calendar)) for user in other_users]
-            for room in positions_in(same_rooms(1 << other_room, other.catalog, term.catalog)):
+            for room in positions_in(same_rooms(1 << other_room, other.catalog, catalog or term.catalog)):
                 users[room] += converted
     return dict(users)
 

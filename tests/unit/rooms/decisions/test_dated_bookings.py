@@ -12,6 +12,7 @@ from projections.rooms.commands import (
     Amendment,
     CloseTerm,
     CorrectPlacements,
+    OpenTerm,
     PlacementChange,
     Release,
     SetTermDates,
@@ -344,3 +345,12 @@ def test_move_without_another_room_is_refused_if_one_weekday_falls_in_a_break(ca
 def test_new_weeks_can_skip_breaks(running):
     running.amend("algebra", {}, weeks=weeks_of(["4-6"]), skips_breaks=True)
     assert running.meetings("algebra") == ["03-15 08:00 A1", "03-29 08:00 A1"]
+
+
+def test_room_cannot_be_renamed_to_one_that_an_overlapping_term_uses_at_the_same_time(running):
+    rooms = (Room("B1", "classroom", "A", 20), *ROOMS.rooms[1:])
+    running.do(OpenTerm("open", "short", rooms, OPERATOR))
+    running.set_dates("short", "2027-04-04", "2027-05-01")
+    assert running.book("botany", term="short").classrooms == ("B1",)
+    result = running.do(OpenTerm("rename", TERM, rooms, OPERATOR, renamed=(("A1", "B1"),)))
+    assert result.reason == "cannot rename room A1 to B1: term short also uses that on 2027-04-05"
