@@ -140,7 +140,10 @@ class Operations:
         return Operation(command, self._model.copy(), rule, _stated_days(scope))
 
     def find_room(self):
-        name = self._section(lambda name, _: self._model.needs_decision(name))
+        def lacks_room(name, section):
+            return any(len(rooms) < section.room_count for rooms in self._model.rooms[name].values())
+
+        name = self._section(lacks_room)
         term, scope = self._model.sections[name].term, Scope(self._today)
         base = to_scope(scope).limit(self._campus.correction(term), self._campus.calendar(term))
         return Operation(room_search(base, (FACULTY, name)), self._model.copy(), room_rules.filled(name, scope))
