@@ -44,6 +44,7 @@ from projections.rooms.decisions.room_users import RoomUser, users_in_other_term
 from projections.rooms.decisions.scratch_occupancy import FreeRooms as FreeRooms
 from projections.rooms.decisions.scratch_occupancy import section_name
 from projections.rooms.domain.catalog import Catalog, positions_in
+from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import CHANGES_MAX
 from projections.rooms.domain.meeting_times import Hours, hour_texts, week_texts
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
@@ -305,11 +306,7 @@ class _Correction:
                     key = step.section, room, to, as_lab and room is None
                     times_by_move[key] = times_by_move.get(key, NEVER) | times
         for (section, room, to, as_lab), times in times_by_move.items():
-            # A change without times means the event's scope in the log, but the section's scope if it is sent back.
-            scopes = {self._requested.scope, section.scope}
-            if any(
-                times != move_during(section.placements, section.fit.times, room, to, each).times for each in scopes
-            ):
+            if self._needs_own_times(section, Move(room, to, times)):
                 yield from (
                     events.PlacementMoved(*section.key, room, to, *period, as_lab)
                     for period in meeting_periods(section.fit.times, times)
@@ -318,6 +315,15 @@ class _Correction:
                 yield events.PlacementMoved(*section.key, room, to, as_lab=as_lab)
             else:
                 yield events.Moved(*section.key, room, to)
+
+    def _needs_own_times(self, section: AffectedAllocation, move: Move) -> bool:
+        """Return whether a move cannot be stated without times, both in the log and when a page sends it back."""
+        room, to, times, _ = move
+        hours, scopes = section.fit.times, {self._requested.scope, section.scope}
+        if any(times != move_during(section.placements, hours, room, to, scope).times for scope in scopes):
+            return True
+        # A limited change without times is refused if it concerns only breaks or weeks outside the term.
+        return section.scope != ALWAYS and not DatedTimes(times, hours, self._term.calendar).times
 
     def _verify(self, event: events.Corrected, closures: dict[int, Times]) -> None:
         """Try the event as replicas will apply it, because they cannot refuse it.

@@ -314,7 +314,8 @@ class Operations:
         term = self._model.terms[section.term]
         amended = section.with_series_days(term, self._days(name, scope), stated_days, target)
         operation = self._amendment(name, scope, amended, **values)
-        operation.stated_days |= stated_days - section.series_days(term)
+        old_days = section.series_days(term) & term.days(skips_breaks=section.skips_breaks)
+        operation.stated_days |= stated_days - old_days
         return operation
 
     def _release(self, name, scope):

@@ -354,3 +354,10 @@ def test_room_cannot_be_renamed_to_one_that_an_overlapping_term_uses_at_the_same
     assert running.book("botany", term="short").classrooms == ("B1",)
     result = running.do(OpenTerm("rename", TERM, rooms, OPERATOR, renamed=(("A1", "B1"),)))
     assert result.reason == "cannot rename room A1 to B1: term short also uses that on 2027-04-05"
+
+
+def test_change_that_concerns_only_a_break_can_be_sent_back(running):
+    change = PlacementChange(1, "algebra", "A1", "A2", weeks=weeks_of(["5"]))
+    command = CorrectPlacements("preview", TERM, OPERATOR, "test", changes=(change,), **on("2027-03-22"))
+    changes = running.machine.decide(command, 0).answer.changes
+    assert isinstance(running.correct(changes=changes, **on("2027-03-22")), TermChangeResult)
