@@ -175,9 +175,8 @@ def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[Booking
         lifecycle = RequestQuery(history).story(booking.request)
         assert lifecycle is not None, "a room is given by a request"
         if is_shared:
-            is_limited = (
-                not booking.when.is_whole or is_scheduled(booking.when.hours) or limits_in_words(booking.when, say)
-            )
+            has_own_dates = booking.when.calendar is not None and is_scheduled(booking.when.hours)
+            is_limited = not booking.when.is_whole or has_own_dates or limits_in_words(booking.when, say)
             when = f"({meetings_in_words(booking.when, say)})" if is_limited else when_in_words(booking.when.hours, say)
             description = f"{printable(lifecycle.called)} {when}"
         else:
