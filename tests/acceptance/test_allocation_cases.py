@@ -118,7 +118,9 @@ def test_cp01_request_command_exits_0_if_accepted_and_1_if_denied(
     assert aulario(*command, "Biología", 1000, 0, "-o", "json").returncode == 1
 
 
-def test_denial_gives_its_numbers_and_the_command_that_explains_it(running: RunningCluster, term: str) -> None:
+def test_denial_prints_requested_and_free_room_counts_and_an_explain_command(
+    running: RunningCluster, term: str
+) -> None:
     where = "--dir", running.directory
     command = ("request", *where, "--faculty", 1, "--term", term)
     assert aulario(*command, "Biología", 7, 2).returncode == 0
@@ -189,7 +191,7 @@ def test_cp03_request_for_all_sixty_labs_needs_no_mobile_labs(
 
 
 @per_pattern
-def test_cp04_shortage_uses_mobile_labs_then_denies_alerts_and_keeps_serving(
+def test_cp04_lab_shortage_uses_mobile_labs_then_is_denied_with_an_alert(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, pattern: str
 ) -> None:
     faculty = running.faculty(pattern)

@@ -171,7 +171,7 @@ def test_6_to_11_each_operation_subscribes_unsubscribes_or_publishes(chat: Runni
     asyncio.run(scenario())
 
 
-def test_12_content_filter_saves_most_when_following_one_user() -> None:
+def test_12_content_filter_saves_the_most_deliveries_when_following_one_user() -> None:
     """With topics alone, following one user means subscribing to every group. Each author writes once per group."""
     groups, users, advertisers = ["one", "two", "three"], ["ana", "luis", "eva"], ["books"]
     authors = [*(Principal("user", name) for name in users), *(Principal("advertiser", name) for name in advertisers)]

@@ -20,7 +20,9 @@ from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, env
 ROOMS_CSV = "Room,Type,Building,Seats\nA1,classroom,A,30\nA2,classroom,A,30\nB1,classroom,B,45\nB2,classroom,B,50\n"
 
 
-def test_rooms_are_moved_swapped_closed_and_released(running: RunningCluster, term: str, tmp_path: Path) -> None:
+def test_commands_move_swap_close_and_release_rooms_and_the_audit_passes(
+    running: RunningCluster, term: str, tmp_path: Path
+) -> None:
     options = "--dir", running.directory, "--term", term
     receipts_file = tmp_path / "answers.jsonl"
 
@@ -60,7 +62,7 @@ def test_rooms_are_moved_swapped_closed_and_released(running: RunningCluster, te
     assert "5 settled" in audit.stdout
 
 
-def test_a_room_is_shared_by_the_hour(running: RunningCluster, term: str, tmp_path: Path) -> None:
+def test_requests_for_different_hours_can_share_a_room(running: RunningCluster, term: str, tmp_path: Path) -> None:
     options = "--dir", running.directory, "--term", term
 
     def ask(program: str, *arguments: object) -> subprocess.CompletedProcess[str]:
@@ -165,7 +167,7 @@ def test_a_faculty_key_corrects_only_its_own_requests(running: RunningCluster, t
     assert aulario("audit", "check", "--dir", running.directory).returncode == 0
 
 
-def test_commands_in_a_running_term_change_only_the_meetings_that_they_name(running, term, tmp_path, monkeypatch):
+def test_corrections_during_a_term_change_only_the_selected_meetings(running, term, tmp_path, monkeypatch):
     def run(*arguments, expected=0):
         result = aulario(*arguments, "--dir", running.directory)
         assert result.returncode == expected, result.stderr

@@ -97,7 +97,7 @@ def test_term_close_asks_for_confirmation_in_a_terminal(running: RunningCluster,
     assert (closed.returncode, "3 classrooms and 1 lab" in closed.stdout) == (0, True)
 
 
-def test_replacing_sample_rooms_lists_released_allocations_or_refuses_with_keep(
+def test_replacing_sample_rooms_lists_released_allocations_unless_keep_option_forbids_it(
     running: RunningCluster, term: str, tmp_path: Path
 ) -> None:
     options, file = ("--dir", running.directory), tmp_path / "rooms.csv"

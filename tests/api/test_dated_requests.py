@@ -56,7 +56,7 @@ def test_bad_dates_are_refused_with_their_field_and_change_nothing(writer):
     assert writer.last_seq() == seq
 
 
-def test_section_list_keeps_its_days_and_applies_from_today(writer):
+def test_section_list_books_from_today_unless_a_row_states_its_dates(writer):
     row = {"faculty": 1, "group": "01", "seats": 50, "hours": "Mo We 8-10"}
     rows = [row | {"program": "Art"}, row | {"program": "Math", "from": "2026-11-18", "until": "2026-11-30"}]
     first = writer.send_list(rows)["sections"]
@@ -78,7 +78,7 @@ def test_command_prints_the_booked_dates(command):
     assert (refused.returncode, "2027-01-07 is not within the term" in refused.stderr) == (2, True)
 
 
-def test_imported_change_and_move_leave_the_past_alone(command, api, writer, tmp_path):
+def test_changes_from_an_import_do_not_alter_past_meetings(command, api, writer, tmp_path):
     file, header = tmp_path / "sections.csv", "Course,Section,Students,Hours,Needs\n"
     file.write_text(header + "Art,A,20,Mo 8-10,\nMath,A,20,Tu 8-10,pc\n")
     assert command("--file", file, "--whole-term", "--yes").returncode == 0

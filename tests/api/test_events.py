@@ -23,7 +23,7 @@ def test_pages_contain_exactly_the_exported_events(api, term):
     assert events[: len(exported)] == exported
 
 
-def test_a_position_in_another_log_is_refused(api):
+def test_event_cursor_that_does_not_match_the_log_gets_409(api):
     for query in ("after=999999999", f"after=1&hash={'0' * 64}"):
         reply = api.call("GET", f"/events?{query}")
         assert (reply.status, reply.json["code"]) == (409, "OTHER_LOG")
@@ -37,7 +37,7 @@ def test_a_long_poll_returns_the_next_event(api, term):
     assert polled.result()["events"][0]["seq"] == last + 1
 
 
-def test_a_stream_resumes_after_the_last_event_id_and_follows_the_log(api, term):
+def test_event_stream_resumes_after_last_event_id_and_delivers_new_events(api, term):
     last = api.get("/events", limit=1)["last"]
     with event_stream(api, "after=0", headers={"Last-Event-ID": str(last)}) as response:
         book(api, term)
@@ -57,7 +57,7 @@ def test_revoking_a_token_ends_its_stream_and_its_long_poll(api, term):
     assert polled.result().status == 401
 
 
-def test_the_number_of_streams_is_limited_and_closed_ones_do_not_count(api):
+def test_number_of_open_event_streams_is_limited(api):
     query = f"after={api.get('/events', limit=1)['last']}"
 
     def open_one():

@@ -54,7 +54,7 @@ def test_the_documented_enumerations_are_complete():
     ("/room", 404, None),
     ("", 404, None),
 ])  # fmt: skip
-def test_bad_input_gets_a_problem_that_names_the_field(api, path, status, field):
+def test_invalid_input_gets_a_problem_response_that_names_the_field(api, path, status, field):
     reply = api.call("GET", path)
     assert reply.headers["Content-Type"] == "application/problem+json"
     assert (reply.status, reply.json["status"], reply.json["field"]) == (status, status, field)

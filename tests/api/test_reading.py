@@ -77,7 +77,7 @@ def test_a_door_sign_shows_the_current_and_the_next_meeting(api, campus):
     assert (sign["classes"], sign["next"]["start"]) == ([sign["now"]], sign["now"]["end"])
 
 
-def test_a_door_sign_follows_the_requests_for_its_room(api, term):
+def test_day_endpoint_reflects_new_and_released_bookings_of_its_room(api, term):
     def programs():
         return [meeting["program"] for meeting in api.get("/day", term=term, room="A-101", date=MONDAY)["classes"]]
 

@@ -56,7 +56,7 @@ def test_list_already_imported_from_a_file_writes_no_events(api, writer, tmp_pat
     ]
 
 
-def test_a_list_is_planned_and_each_row_gets_a_result(writer):
+def test_section_list_returns_a_result_for_each_row_in_preview_and_import(writer):
     rows = [
         row("Algebra", "Mo 8-10", 20.0, wishes="A-3", id="CRN1"), row("Biology", "Mo 8-10", "50", id=2),
         row("Chemistry", "Mo 8-10", 55), row("Drama", "Mo 8-10", 500), row("English", "soon"),
@@ -112,7 +112,7 @@ def test_changed_rows_amend_their_requests_and_only_absent_sections_are_missing(
     assert added["status"] == "ACCEPTED" and added["transaction_id"] != first[2]["transaction_id"]
 
 
-def test_the_rest_of_a_list_is_planned_again_if_a_room_is_taken_meanwhile(api, writer):
+def test_remaining_rows_are_replanned_if_a_planned_room_is_taken_during_the_import(api, writer):
     class Overtaken(SectionImport):
         async def _plan(self, job):
             preview = await super()._plan(job)
@@ -141,12 +141,12 @@ def test_the_rest_of_a_list_is_planned_again_if_a_room_is_taken_meanwhile(api, w
 
 
 @pytest.mark.parametrize("hours", [["soon"], [""], ["8-10"], ["TBA", "Mo 8"], ["²"], ["Mo 8-10", "Mo 99"]])
-def test_rows_without_clear_times_request_nothing(hours):
+def test_rows_with_unparseable_times_create_no_requests(hours):
     parsed = parse_list([Section(1, "Art", text, group="A") for text in hours], "t", {1: "Arts"}, TermDetails())
     assert not parsed.parsed_file.requests and len(parsed.unclear) == len(hours)
 
 
-def test_identical_calls_attach_to_a_running_import_and_at_most_four_run(monkeypatch):
+def test_identical_calls_share_one_running_import_and_at_most_four_imports_run(monkeypatch):
     monkeypatch.setattr(section_import_endpoint, "WAIT_S", 0.01)
 
     async def scenario():
@@ -179,7 +179,7 @@ def test_identical_calls_attach_to_a_running_import_and_at_most_four_run(monkeyp
     asyncio.run(scenario())
 
 
-def test_a_result_is_not_returned_after_a_queued_import_has_replaced_its_list(monkeypatch):
+def test_repeated_import_runs_again_if_another_list_was_imported_in_between(monkeypatch):
     async def scenario():
         imports, finish, applied = section_import_endpoint.RunningImports(None), asyncio.Event(), []
 
@@ -216,7 +216,7 @@ def test_a_queued_import_sends_nothing_after_its_token_is_revoked(api, writer):
     assert (refused.value.problem.status, writer.last_seq()) == (401, before)
 
 
-def test_numeric_keys_and_null_hours_do_not_refuse_the_list(writer):
+def test_section_list_accepts_numeric_identifiers_and_null_hours(writer):
     rows = [row("Art", "Mo 8-10", group=1, cross_list=77), row("Botany", "Mo 8-10", group=0, cross_list=77)]
     reply = writer.send_list([*rows, row("Online", None)])
     assert results(reply) == [("ACCEPTED", "A-2"), ("ACCEPTED", "A-2"), ("UNCLEAR",)]

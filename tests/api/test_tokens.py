@@ -44,14 +44,14 @@ def test_a_token_works_until_it_is_revoked_and_only_its_hash_is_stored(api, term
     api.run("web", "token", "revoke", term, code=USAGE)
 
 
-def test_a_token_needs_keys_on_this_machine(api, term):
+def test_token_creation_fails_for_a_principal_without_a_local_key(api, term):
     for principal in ("operator:nobody", "server:a"):
         process = aulario("web", "token", "new", term, "--as", principal, "--dir", api.directory)
         assert process.returncode != 0 and principal in process.stderr
     assert api.tokens.named(term) is None
 
 
-def test_a_token_loses_a_revoked_key(api, term):
+def test_token_loses_the_permissions_of_a_principal_whose_key_is_revoked(api, term):
     api.run("keys", "new", f"operator:{term}")
     operator_token, mixed_token = api.token(f"operator:{term}"), api.token(f"operator:{term}", "auditor:local")
     assert api.call("GET", "/rooms", token=operator_token).status == 200
@@ -60,14 +60,14 @@ def test_a_token_loses_a_revoked_key(api, term):
     assert list(map(str, api.tokens.authenticate(mixed_token).principals)) == ["auditor:local"]
 
 
-def test_sessions_do_not_open_the_api_and_tokens_do_not_open_pages(api):
+def test_session_cookie_is_invalid_for_the_api_and_api_token_is_invalid_for_pages(api):
     browser = Browser(api)
     assert "API tokens" in browser.page()
     assert api.send("GET", "/api/rooms", headers=browser.headers | {"X-Remote-User": "ana"}).status == 401
     assert api.send("GET", PAGE, token=api.token("operator:local")).status == 303
 
 
-def test_the_page_creates_and_revokes_tokens_and_records_both(api, term):
+def test_token_page_creates_and_revokes_tokens_and_logs_both_actions(api, term):
     browser = Browser(api)
     created = browser.post(PAGE, nombre=term, como=["operator:local", "program:1/*"])
     [token] = re.findall(r"aulario_[\w-]{32}", created.content.decode())

@@ -11,7 +11,7 @@ from tests.api.writing import EVERY_PRINCIPAL
 from tests.api.writing import writer as writer
 
 
-def test_tokens_without_the_right_are_refused_on_every_writing_route(api, writer):
+def test_token_without_write_permission_is_refused_on_every_write_route(api, writer):
     term = writer.term
     booked = writer.request("booked")
     writer.request("held", hold=True)
@@ -63,7 +63,7 @@ def test_a_token_that_is_revoked_while_its_body_arrives_writes_nothing(api, writ
     assert writer.last_seq() == before
 
 
-def test_a_request_is_idempotent_and_readable_at_once(writer):
+def test_request_is_idempotent_and_its_event_is_readable_immediately(writer):
     first = writer.request("a", seats=50, weeks=["1-7"])
     [event] = writer.events_after(first["receipt"]["seq"] - 1)
     assert (first["status"], first["rooms"], event["type"]) == ("ACCEPTED", ["A-3"], "Confirmed")
@@ -91,7 +91,7 @@ def test_concurrent_requests_with_same_id_and_different_content_conflict(api, wr
         assert sorted(pool.map(send, (10, 20, 30, 40))) == [200, 409, 409, 409]
 
 
-def test_a_hold_waits_for_its_answer(writer):
+def test_held_request_stays_pending_until_it_is_accepted_or_rejected(writer):
     assert writer.request("a", program=writer.term, hold=True, status=409)["field"] == "hold"
     writer.request("first")
     before = writer.last_seq()
@@ -203,7 +203,7 @@ def test_only_one_of_concurrent_corrections_with_the_same_id_succeeds(api, write
     assert sorted(zip(statuses, states, strict=True)) == [(200, "closed"), (409, "free"), (409, "free")]
 
 
-def test_bad_input_names_its_field_and_changes_nothing(writer):
+def test_invalid_input_gets_an_error_naming_the_field_and_changes_nothing(writer):
     before, section = writer.last_seq(), {"faculty_id": 1, "transaction_id": "a"}
     for field, fields in (
         ("hours", {"hours": []}), ("hours", {"hours": ["MO 10:00-08:00"]}), ("weeks", {"hours": None, "weeks": ["1"]}),

@@ -123,7 +123,7 @@ def reader_output_around_growth(log: LmdbLog, path: Path, *script: str) -> tuple
         return before, after
 
 
-def test_a_reader_adopts_a_map_that_the_writer_has_grown(path: Path) -> None:
+def test_reader_sees_new_batches_after_the_writer_grows_the_lmdb_map(path: Path) -> None:
     shutil.rmtree(path)
     with closing(LmdbLog.create(path, IDENTITY)) as log:
         assert reader_output_around_growth(
@@ -135,7 +135,7 @@ def test_a_reader_adopts_a_map_that_the_writer_has_grown(path: Path) -> None:
         ) == ("0\n", "600 600\n")  # fmt: skip
 
 
-def test_the_map_may_grow_while_a_reader_opens_the_log(path: Path) -> None:
+def test_reader_opens_the_log_while_the_writer_grows_the_lmdb_map(path: Path) -> None:
     with closing(LmdbLog.open(path)) as log:
         assert reader_output_around_growth(
             log, path,

@@ -36,13 +36,13 @@ def test_no_crash_state_loses_or_alters_data(run_proof: RunProof) -> None:
     assert outcome.details["crash points"] >= 60
 
 
-def test_a_damaged_file_is_never_served(run_proof: RunProof) -> None:
+def test_corrupted_log_file_never_returns_corrupted_data(run_proof: RunProof) -> None:
     outcome = run_proof(damaged_files, 3 * len(CORRUPTIONS))
     outcome_counts = sum((Counter(outcome.details[corruption]) for corruption in CORRUPTIONS), Counter[str]())
     assert outcome_counts["detected"] >= len(CORRUPTIONS)
 
 
-def test_a_failing_call_stops_the_writer_and_loses_nothing(run_proof: RunProof) -> None:
+def test_failing_system_call_stops_the_writer_without_data_loss(run_proof: RunProof) -> None:
     outcome = run_proof(failing_calls, 10)
     assert any("LOG_WRITE_FAILED" in key for key in outcome.details)
     assert outcome.details["control: deaf"].startswith("convicted: ")

@@ -80,7 +80,7 @@ def test_every_option_is_explained(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", sorted(VERBS))
-def test_the_summary_in_the_list_is_short(name: str) -> None:
+def test_command_summaries_in_the_main_help_are_short(name: str) -> None:
     assert len(VERBS[name].summary) <= 70
     assert VERBS[name].summary.endswith(".")
 

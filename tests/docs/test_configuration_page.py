@@ -21,7 +21,7 @@ def test_page_tables_match_the_schema() -> None:
     assert f"every number ranges from {TIMING_RANGE}." in TEXT
 
 
-def test_the_page_has_every_table() -> None:
+def test_configuration_page_documents_every_toml_table() -> None:
     assert re.findall(r"<!-- table (\w+) -->\n\| key \|", TEXT) == list(TABLES)
 
 

@@ -28,7 +28,7 @@ def test_every_case_and_operation_has_a_command(prefix, count):
     assert list(map(int, numbers)) == list(range(1, count + 1))
 
 
-def test_every_question_names_the_test_with_its_number():
+def test_every_exercise_question_cites_the_test_with_the_same_number():
     rows = re.findall(r"^\| (\d+) \| ¿.+ \| `(test_\w+)` \|$", PAGE, re.MULTILINE)
     assert [int(number) for number, _ in rows] == list(range(1, 21))
     for number, keyword in rows:

@@ -26,7 +26,7 @@ def documented() -> dict[str, dict[str, set[str]]]:
     return table
 
 
-def test_the_table_matches_the_code() -> None:
+def test_documented_permissions_table_matches_the_code() -> None:
     wire_names = {shape.kind: shape.tipo for shape in schema._TO_SERVERS.values()}
     allowed = {
         port: {kind: {wire_names.get(message, message.__name__) for message in types} for kind, types in keys.items()}

@@ -20,6 +20,6 @@ def test_page_lists_each_proof_with_its_run_count_and_command(name: str) -> None
     assert command.startswith(f"`{PROOFS[name].command} ")
 
 
-def test_the_page_has_no_other_proof() -> None:
+def test_reliability_page_lists_no_unknown_proof() -> None:
     documented = {line.split(" | ")[0].removeprefix("| ") for line in PAGE.splitlines() if line.endswith("` |")}
     assert documented == set(PROOFS)

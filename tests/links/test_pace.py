@@ -10,7 +10,7 @@ NOW = ClockReading(1_000_000, 0)
 REST_US = 50_000
 
 
-def test_rush_skips_the_pause_for_the_given_number_of_transactions() -> None:
+def test_pacer_rush_skips_the_pause_for_the_given_number_of_transactions() -> None:
     journal = ResultJournal()
     pacer = RequestPacer(journal, REST_US)
     assert pacer.next_us(NOW) == NOW.boot_us + REST_US
@@ -22,7 +22,7 @@ def test_rush_skips_the_pause_for_the_given_number_of_transactions() -> None:
     assert pacer.next_us(NOW) == NOW.boot_us + REST_US
 
 
-def test_rush_of_zero_cancels_the_current_rush() -> None:
+def test_pacer_rush_with_zero_transactions_restores_the_pause() -> None:
     pacer = RequestPacer(ResultJournal(), REST_US)
     pacer.rush(1_000)
     assert pacer.next_us(NOW) == NOW.boot_us

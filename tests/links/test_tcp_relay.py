@@ -50,7 +50,7 @@ def test_holding_one_direction_does_not_block_the_other(connection: RelayedConne
     assert passing_end.recv(100) == b"later"
 
 
-def test_a_cut_breaks_the_connection(connection: RelayedConnection) -> None:
+def test_cutting_the_relay_breaks_the_connection(connection: RelayedConnection) -> None:
     connection.relay.cut()
     assert connection.client.recv(100) == b""
     assert connection.server.recv(100) == b""

@@ -23,7 +23,7 @@ for _ in range(2):
 
 
 @pytest.mark.parametrize("ahead_s", [HOUR_S, -HOUR_S])
-def test_only_the_wall_clock_jumps(tmp_path: Path, ahead_s: int) -> None:
+def test_injected_clock_jump_affects_only_the_wall_clock(tmp_path: Path, ahead_s: int) -> None:
     try:
         surroundings = with_wall_clocks(tmp_path, plainly)
     except UnsupportedHost as error:

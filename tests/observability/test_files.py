@@ -95,7 +95,7 @@ def test_every_recorded_series_is_explained() -> None:
 
 
 @pytest.mark.parametrize("board", BOARDS, ids=lambda board: board.stem)
-def test_a_stat_shows_the_present_and_is_not_green_without_data(board: Path) -> None:
+def test_stat_panels_use_instant_queries_and_are_gray_without_data(board: Path) -> None:
     stats = [panel for panel in panels(board) if panel["type"] == "stat"]
     assert stats
     for panel in stats:
@@ -103,7 +103,7 @@ def test_a_stat_shows_the_present_and_is_not_green_without_data(board: Path) -> 
         assert color(panel, None) == "#808080", panel["title"]
 
 
-def test_provisioning_fits_a_grafana_that_has_other_data_sources() -> None:
+def test_grafana_provisioning_does_not_override_the_default_data_source() -> None:
     source = (GRAFANA / "provisioning/datasources/prometheus.yml").read_text(encoding="utf-8")
     assert "isDefault" not in source
     (path,) = re.findall(r"path: (.+)", (GRAFANA / "provisioning/dashboards/aulario.yml").read_text(encoding="utf-8"))
@@ -132,7 +132,7 @@ def test_every_panel_has_a_description_unit_and_legend(board: Path) -> None:
 
 
 @pytest.mark.parametrize("board", BOARDS, ids=lambda board: board.stem)
-def test_a_new_primary_is_annotated_when_it_took_the_role(board: Path) -> None:
+def test_new_primary_annotation_uses_the_time_of_the_role_change(board: Path) -> None:
     document = json.loads(board.read_text(encoding="utf-8"))
     roles = next(annotation for annotation in document["annotations"]["list"] if annotation["name"] == "New primary")
     assert roles["useValueForTime"] is True

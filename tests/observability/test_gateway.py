@@ -46,7 +46,7 @@ def targets(gateway):
     return json.loads(get(gateway, "/targets")[1])
 
 
-def test_each_process_is_a_target_at_the_address_that_prometheus_used(gateway, config):
+def test_service_discovery_lists_each_process_at_the_gateways_address(gateway, config):
     groups = targets(gateway)
     assert [(group["labels"]["job"], group["labels"]["instance"]) for group in groups] == [
         ("aulario-server", "server-a"), ("aulario-server", "server-b"), ("aulario-witness", "witness"),
@@ -55,13 +55,13 @@ def test_each_process_is_a_target_at_the_address_that_prometheus_used(gateway, c
     assert {(*group["targets"], group["labels"]["cluster"]) for group in groups} == {("box:19690", config.cluster_id)}
 
 
-def test_a_new_faculty_becomes_a_target(gateway, tmp_path):
+def test_added_faculty_becomes_a_scrape_target(gateway, tmp_path):
     with (tmp_path / "aulario.toml").open("a") as file:
         file.write('\n[[faculties]]\nid = 2\nname = "Nursing"\n')
     assert targets(gateway)[-1]["labels"]["instance"] == "faculty-2"
 
 
-def test_the_servers_of_a_chat_are_separate_targets(config, tmp_path):
+def test_chat_servers_are_separate_scrape_targets(config, tmp_path):
     chat = config_in_force(ensure_config(config, tmp_path))
     labels = [group["labels"] for group in targets(MetricsGateway(tmp_path, chat=True))]
     clusters = [target["cluster"] for target in labels if target["instance"] == "server-a"]

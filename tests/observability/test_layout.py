@@ -113,7 +113,7 @@ def test_bar_graphs_have_few_steps(board):
         assert panel["maxDataPoints"] <= 120, panel["title"]
 
 
-def test_graphs_of_proposals_are_collapsed_and_say_why_they_are_empty():
+def test_proposal_graphs_are_collapsed_and_explain_why_they_may_be_empty():
     (row,) = (panel for panel in load(GRAFANA / "dashboards/allocation.json")["panels"] if "proposal" in panel["title"])
     assert row["collapsed"]
     assert len(row["panels"]) == 4

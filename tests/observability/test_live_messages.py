@@ -55,7 +55,7 @@ async def write(chat: RunningChat) -> None:
         await until(lambda: len(participants.users["luis"].texts()) == MESSAGES, "Luis has read it")
 
 
-def test_every_query_of_its_dashboard_is_answered_with_numbers(chat: RunningChat) -> None:
+def test_every_query_of_the_messages_dashboard_returns_data(chat: RunningChat) -> None:
     url = chat.ready["prometheus"]["url"]
     expressions = (*panel_expressions([MESSAGES_BOARD]),)
     assert len(expressions) > 20
@@ -72,7 +72,7 @@ def test_messages_are_counted_by_stores_publisher_and_lock_service(chat: Running
         assert name in IGNORED_ALERTS or not ask(url, expr), name
 
 
-def test_the_cluster_dashboard_covers_a_messenger(chat: RunningChat) -> None:
+def test_dashboards_show_latency_backups_and_message_count_of_a_chat_cluster(chat: RunningChat) -> None:
     url = chat.ready["prometheus"]["url"]
     wait_for(lambda: stat(url, "cluster", "Latency, median", RANGES_S[-1]), "the time to publish")
     wait_for(lambda: stat(url, "cluster", "Up-to-date backups", RANGES_S[-1]) == 1, "its backup")

@@ -57,7 +57,7 @@ def failover(instance, epoch, at_s, detect_s, promote_s, samples):
     ]
 
 
-def test_two_close_failovers_keep_their_own_durations_for_fifteen_days(check):
+def test_failover_panel_shows_separate_durations_of_close_failovers_for_fifteen_days(check):
     first, second = ({"epoch": epoch, "primary": "b"} for epoch in (9, 11))
     inputs = [
         *failover("server-b", 9, 3_000, 4, 0.5, "_ {} stale"),  # scraped once before it restarted
@@ -149,7 +149,7 @@ def test_short_incidents_stay_visible_with_a_step_of_half_an_hour(check):
     ])  # fmt: skip
 
 
-def test_digests_are_not_green_if_the_log_grows_without_comparisons(check):
+def test_digest_panel_omits_a_server_whose_log_grows_without_digest_comparisons(check):
     inputs = [
         series("rsm_state_comparisons_total", "server-a", "1+0x60"),
         series("rsm_commit_seq", "server-a", "0+5x60"),
@@ -227,7 +227,7 @@ def test_lag_rises_while_a_store_is_down(check):
     check("1m", inputs, [shows("messages: Store lag", 90 * 60, *lags)], rules=True)
 
 
-def test_rooms_ignore_a_replaced_primary_that_still_reports_its_role(check):
+def test_room_panel_ignores_a_deposed_primary_that_still_reports_as_primary(check):
     """A frozen primary answers the pending scrape when it resumes, before it learns of its successor."""
     inputs = []
     for name, epoch, free in (("a", 7, 167), ("b", 8, 0)):
@@ -282,7 +282,7 @@ def test_refused_peers_omit_counters_that_did_not_increase(check):
     check("1m", inputs, [shows("cluster: Refused peers", 300, (2, refused))])
 
 
-def test_faculties_take_one_line_in_the_graph_of_memory(check):
+def test_memory_graph_combines_all_faculties_into_one_series(check):
     usage = {"server-a": 50, "faculty-1": 60, "faculty-2": 60, "faculty-3": 70}
     inputs = [series("process_resident_memory_bytes", instance, f"{used}x5") for instance, used in usage.items()]
     check(

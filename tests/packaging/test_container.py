@@ -41,7 +41,7 @@ def options_of(arguments):
     return cli.get_command(click.Context(cli), name).make_context(name, rest).params
 
 
-def test_the_commands_are_valid_and_listen_where_other_containers_connect():
+def test_container_commands_are_valid_and_listen_on_all_interfaces():
     default = options_of(json.loads(only_match(r"^CMD (.+)", IMAGE)))
     composed = options_of(json.loads(only_match(r"command: (.+)", SERVICES["aulario"])))
     assert default["restart"] and default["web_listen"].is_unspecified and default["metrics_listen"] is None
@@ -50,7 +50,7 @@ def test_the_commands_are_valid_and_listen_where_other_containers_connect():
     assert options_of(shlex.split(only_match(r"^HEALTHCHECK .* CMD aulario (.+) \|\|", IMAGE)))["wait_s"]
 
 
-def test_ports_are_those_of_the_product_and_are_published_on_loopback():
+def test_container_ports_match_the_defaults_and_are_published_on_loopback():
     assert only_match(r"^EXPOSE (\d+)", IMAGE) == str(WEB_PORT)
     assert only_match(r"url: (.+)", SCRAPING.read_text()) == f"http://aulario:{prometheus.PORT}/targets"
     lists = "".join(re.findall(r"ports:\n((?: +- .*\n)+)", COMPOSE))
@@ -60,14 +60,14 @@ def test_ports_are_those_of_the_product_and_are_published_on_loopback():
     assert all(f"`http://{port.rpartition(':')[0]}`" in page for port in published)
 
 
-def test_an_ordinary_user_keeps_the_cluster_in_the_volume():
+def test_container_runs_as_non_root_and_stores_the_cluster_in_the_volume():
     volume = only_match(r"^VOLUME (.+)", IMAGE)
     assert Path(only_match(r"AULARIO_DIR=(\S+)", IMAGE)).parent == Path(volume)
     assert f"- aulario:{volume}\n" in SERVICES["aulario"]
     assert only_match(r"^USER (\d+):", IMAGE) == only_match(r"useradd --uid (\d+)", IMAGE) != "0"
 
 
-def test_the_cluster_has_time_to_stop():
+def test_compose_stop_grace_period_exceeds_the_cluster_shutdown_timeout():
     assert int(only_match(r"stop_grace_period: (\d+)s", COMPOSE)) > STOP_WITHIN_S
 
 
@@ -86,7 +86,7 @@ def test_every_configured_path_is_mounted_from_the_checkout(service):
         assert (ROOT / source / Path(path).relative_to(target)).exists()
 
 
-def test_monitoring_has_the_settings_of_aulario_prometheus():
+def test_compose_monitoring_settings_match_those_of_the_prometheus_command():
     scraping = SCRAPING.read_text()
     interval_s = int(only_match(r"scrape_interval: (\d+)s", scraping))
     assert tuple(re.findall(r"- (\w+\.yml)", scraping)) == RULE_FILES

@@ -22,7 +22,7 @@ def pinned(lock: str) -> dict[str, tuple[str, int]]:
 
 
 @pytest.mark.parametrize("lock", LOCKS)
-def test_everything_is_pinned_with_hashes_for_more_than_one_platform(lock: str) -> None:
+def test_all_dependencies_are_pinned_with_hashes_for_several_platforms(lock: str) -> None:
     packages = pinned(lock)
     lines = [line for line in (REPOSITORY / lock).read_text().splitlines() if line and line[0] not in " #"]
     assert len(lines) == len(packages)
@@ -32,7 +32,7 @@ def test_everything_is_pinned_with_hashes_for_more_than_one_platform(lock: str) 
 
 
 @pytest.mark.parametrize("lock", LOCKS)
-def test_no_registry_and_no_local_path_is_named(lock: str) -> None:
+def test_lock_files_contain_no_registry_url_or_local_path(lock: str) -> None:
     assert not re.search(r"://|--index|--find-links|file:|@ ", (REPOSITORY / lock).read_text())
 
 

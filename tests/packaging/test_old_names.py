@@ -16,7 +16,7 @@ def test_every_old_name_refers_to_the_renamed_class() -> None:
             assert getattr(module, old) is getattr(module, new), f"{path}:{old}"
 
 
-def test_no_entry_points_to_an_old_path() -> None:
+def test_moved_module_tables_never_map_to_another_old_path() -> None:
     targets = {*MOVED.values(), *RENAMED, *(part for parts in SPLIT.values() for part in parts)}
     assert not targets & MOVED.keys()
 
@@ -29,7 +29,7 @@ def test_a_class_is_unpickled_by_its_old_name_whether_or_not_its_module_moved() 
     assert pickle.loads(b"cprojections.rooms.chronicle\nChronicle\n.") is RequestHistory
 
 
-def test_an_old_path_offers_the_definitions_that_moved_to_other_modules() -> None:
+def test_old_module_path_still_exports_definitions_that_moved_elsewhere() -> None:
     from nodes.rooms.lists.wishes import Wish
     from projections.rooms.inventory import corrected
     from projections.rooms.planning.preview import ImportedRequest

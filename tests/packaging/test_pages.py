@@ -32,7 +32,7 @@ def web(installed: Environment, reader: int, stdout: int) -> Iterator[str]:
     assert pages.returncode == 0
 
 
-def test_the_pages_are_served_by_an_installation(from_wheel: Environment) -> None:
+def test_installed_package_serves_the_web_pages(from_wheel: Environment) -> None:
     process = from_wheel.run("aulario", "init", "--dir", "pages", "--base-port", free_base_port())
     assert process.returncode == 0, process.stderr
     with web(from_wheel, *pty.openpty()) as link:

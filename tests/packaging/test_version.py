@@ -21,7 +21,7 @@ def git(folder: Path, *words: str, second: int = 0) -> None:
     subprocess.run(["git", *words], cwd=folder, env=environ, check=True, capture_output=True, timeout=30)
 
 
-def test_each_commit_has_a_higher_version_also_in_a_clone_without_history(tmp_path: Path) -> None:
+def test_version_increases_with_each_commit_even_in_a_shallow_clone(tmp_path: Path) -> None:
     folder = tmp_path / "project"
     folder.mkdir()
     git(folder, "init")
@@ -35,7 +35,7 @@ def test_each_commit_has_a_higher_version_also_in_a_clone_without_history(tmp_pa
     assert version_of(tmp_path / "clone") == str(versions[-1])
 
 
-def test_a_copy_without_history_has_the_time_of_its_newest_file(tmp_path: Path) -> None:
+def test_version_without_git_history_comes_from_the_newest_file_mtime(tmp_path: Path) -> None:
     (tmp_path / "es").mkdir()
     for name, at in (("old.py", 1_790_000_000), ("new.py", 1_796_000_000)):
         (tmp_path / "es" / name).touch()

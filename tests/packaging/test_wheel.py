@@ -18,7 +18,7 @@ def top_level_names(distribution: Distribution) -> set[str]:
     return names | set((distribution.read_text("top_level.txt") or "").split())
 
 
-def test_no_dependency_claims_one_of_our_names() -> None:
+def test_no_dependency_has_the_same_top_level_name_as_a_project_package() -> None:
     dependencies = [distribution for distribution in distributions() if distribution.metadata["Name"] != "aulario"]
     assert len(dependencies) > 10, "this looks at what is installed"
     claims = {

@@ -85,7 +85,7 @@ def test_a_backup_is_verified_against_the_signatures_of_the_servers(running: Run
     assert aulario("log", "verify", target).returncode == 1
 
 
-def test_a_flipped_bit_is_refused(backed_up: BackedUp, tmp_path: Path) -> None:
+def test_restore_refuses_a_backup_with_a_flipped_bit(backed_up: BackedUp, tmp_path: Path) -> None:
     copy = Path(shutil.copytree(backed_up[0], tmp_path / "copy"))
     file = copy / "log/data.mdb"
     # Flip the bit in every copy of the name: the first one may be on a page that LMDB no longer uses.
@@ -94,7 +94,7 @@ def test_a_flipped_bit_is_refused(backed_up: BackedUp, tmp_path: Path) -> None:
     assert (result.returncode, (tmp_path / "new").exists()) == (4, False), result.stderr
 
 
-def test_a_backup_of_another_cluster_is_left_alone(backed_up: BackedUp, tmp_path: Path) -> None:
+def test_backup_command_refuses_to_overwrite_another_clusters_backup(backed_up: BackedUp, tmp_path: Path) -> None:
     assert aulario("restore", backed_up[0], "--dir", tmp_path / "other").returncode == 0
     result = aulario("backup", backed_up[0], "--dir", tmp_path / "other")
     assert result.returncode == 4

@@ -47,7 +47,7 @@ def test_scenario_narrates_its_steps_in_order_and_cites_real_events(scenario, tm
         ("cp11", {"AULARIO_SECURITY": "none"}, "does not check keys"),
     ],
 )
-def test_scenario_exits_with_1_if_the_expected_thing_does_not_happen(scenario, settings, observed, tmp_path):
+def test_demo_exits_with_1_if_the_outcome_differs_from_the_expected_one(scenario, settings, observed, tmp_path):
     process = aulario("demo", scenario, "--dir", tmp_path, environ=SLOW | settings)
     assert process.returncode == 1, process.stdout + process.stderr
     assert observed in process.stdout

@@ -104,7 +104,7 @@ def test_three_servers_start_on_separate_machines(machines: Machines) -> None:
     machines.wait_in_sync("abc")
 
 
-def test_a_pair_becomes_three_servers_and_loses_nothing(machines: Machines) -> None:
+def test_two_server_cluster_grows_to_three_servers_without_data_loss(machines: Machines) -> None:
     machines.type("Create the cluster")
     machines.type("Copy what belongs to each machine")
     pair = [process for process in PROCESSES if process != ("server", "c")]
@@ -124,7 +124,7 @@ def test_a_pair_becomes_three_servers_and_loses_nothing(machines: Machines) -> N
     assert "Historia" in aulario("allocations", "--dir", machines.cluster(14)).stdout
 
 
-def test_a_pair_on_one_machine_becomes_three_servers_and_loses_nothing(tmp_path: Path) -> None:
+def test_two_server_cluster_on_one_machine_grows_to_three_servers_without_data_loss(tmp_path: Path) -> None:
     section = PAGE.partition("### From a pair to three servers")[2].partition("\n## ")[0]
     reader = Reader(tmp_path / "home")
     try:

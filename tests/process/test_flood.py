@@ -50,7 +50,7 @@ def dropped(http: str, kind: str) -> float:
 
 
 @pytest.mark.parametrize("kind", [REQUESTS, GARBAGE])
-def test_a_polite_client_is_served_while_others_flood(
+def test_well_behaved_client_is_served_while_other_clients_flood_the_server(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, kind: str
 ) -> None:
     server = running.active()

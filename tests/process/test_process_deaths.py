@@ -206,7 +206,7 @@ def test_a_primary_that_was_frozen_is_fenced_and_each_transaction_has_one_result
     assert journal.saw(fresh["faculty_id"], new.ask(ack(fresh)))["status"] == "ACCEPTED"
 
 
-def test_everything_accepted_is_there_after_both_servers_were_killed_at_once(
+def test_accepted_requests_survive_killing_both_servers_at_once(
     healed: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
     dealer = clients.dealer(healed.active()["requests"])
@@ -239,7 +239,7 @@ def _complete_all(dealer: Dealer, requests: list[dict[str, Any]], journal: Journ
 
 
 @pytest.mark.prove
-def test_any_one_process_killed_in_turn_leaves_every_program_with_one_result(
+def test_request_is_accepted_whichever_single_process_is_killed(
     healed: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
     victims = ("active", "passive", "witness", "worker", "faculty")

@@ -89,7 +89,7 @@ def test_second_process_on_one_data_directory_is_refused(lone_server: Path) -> N
     assert str(lone_server / "server-a") in message and "in use" in message
 
 
-def test_second_up_in_one_directory_is_refused(tmp_path: Path) -> None:
+def test_second_up_command_in_the_same_directory_is_refused(tmp_path: Path) -> None:
     with cluster(tmp_path / "c", "--faculties", 0, "--profile", "slow") as first:
         message = refusal(REFUSED, "up", "--dir", first.directory)
         assert message == f"a cluster is already running in {first.directory}"

@@ -82,7 +82,7 @@ def test_every_leg_summary_matches_the_raw_timings(run: Path) -> None:
 
 
 @pytest.mark.prove
-def test_inner_legs_are_no_longer_than_outer_legs(run: Path) -> None:
+def test_partial_request_latencies_do_not_exceed_the_enclosing_latencies(run: Path) -> None:
     for row in of_table3(run):
         durations_us = {name: int(value) for name, value in row.items() if name.endswith("_us") and value}
         assert (

@@ -119,7 +119,7 @@ def test_rolled_back_server_stops_on_a_checkpoint_from_any_peer(
     assert '"leading"' not in stderr, "it never led"
 
 
-def test_up_serves_with_the_other_server_and_its_advice_restores_this_one(
+def test_up_starts_without_a_rolled_back_server_and_prints_working_repair_commands(
     rolled_back: Path, running: RunningCluster
 ) -> None:
     running.start()
@@ -196,7 +196,7 @@ def test_old_log_with_newer_own_checkpoints_is_refused_at_startup(stopped: Path,
     assert "rolled back (a checkpoint of its own)" in refused.stderr.splitlines()[-1]
 
 
-def test_recreated_directory_is_filled_from_the_peer_and_signs_again(
+def test_server_with_a_recreated_directory_resyncs_and_signs_checkpoints_again(
     rolled_back: Path, running: RunningCluster
 ) -> None:
     shutil.rmtree(rolled_back / "server-a")

@@ -107,7 +107,7 @@ def metrics_of(server: ServerConfig) -> str:
         return connection.getresponse().read().decode()
 
 
-def test_the_ledger_outlives_the_primary_and_loses_nothing(cluster: LedgerCluster) -> None:
+def test_ledger_application_loses_no_data_when_the_primary_is_killed(cluster: LedgerCluster) -> None:
     wait_for(cluster.in_sync, "both servers in sync")
     ids = [f"r{number}" for number in range(1, 11)]
     for total, request_id in enumerate(ids, 1):

@@ -97,7 +97,7 @@ def allocations(directory: Path) -> list[str]:
     return process.stdout.splitlines()
 
 
-def test_a_server_starts_from_its_snapshot_and_ends_if_the_events_before_are_damaged(directory: Path) -> None:
+def test_server_started_from_a_snapshot_exits_if_earlier_events_are_corrupt(directory: Path) -> None:
     damage_first_events(directory)
     with running(directory) as (server, stderr_path):
         assert server.wait() == INTEGRITY
@@ -120,7 +120,7 @@ def test_server_decides_the_same_with_and_without_its_snapshot(directory: Path, 
     assert len(allocations(directory)) == 19
 
 
-def test_readers_begin_at_the_snapshot(directory: Path) -> None:
+def test_read_commands_skip_events_before_the_snapshot(directory: Path) -> None:
     expected = allocations(directory)
     assert len(expected) == 20
     damage_first_events(directory)
@@ -129,7 +129,7 @@ def test_readers_begin_at_the_snapshot(directory: Path) -> None:
     assert aulario("allocations", directory / "server-a").returncode == INTEGRITY
 
 
-def test_the_log_is_compared_with_the_snapshots(directory: Path) -> None:
+def test_log_verify_detects_a_snapshot_that_does_not_match_the_log(directory: Path) -> None:
     verified = aulario("log", "verify", directory / "server-a", "-o", "json")
     assert json.loads(verified.stdout)["snapshots"] == []
     config = config_in_force(directory)

@@ -97,7 +97,7 @@ def diverged(cluster: Diverged) -> Diverged:
     return cluster
 
 
-def test_the_mismatch_is_in_status_logs_and_metrics(diverged: Diverged) -> None:
+def test_state_digest_mismatch_appears_in_status_logs_and_metrics(diverged: Diverged) -> None:
     status = diverged.status()
     result = status["state_digests"]
     assert (result["agree"], result["servers"], result["outliers"]) == (False, ["a", "b", "c"], ["c"])
@@ -114,7 +114,7 @@ def test_the_mismatch_is_in_status_logs_and_metrics(diverged: Diverged) -> None:
 
 
 @pytest.mark.skipif(shutil.which("prometheus") is None, reason="not installed: apt-get install prometheus")
-def test_prometheus_raises_the_alert(diverged: Diverged) -> None:
+def test_prometheus_fires_the_state_mismatch_alert(diverged: Diverged) -> None:
     config, directory = diverged.running.config, diverged.directory
     with spawn("prometheus", "--dir", directory, "--interval-s", 1, stderr=directory / "prometheus.log") as prometheus:
         try:
@@ -125,7 +125,7 @@ def test_prometheus_raises_the_alert(diverged: Diverged) -> None:
             prometheus.terminate()
 
 
-def test_after_the_fix_all_servers_have_the_digest_of_a_replay(diverged: Diverged) -> None:
+def test_all_digests_match_a_log_replay_after_the_diverged_server_is_fixed(diverged: Diverged) -> None:
     diverged.run_c("healthy")
     status, config = diverged.await_agreement(), diverged.running.config
     seq, replayed = status["state_digests"]["seq"], Fold([rooms_of(config)])

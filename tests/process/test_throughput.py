@@ -13,7 +13,7 @@ from tests.process.running_cluster import WITHIN_S, environ
 
 @pytest.mark.prove
 @pytest.mark.parametrize("route", ["server", "faculties"])
-def test_transactions_are_carried_out_and_counted(route: str) -> None:
+def test_throughput_benchmark_reports_a_positive_transaction_rate(route: str) -> None:
     words = ("--through", route, "--in-flight", "5", "--seconds", "0.2", "--runs", "1", "-o", "json")
     process = subprocess.run(
         [sys.executable, "-m", "tests.bench.throughput", *words],

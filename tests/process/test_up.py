@@ -67,7 +67,7 @@ def exists(pid: int) -> bool:
     return Path(f"/proc/{pid}").exists()
 
 
-def test_up_serves_status_shows_dead_processes_and_stopping_leaves_none(tmp_path: Path) -> None:
+def test_up_starts_a_cluster_that_reports_status_and_stops_without_leftover_processes(tmp_path: Path) -> None:
     base = free_base_port()
     with up(tmp_path, "--base-port", str(base), "--faculties", "2") as (process, ready):
         assert [server["requests"] for server in ready["servers"]] == [f"tcp://127.0.0.1:{base + i}" for i in (0, 1)]
@@ -165,7 +165,7 @@ def test_a_taken_chat_port_is_reported_without_waiting_for_the_chat(tmp_path: Pa
         assert unreadiness(status(tmp_path)) is None
 
 
-def test_a_trial_engine_runs_in_any_directory_and_its_settings_stay_private(tmp_path: Path) -> None:
+def test_up_with_nats_handles_a_quoted_directory_name_and_keeps_its_config_private(tmp_path: Path) -> None:
     directory = tmp_path / 'the "new" one'
     prepare(directory, base_port=free_base_port(), faculties=0, engine=True, overrides={})
     (directory / "aulario.toml").chmod(0o600)
@@ -174,7 +174,7 @@ def test_a_trial_engine_runs_in_any_directory_and_its_settings_stay_private(tmp_
         assert (directory / "run/cluster.toml").stat().st_mode & 0o777 == 0o600
 
 
-def test_a_cluster_continues_from_its_directory(tmp_path: Path) -> None:
+def test_restarted_cluster_keeps_its_rooms_and_allocations(tmp_path: Path) -> None:
     rooms = tmp_path / "salones.csv"
     rooms.write_text("Salón;Tipo;Cupo\n101;Aula;40\n102;Aula;40\n103;Taller;24\n", encoding="utf-8")
     room_options = ("--rooms", str(rooms), "--kind", "taller=lab")
@@ -191,7 +191,7 @@ def test_a_cluster_continues_from_its_directory(tmp_path: Path) -> None:
     assert (refused.returncode, "was created with other rooms" in refused.stderr) == (1, True), refused.stderr
 
 
-def test_a_list_with_a_problem_starts_nothing(tmp_path: Path) -> None:
+def test_up_with_an_invalid_room_list_creates_no_cluster(tmp_path: Path) -> None:
     rooms = tmp_path / "salones.csv"
     rooms.write_text("Salón;Tipo;Cupo\n101;Aula;viele\n", encoding="utf-8")
     refused = aulario("up", "--dir", tmp_path / "c", "--rooms", rooms)
@@ -218,7 +218,7 @@ def test_chat_groups_and_guests_persist_across_restarts(tmp_path: Path) -> None:
         assert len(first["links"]) == 4
 
 
-def test_a_child_dies_with_up_even_when_up_is_killed(tmp_path: Path) -> None:
+def test_child_processes_exit_when_the_up_command_is_killed(tmp_path: Path) -> None:
     with up(tmp_path, "--base-port", str(free_base_port()), "--faculties", "2", "--apart") as (process, ready):
         assert len({*pids(ready)}) == len(pids(ready)), "every faculty is a process of its own"
         pidfds = [os.pidfd_open(pid) for pid in pids(ready) if pid is not None]
@@ -336,7 +336,7 @@ def test_demo_loses_and_duplicates_nothing_when_the_primary_is_killed(tmp_path: 
     assert (repeated.returncode, repeated.stderr.splitlines()[-1]) == (1, f"Error: {refusal}")
 
 
-def test_an_import_adds_its_faculties_to_the_running_cluster_or_changes_nothing(tmp_path: Path) -> None:
+def test_import_adds_new_faculties_to_a_running_cluster_atomically(tmp_path: Path) -> None:
     directory, file, base = tmp_path / "c", tmp_path / "requests.csv", free_base_port()
     file.write_text("faculty,program,classrooms\nNursing,Anatomy,1\nLaw,Torts,2\nIngeniería,Civil,1\n")
     send = ("request", "--dir", directory, "--file", file, "--yes")

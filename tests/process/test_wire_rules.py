@@ -24,7 +24,7 @@ per_pattern = pytest.mark.parametrize("pattern", PATTERNS)
 
 
 @per_encoding
-def test_an_expired_hold_is_pushed_to_the_dealer_that_asked(
+def test_hold_expiry_is_pushed_to_the_requesting_dealer_socket(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, encoding: str
 ) -> None:
     client = clients.dealer(running.active()["requests"], encoding)
@@ -63,7 +63,7 @@ def test_ack_after_the_deadline_gets_ack_timeout(
 
 @per_pattern
 @per_encoding
-def test_repeated_messages_get_the_first_answers(
+def test_duplicate_messages_get_the_original_replies(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, pattern: str, encoding: str
 ) -> None:
     endpoint = running.active()["requests"]
@@ -173,7 +173,7 @@ def test_an_array_of_mixed_messages_is_answered_message_by_message(
 
 
 @per_encoding
-def test_a_request_reply_peer_gets_all_answers_to_an_array_in_one(
+def test_req_socket_gets_one_reply_array_for_a_request_array(
     running: RunningCluster, clients: Clients, term: str, encoding: str
 ) -> None:
     client = clients.req(running.active()["requests"], encoding)
@@ -186,7 +186,9 @@ def test_a_request_reply_peer_gets_all_answers_to_an_array_in_one(
     assert [answer["status"] for answer in client.answers()] == ["CANCELED"] * 5
 
 
-def test_a_peer_that_sends_no_arrays_gets_none(running: RunningCluster, clients: Clients, term: str) -> None:
+def test_client_that_sends_single_messages_never_gets_an_array_reply(
+    running: RunningCluster, clients: Clients, term: str
+) -> None:
     for encoding in ENCODINGS:
         client = clients.dealer(running.active()["requests"], encoding)
         requests = [sol(term, 1, 0) for _ in range(50)]
@@ -196,7 +198,7 @@ def test_a_peer_that_sends_no_arrays_gets_none(running: RunningCluster, clients:
         assert client.payloads_of_many == 0
 
 
-def test_one_connection_may_speak_both_encodings(
+def test_one_connection_can_mix_json_and_msgpack(
     running: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
     client = clients.req(running.active()["requests"])
@@ -209,7 +211,7 @@ def test_one_connection_may_speak_both_encodings(
 
 @per_pattern
 @per_encoding
-def test_the_passive_server_refuses_and_names_the_active_one(
+def test_passive_server_refuses_a_request_and_names_the_active_server(
     running: RunningCluster, clients: Clients, term: str, pattern: str, encoding: str
 ) -> None:
     active, passive = running.active(), running.passive()
@@ -252,7 +254,7 @@ def test_message_without_valid_transaction_id_is_answered_with_an_empty_id(
     ],
 )  # fmt: skip
 @per_encoding
-def test_a_field_outside_its_limits_is_named(
+def test_error_names_the_field_that_is_out_of_range(
     running: RunningCluster, clients: Clients, term: str, encoding: str, field: str, value: object
 ) -> None:
     client = clients.dealer(running.active()["requests"], encoding)

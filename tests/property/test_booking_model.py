@@ -9,7 +9,7 @@ from tests.property.bookings.histories import HISTORY_LENGTH, WEIGHTS, History, 
 SEEDS = range(20)
 
 
-def test_operations_do_what_the_model_predicts_and_report_it():
+def test_random_booking_operations_match_the_reference_model():
     succeeded = Counter()
     for seed in SEEDS:
         history = History(seed)

@@ -109,7 +109,7 @@ def check_import(seed, in_order):
 
 @pytest.mark.parametrize("in_order", [True, False])
 @pytest.mark.parametrize("seeds", [range(12), pytest.param(range(12, 300), marks=pytest.mark.prove)], ids=len)
-def test_results_equal_those_of_sending_row_by_row(seeds, in_order):
+def test_concurrent_import_gives_the_same_results_as_a_sequential_import(seeds, in_order):
     reordered, planned = zip(*(check_import(seed, in_order) for seed in seeds), strict=True)
     assert sum(reordered) > len(seeds) / 2
     assert any(planned) != in_order

@@ -55,10 +55,10 @@ def check_import(seed):
     return planned.assigned - in_order.assigned
 
 
-def test_a_plan_serves_every_row_that_file_order_serves():
+def test_planner_assigns_every_row_that_a_file_order_import_assigns():
     assert sum(map(check_import, range(40))) > 0
 
 
 @pytest.mark.prove
-def test_many_plans_serve_every_row_that_file_order_serves():
+def test_planner_assigns_every_row_that_a_file_order_import_assigns_for_many_seeds():
     assert sum(map(check_import, range(40, 1_000))) > 0

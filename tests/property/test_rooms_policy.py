@@ -82,14 +82,14 @@ def test_policy_uses_the_first_building_that_fits_the_whole_request(
         assert [*selection.classrooms, *selection.mobile] == lowest[:needed]
 
 
-def test_a_program_moves_to_the_next_building_rather_than_be_split() -> None:
+def test_request_gets_rooms_in_the_next_building_instead_of_being_split() -> None:
     first = choose(CAMPUS, CAMPUS.every, 3, 1, False)
     assert first == RoomSelection((0, 1, 2), (4,), ())
     second = choose(CAMPUS, CAMPUS.every ^ CAMPUS.mask((0, 1, 2, 4)), 2, 1, False)
     assert second == RoomSelection((6, 7), (10,), ())
 
 
-def test_a_request_too_large_for_any_building_takes_the_lowest_rooms() -> None:
+def test_request_too_large_for_one_building_gets_the_lowest_numbered_rooms() -> None:
     assert choose(CAMPUS, CAMPUS.every, 5, 3, False) == RoomSelection((0, 1, 2, 3, 6), (4, 5, 10), ())
 
 

@@ -40,7 +40,7 @@ def test_every_locked_version_is_at_least_the_declared_minimum() -> None:
     assert [name for name, minimum in minimums.items() if numbers(locked[name][0]) < numbers(minimum)] == []
 
 
-def test_a_session_reports_a_failure_a_traceback_and_missing_output(tmp_path: Path) -> None:
+def test_user_session_records_nonzero_exits_tracebacks_and_missing_output(tmp_path: Path) -> None:
     program(tmp_path / "bin/aulario", 'echo "$1" >&2; exit "$2"')
     session = UserSession(Environment(tmp_path, tmp_path), tmp_path)
     for arguments in ("fine 0", "fine 1", "Traceback 0", "other 0"):

@@ -132,7 +132,7 @@ def test_a17_room_history_equals_the_live_allocation_periods(steps):
             assert {(key_of(period), period.seq, period.confirmed, period.ended) for period in periods} == expected
 
 
-def test_the_explicit_example_moves_a_room_three_times():
+def test_move_and_move_back_example_history_moves_a_room_three_times():
     with run_on_primary(MOVE_AND_MOVE_BACK) as (_, states):
         rooms = [rooms for rooms, _ in groupby(state.rooms.get(("2025-2", 1, "t0")) for state in states)]
     assert rooms == [None, {LABELLED.ids[0]}, {"A2"}, {"A1"}, {"A2"}]

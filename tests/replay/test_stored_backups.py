@@ -25,7 +25,7 @@ def backup(tmp_path):
     return tmp_path / "backup"
 
 
-def test_a_backup_without_feeds_restores_and_says_so(backup, tmp_path):
+def test_backup_without_calendar_feeds_is_restored_with_a_notice(backup, tmp_path):
     restored = aulario("restore", backup, "--dir", tmp_path / "new")
     assert restored.returncode == 0, restored.stderr
     assert "has no calendar feeds or API tokens" in restored.stdout

@@ -92,7 +92,7 @@ def test_mutants_use_only_private_attributes_that_exist() -> None:
 
 @pytest.mark.prove
 @pytest.mark.parametrize("jobs", [1, 2])
-def test_a_search_finds_a_mutant_at_its_first_seed(jobs: int) -> None:
+def test_mutant_search_reports_the_first_seed_that_detects_the_mutant(jobs: int) -> None:
     progress_reports: list[int] = []
     schedule = FOUND_AT["joining early"]
     assert isinstance(schedule, SeededSchedule)
@@ -104,7 +104,7 @@ def test_a_search_finds_a_mutant_at_its_first_seed(jobs: int) -> None:
 
 
 @pytest.mark.prove
-def test_a_search_stops_where_it_has_found_a_mutant(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_mutant_search_runs_no_more_seeds_after_detecting_the_mutant(monkeypatch: pytest.MonkeyPatch) -> None:
     first_seeds: list[int] = []
 
     def run(schedules: Sequence[SeededSchedule], mutant: str) -> SuiteTotals:

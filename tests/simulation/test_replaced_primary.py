@@ -52,7 +52,7 @@ def chat(request):
     ],
     ids=("lockers", "chat"),
 )
-def test_only_the_new_primary_answers(new_machine, on_a, on_b, request_, answer):
+def test_only_the_new_primary_replies_after_the_old_one_is_partitioned(new_machine, on_a, on_b, request_, answer):
     cluster, ask, answers = start_cluster(new_machine)
     cluster.cut([link for other in ("b", WITNESS) for link in (("a", other), (other, "a"))], 60_000_000)
     if on_a is not None:

@@ -28,7 +28,7 @@ def pauses(log_file):
     return int(subprocess.run(command, cwd=REPOSITORY, capture_output=True, timeout=WITHIN_S, check=True).stdout)
 
 
-def test_pauses_depend_on_recent_writes(tmp_path):
+def test_background_work_pauses_more_often_if_the_log_was_written_recently(tmp_path):
     log_file = tmp_path / "data.mdb"
     log_file.touch()
     assert pauses(log_file) >= 5

@@ -68,7 +68,7 @@ def expect_last(page: Page, *texts: str) -> None:
         expect(page.locator("#messages .said").nth(-position)).to_have_text(text)
 
 
-def test_two_users_a_censor_and_an_advertiser_share_a_group(site: Site, window: BrowserContext) -> None:
+def test_users_censor_and_advertiser_exchange_messages_in_one_group(site: Site, window: BrowserContext) -> None:
     ana = enter(site, window, "user ana")
     eva = enter(site, window, "censor eva")
     books = enter(site, window, "advertiser libreria")
@@ -182,7 +182,7 @@ def test_expired_session_redirects_room_and_chat_pages_to_sign_in(site: Site, wi
     expect(rooms.locator("#detail h2")).to_have_text("B01-C02")
 
 
-def test_chat_page_layout_and_accessibility_for_each_role(site: Site, visit: Visitor) -> None:
+def test_chat_page_passes_layout_and_accessibility_checks_for_each_role(site: Site, visit: Visitor) -> None:
     location = place_of(site.cluster.directory)
     for kind, name in (("user", "ana"), ("censor", "eva"), ("advertiser", "libreria")):
         page = visit(link_of(location, Principal(kind, name)), signed_in=False)
@@ -261,7 +261,9 @@ def test_a_group_shows_which_rooms_its_program_has_now(site: Site, window: Brows
     expect(ana.locator("#rooms")).to_contain_text("no tiene aulas ahora")
 
 
-def test_phone_and_computer_show_the_same_each_in_its_language(site: Site, window: BrowserContext) -> None:
+def test_two_devices_of_one_user_show_the_same_messages_in_their_own_languages(
+    site: Site, window: BrowserContext
+) -> None:
     ana, phone = enter(site, window, "user ana"), enter(site, window, "user luis")
     english_context = site.browser.new_context(locale="en-GB")
     computer = english_context.new_page()

@@ -94,14 +94,14 @@ def test_a_hidden_page_is_refetched_only_once_it_is_shown(site: Site, visit: Vis
     expect(hidden_page.locator("#events")).to_contain_text("Justo antes de mirar")
 
 
-def test_badge_shows_the_last_signed_event(visit: Visitor) -> None:
+def test_verification_badge_shows_the_last_signed_event(visit: Visitor) -> None:
     page = visit("/registro")
     expect(page.locator("#proof")).to_contain_text(re.compile(r"Firmado hasta el evento \d+, y nada fue alterado"))
     page.get_by_role("button", name="Comprobar ahora").click()
     expect(page.locator("#proof")).to_contain_text("Comprobado a las")
 
 
-def test_badge_shows_the_range_of_altered_events(browser: Browser, tmp_path: Path) -> None:
+def test_verification_badge_shows_the_range_of_altered_events(browser: Browser, tmp_path: Path) -> None:
     """The log is rewritten for another program after the witness has stored a signed checkpoint."""
     assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
     original, altered = (history_of(program) for program in ("Física", "Danza"))

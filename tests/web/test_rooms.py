@@ -27,7 +27,7 @@ def ask(site: Site, program: str, name: str) -> None:
     site.run("request", "--faculty", 1, program, 7, 2, "--transaction-id", name)
 
 
-def test_a_request_in_a_terminal_fills_rooms_on_an_open_page(site: Site, visit: Visitor) -> None:
+def test_command_line_request_updates_an_open_room_map(site: Site, visit: Visitor) -> None:
     page = visit("/aulas?aula=B01-C01")
     expect(page.locator("#live")).to_have_text("En vivo")
     page.get_by_role("searchbox").focus()
@@ -39,7 +39,7 @@ def test_a_request_in_a_terminal_fills_rooms_on_an_open_page(site: Site, visit: 
     expect(page.get_by_role("searchbox")).to_be_focused()
 
 
-def test_the_chosen_room_stays_up_to_date_while_one_hour_is_shown(site: Site, visit: Visitor) -> None:
+def test_selected_room_details_update_live_while_the_map_is_filtered_by_hour(site: Site, visit: Visitor) -> None:
     request = "request", "Danza", 1, 0, "--faculty", 1, "--term", "2031-1", "--need"
     site.run(*request, "B09-C01")
     page = visit("/aulas?periodo=2031-1&cuando=Lu+8-10&aula=B09-C02")

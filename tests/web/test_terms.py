@@ -40,7 +40,9 @@ def confirm_rooms(page: Page) -> None:
     wait_for(press, "an answer from the cluster")
 
 
-def test_a_term_gets_dates_and_a_break_and_one_date_is_booked(site: Site, visit: Visitor, tmp_path: Path) -> None:
+def test_term_dates_a_break_and_a_single_date_booking_can_be_entered_in_the_browser(
+    site: Site, visit: Visitor, tmp_path: Path
+) -> None:
     (tmp_path / "aulas.csv").write_text(ROOMS, encoding="utf-8")
     site.run("term", "open", "2031-2", "--rooms", tmp_path / "aulas.csv", "--yes")
     page = visit("/periodos")
@@ -113,7 +115,7 @@ def test_open_pages_follow_corrections_and_changes_to_a_term(site: Site, visit: 
     expect(request.get_by_role("link", name="Liberar")).to_have_count(0)
 
 
-def test_a_term_gets_its_rooms_from_a_list(visit: Visitor, tmp_path: Path) -> None:
+def test_term_rooms_can_be_imported_from_a_file(visit: Visitor, tmp_path: Path) -> None:
     page = visit("/periodos")
     hand_in(page, "2030-1", ROOMS, tmp_path)
     expect(page.locator("h1")).to_have_text("3 aulas para el periodo 2030-1")
@@ -142,7 +144,7 @@ def test_room_is_reserved_for_the_faculty_named_in_the_list(visit: Visitor, tmp_
     expect(page.locator("#rooms tr", has_text="201")).to_contain_text("Ingeniería")
 
 
-def test_sample_rooms_are_replaced_and_taken_ones_keep_their_programs(
+def test_room_import_replaces_sample_rooms_and_asks_about_renamed_allocated_rooms(
     site: Site, visit: Visitor, tmp_path: Path
 ) -> None:
     request = "request", "Historia", 1, 0, "--faculty", 2, "--term", "2030-3"
@@ -208,7 +210,7 @@ def test_sheets_can_be_chosen(visit: Visitor, tmp_path: Path) -> None:
         ("", "el archivo está vacío"),
     ],
 )
-def test_a_list_with_a_problem_is_not_sent(visit: Visitor, tmp_path: Path, text: str, message: str) -> None:
+def test_room_list_with_an_error_cannot_be_submitted(visit: Visitor, tmp_path: Path, text: str, message: str) -> None:
     page = visit("/periodos")
     hand_in(page, "2030-2", text, tmp_path)
     expect(page.locator("main")).to_contain_text(message)
@@ -249,7 +251,7 @@ def test_rooms_are_released_with_a_reason(site: Site, visit: Visitor) -> None:
     expect(page.locator("main")).to_contain_text("el grupo se canceló")
 
 
-def test_a_term_is_closed_when_its_name_is_typed(site: Site, visit: Visitor) -> None:
+def test_closing_a_term_requires_typing_its_name(site: Site, visit: Visitor) -> None:
     for options in ((), ("--when", "Mo 8-10", "--group", "01"), ("--when", "Tu 8-10", "--group", "02")):
         request = "request", "Física", 1, 0, "--faculty", 2, "--term", "2031-1"
         site.run(*request, *options)
@@ -301,7 +303,7 @@ def test_shares_page_and_downloads_match_the_allocations(site: Site, visit: Visi
     assert (len(shared_list.rooms), shared_list.problems) == (1, [])
 
 
-def test_a_feed_follows_corrections_until_it_is_revoked(site: Site, visit: Visitor) -> None:
+def test_calendar_feed_reflects_corrections_until_it_is_revoked(site: Site, visit: Visitor) -> None:
     site.run("term", "dates", "2033-1", "2033-01-10", "2033-01-30", "--pause", "2033-01-17 Festivo")
     site.run("request", "Química", 1, 0, "--faculty", 2, "--term", "2033-1", "--when", "Mo 8-10")
     page = visit("/aulas/semana?periodo=2033-1&programa=Química")

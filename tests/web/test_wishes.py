@@ -68,7 +68,7 @@ def test_a_denied_request_is_repeated_with_its_cross_listed_names(visit):
     expect(page.locator(".given")).to_be_visible()
 
 
-def test_each_row_is_one_request_however_often_it_is_sent(site: Site, visit: Visitor, tmp_path: Path) -> None:
+def test_resubmitting_a_file_creates_no_duplicate_requests(site: Site, visit: Visitor, tmp_path: Path) -> None:
     page = visit("/pedir")
     hand_in(page, tmp_path)
     expect(page.locator("main")).to_contain_text("Una no recibiría nada")
@@ -241,7 +241,7 @@ def test_a_section_that_lost_its_leading_zero_is_not_sent_again(site: Site, visi
     assert page.request.get(address or "").text() == output
 
 
-def test_the_form_stays_as_it_was_when_a_file_is_refused(visit: Visitor, tmp_path: Path) -> None:
+def test_upload_form_keeps_its_values_when_the_file_is_refused(visit: Visitor, tmp_path: Path) -> None:
     page, file = visit("/pedir/lista"), tmp_path / "vacio.csv"
     file.write_text("", encoding="utf-8")
     page.locator("#archivo").set_input_files(file)
@@ -266,7 +266,9 @@ def test_a_list_that_exceeds_a_limit_cannot_be_sent(site: Site, visit: Visitor) 
     assert site.cluster.active()["commit"] == commit
 
 
-def test_a_list_is_planned_and_a_late_section_moves_another(site: Site, visit: Visitor, tmp_path: Path) -> None:
+def test_import_plans_rooms_and_moves_an_allocation_to_fit_a_later_section(
+    site: Site, visit: Visitor, tmp_path: Path
+) -> None:
     rooms, file = tmp_path / "aulas.csv", tmp_path / "plan.csv"
     rooms.write_text("room,seats,labels\nPC-1,30,pc\nA-1,40,\n")
     site.run("term", "open", "plan", "--rooms", rooms, "--yes")
@@ -301,7 +303,9 @@ def test_a_list_is_planned_and_a_late_section_moves_another(site: Site, visit: V
     assert allocated == {"Historia": ["A-1"], "Redes": ["PC-1"], "Latín": ["A-1"], "Robótica": ["PC-1"]}
 
 
-def test_row_order_has_priority_unless_it_is_ignored(site: Site, visit: Visitor, tmp_path: Path) -> None:
+def test_earlier_rows_have_priority_unless_the_ignore_order_option_is_set(
+    site: Site, visit: Visitor, tmp_path: Path
+) -> None:
     rooms, file, directory = tmp_path / "aulas.csv", tmp_path / "orden.csv", site.cluster.directory
     rooms.write_text("room,seats,labels\nPC-1,30,pc\nA-1,40,\n")
     rows = "Arte;20;Lu 8-10;", "Redes;20;Lu 8-10;pc", "Taller;40;Ma 8-12;", "Coro;40;Ma 8-10;", "Danza;40;Ma 10-12;"

@@ -45,10 +45,10 @@ def send_to(service):
     return {sample.labels["step"]: sample.value for sample in failures.samples}
 
 
-def test_a_bug_is_counted():
+def test_unexpected_service_exception_increments_the_failure_counter():
     assert send_to(BuggyService(KeyError("bug"))) == {"frontend": 1}
 
 
-def test_a_failed_store_stops_the_process():
+def test_storage_failure_stops_the_service_process():
     with pytest.raises(StoreFailed):
         send_to(BuggyService(StoreFailed("the disk is full")))

@@ -38,7 +38,7 @@ def test_list_read_with_options_round_trips_through_the_catalog_file(tmp_path: P
 
 
 @pytest.mark.parametrize(("has_error", "note"), [(True, "cell B2"), (False, "no room is named 1.10")])
-def test_a_configured_workbook_keeps_its_rooms_after_an_upgrade(tmp_path, has_error, note):
+def test_configured_xlsx_catalog_keeps_the_room_ids_of_earlier_releases(tmp_path, has_error, note):
     def change(book, sheet):
         sheet.write_number("A2", 1.1, book.add_format({"num_format": "0.00"}))
         if has_error:
@@ -50,7 +50,7 @@ def test_a_configured_workbook_keeps_its_rooms_after_an_upgrade(tmp_path, has_er
     assert note in cell_format_note(SimpleNamespace(catalog=path, faculties=(), catalog_reserves_rooms=True))
 
 
-def test_a_configured_csv_file_keeps_rooms_with_errors_or_names_like_totals(tmp_path):
+def test_configured_csv_catalog_keeps_rows_with_error_cells_or_the_name_total(tmp_path):
     path = tmp_path / "rooms.csv"
     path.write_text("id,kind,building,labels\n1,classroom,North,#N/A\nTotal,lab,North,\n")
     assert list(load_catalog(path).ids) == ["1", "Total"]

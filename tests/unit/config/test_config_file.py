@@ -172,7 +172,7 @@ def test_numeric_variables_are_parsed_or_rejected(tmp_path: Path) -> None:
         ("[timing]\r\nbeacon_ms = 1\r\ngrace_ms = 9\r\n", "aulario.toml:3: timing.lease_ms: must be < grace_ms"),
     ],
 )
-def test_an_error_names_file_line_key_and_what_is_wrong(tmp_path: Path, text: str, expected: str) -> None:
+def test_config_error_names_the_file_line_key_and_cause(tmp_path: Path, text: str, expected: str) -> None:
     assert refusal(tmp_path, text).startswith(expected)
 
 

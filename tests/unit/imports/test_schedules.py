@@ -103,7 +103,7 @@ def test_language_of_a_weekday_column_is_inferred_from_all_its_cells(cells, expe
     assert days(*cells) == expected
 
 
-def test_column_titles_decide_between_languages():
+def test_header_language_resolves_ambiguous_weekday_abbreviations():
     assert days("Ma", "Do", titles="Día;Hora") == ["TU", "SU"]
     assert days("Mi", "Do", titles="Tag;Zeit") == ["WE", "TH"]
 
@@ -114,12 +114,12 @@ def test_one_placeholder_does_not_invalidate_a_column_of_letter_codes():
     assert [str(row.why[0]) for row in imported.left_out] == ["line 12: tba is not a day of the week"]
 
 
-def test_a_day_that_looks_like_the_export_format_is_read_in_the_language_of_its_column():
+def test_ambiguous_weekday_code_is_parsed_in_the_language_of_its_column():
     assert results(read("Day;Time", "SA;08:00-09:00", "ÇA;08:00-09:00")) == ["TU 08:00-09:00", "WE 08:00-09:00"]
 
 
 @pytest.mark.parametrize("titles", ["ma;di;wo;do;vr", "Pon.;Wt.;Śr.;Czw.;Pt.", "Lu;Ma;Me;Je;Ve"])
-def test_one_column_per_weekday_in_other_languages(titles):
+def test_one_column_per_weekday_layout_is_parsed_in_other_languages(titles):
     imported = read(f"Students;{titles}", "20;8-10;;10-12;;", "20;;8-10;;;14-16")
     assert results(imported) == ["MO 08:00-10:00, WE 10:00-12:00", "TU 08:00-10:00, FR 14:00-16:00"]
 
@@ -241,7 +241,7 @@ def test_error_for_letter_codes_names_the_word_that_is_not_a_code():
     assert imported.left_out[0].why[0].about == ("m", "h")
 
 
-def test_a_section_that_became_a_date_is_reported():
+def test_section_name_that_a_spreadsheet_converted_to_a_date_is_reported():
     assert [note.code for note in read("Section;Hours", "01-feb;Mo 8-10").notes] == ["date"]
 
 

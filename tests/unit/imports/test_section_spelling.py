@@ -39,13 +39,13 @@ def send():
     ("first", "second"),
     [("Art;01", "Art;1"), ("Art;1", "Art;001"), ("Art;A", "Art;a"), ("Art;T01", "Art;t1"), ("0457;1", "457;1.00")],
 )
-def test_a_respelled_section_is_a_retry(send, first, second):
+def test_reimporting_a_section_with_another_spelling_creates_no_new_request(send, first, second):
     first_import = send(f"{first};Mo 8-10", f"{first};Mo 9-11")
     assert first_import[1] == 2
     assert send(f"{second};Mo 8-10", f"{second};Mo 9-11") == first_import
 
 
-def test_spellings_in_one_file_are_different_sections(send):
+def test_two_spellings_of_a_section_name_in_one_file_are_separate_sections(send):
     send("Art;A;Mo 8-10")
     requests, allocations = send("Art;A;Mo 8-10", "Art;a;Mo 8-10")
     assert ([request.fit.group for request in requests], allocations) == (["A", "a"], 2)
@@ -57,7 +57,7 @@ def test_sections_with_different_numbers_are_not_treated_as_respellings(send):
     assert send("Art;1.05;Mo 8-10", "Law;1;Mo 8-10")[1] == 4
 
 
-def test_an_edited_row_keeps_the_known_spelling_and_is_sent_once(send):
+def test_edited_row_reuses_the_stored_section_spelling_and_is_sent_once(send):
     send("Art;01;Mo 8-10")
     edited_import = send("Art;1;Tu 8-10")
     assert (edited_import[0][0].fit.group, edited_import[1]) == ("01", 2)

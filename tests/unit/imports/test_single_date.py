@@ -15,12 +15,12 @@ def test_date_and_times_are_read_in_common_notations(text):
     assert parse_dates(text, YEAR) == (("2026-10-14", 600, 720),)
 
 
-def test_the_year_is_the_one_within_the_term():
+def test_date_without_a_year_gets_the_year_that_falls_within_the_term():
     assert parse_dates("Mar 9 10-12", YEAR)[0][0] == "2027-03-09"
 
 
 @pytest.mark.parametrize("text", ["Mo 10-12", "Mar 10 a 12", "Mo 8-10 14-16", "2ª 8-10", "Mo 12 a 10", "Mo 8-10 9-11"])
-def test_weekly_times_are_not_dates(text):
+def test_weekly_meeting_times_are_not_parsed_as_dates(text):
     assert not names_date(text)
 
 
@@ -50,10 +50,10 @@ def test_range_or_list_of_dates_has_a_meeting_on_each_day(text):
 
 
 @pytest.mark.parametrize("second_time", ["14-16", "2-4 pm", "14.00-16.00"])
-def test_time_without_a_date_belongs_to_the_preceding_date(second_time):
+def test_time_range_without_its_own_date_uses_the_preceding_date(second_time):
     expected = ("2027-01-12", 600, 720), ("2027-01-12", 840, 960), ("2027-01-19", 480, 540)
     assert parse_dates(f"Jan 12 10-12, {second_time}, Jan 19 8-9", YEAR) == expected
 
 
-def test_dates_with_their_year_need_no_calendar():
+def test_dates_with_a_year_are_parsed_without_a_term_calendar():
     assert parse_dates("2026-12-31..2027-01-01 8-9", None) == (("2026-12-31", 480, 540), ("2027-01-01", 480, 540))

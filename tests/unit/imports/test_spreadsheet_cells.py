@@ -49,7 +49,7 @@ def ods_with(rows, *replacements):
     return file.getvalue()
 
 
-def test_room_names_keep_their_number_format_and_seats_do_not():
+def test_cell_number_format_is_applied_to_room_names_but_not_to_seat_counts():
     names = {
         "1.10": (1.1, "0.00"), "2.00": (2, 2), "007": (7, "000"), "A-012": (12, '"A-"000'), "03-15": (315, "00\\-00"),
         "-1.50": (-1.5, "0.00"), "1201": (1201, "#,##0"), "4.5": (4.5, "0.0#_);[Red](0.0#)"),
@@ -75,7 +75,7 @@ def test_a_meeting_may_end_at_midnight(start, end, code):
     assert sections(read_file(data)) == [("Astronomy", "01", "MO 22:00-24:00")]
 
 
-def test_an_error_cell_is_named_in_any_column_that_is_used():
+def test_spreadsheet_error_cell_is_reported_in_any_imported_column():
     def change(_, sheet):
         for address, error in (("B2", "#N/A"), ("C3", "#REF!"), ("D4", "#VALUE!"), ("E5", "#N/A")):
             sheet.write_formula(address, "=1/0", None, error)
@@ -89,7 +89,7 @@ def test_an_error_cell_is_named_in_any_column_that_is_used():
 
 
 @pytest.mark.parametrize("error", ["#N/A", "#N/D", "#NV", "#¡REF!", "#NAME?", "#DIV/0!", "Err:502", "#####"])
-def test_an_error_in_a_csv_file_is_not_a_name(error):
+def test_spreadsheet_error_value_in_a_csv_file_is_reported(error):
     [problem] = read_rooms(f"Room;Building\n101;A\n102;{error}\n".encode()).problems
     assert f"cell B3 is the spreadsheet error {error}" in str(problem)
 
@@ -121,7 +121,7 @@ def test_seats_may_have_a_thousands_separator(text):
     assert read(f"Course;Students\nA;{text}\n").requests[0].fit.seats == 1200
 
 
-def test_decimals_are_not_taken_for_thousands():
+def test_decimal_point_is_not_parsed_as_a_thousands_separator():
     for data in (b"Room;Seats\nA;5.000\nB;8.000\n", b"Room;Seats\nA;2.125\nB;3.5\n",
                  workbook([["Room", "Seats"], ["A", 2.125]])):  # fmt: skip
         assert not read_rooms(data).rooms
@@ -145,7 +145,7 @@ def test_the_row_limit_does_not_count_the_header():
         read_rooms(rooms(30_001))
 
 
-def test_exported_names_are_read_back(tmp_path):
+def test_exported_room_names_with_special_characters_round_trip(tmp_path):
     names = ["-1.05", "@home", "=A", "'-2", "'t Hoekje", "سالن\u200cها"]
     file = StringIO()
     write_csv(file, ["id", "seats"], [(name, 30) for name in names])

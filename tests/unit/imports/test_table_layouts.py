@@ -24,7 +24,7 @@ def test_a_number_after_a_subject_code_is_part_of_the_course(titles):
     assert programs(result) == ["BIOL 1400", "BIOL 2300"]
 
 
-def test_the_course_number_need_not_follow_the_subject():
+def test_course_number_is_found_in_a_column_not_adjacent_to_the_subject():
     assert programs(read("Subj,Sec,#,Hours\nBIOL,A,1400,Mo 8-9\nBIOL,A,2300,Tu 8-9\n")) == ["BIOL 1400", "BIOL 2300"]
 
 
@@ -49,13 +49,13 @@ def test_merging_rows_that_differ_in_an_unknown_column_is_reported(hours):
 
 
 @pytest.mark.parametrize("title", ["College", "Coll Code"])
-def test_a_college_is_the_faculty_only_without_a_default(title):
+def test_college_column_sets_the_faculty_unless_a_faculty_is_given(title):
     data = f"Course,{title},Faculty,Hours\nOptics,Ciencias,Dr. Ruiz,Mo 8-9\n".encode()
     assert read_requests(data, "T", FACULTIES).requests[0].faculty_id == 2
     assert read_requests(data, "T", FACULTIES, faculty_id=1).requests[0].faculty_id == 1
 
 
-def test_a_faculty_column_of_teachers_is_ignored():
+def test_faculty_column_that_contains_teacher_names_is_ignored():
     result = read("Course,Faculty,Sec,Hours\nArt,ABC,1,Mo 8-9\nArt,XYZ,1,Tu 8-9\n")
     assert (len(result.requests), notes(result, "teachers")) == (1, [()])
     misspelled = read("Course,Faculty,Hours\nArt,Ingeniería,Mo 8-9\nLaw,Ingeneria,Tu 8-9\n")
@@ -70,7 +70,7 @@ def test_a_faculty_column_of_teachers_is_ignored():
         ("Course,Faculty,Time\nArt,2,8 am - 9 am\n", "no_days", "program,faculty,hours"),
     ],
 )
-def test_a_missing_column_is_named(text, code, columns):
+def test_error_names_the_missing_column(text, code, columns):
     with pytest.raises(InvalidImportFile) as raised:
         read_requests(text.encode(), "T", FACULTIES)
     assert (raised.value.diagnostic.code, raised.value.columns) == (code, columns)
@@ -123,7 +123,7 @@ def test_a_course_on_two_merged_lines_is_one_request():
     assert notes(result, "continued") == [(3,)]
 
 
-def test_a_second_teacher_is_not_a_second_request():
+def test_merged_row_with_two_teachers_creates_one_request():
     rows = [["Program", "Classrooms", "Teacher"], ["Art", 2, "Ruiz"], ["", "", "Okoye"]]
     assert programs(read_file(merged(rows, (1, 2, 0), (1, 2, 1)))) == ["Art"]
 
@@ -154,7 +154,7 @@ def test_section_records_all_of_its_source_rows():
     assert list(read("Course;Hours\nArt;Mo 8-9\n").source_rows.values()) == [[(None, 2)]]
 
 
-def test_sheets_with_the_same_columns_are_named_and_can_be_read_together():
+def test_sheets_with_the_same_columns_are_reported_and_can_be_imported_together():
     data = workbook(
         [["Cupo", "Aula", "Tipo"], [20, "S1", "Lab"]],
         [["Room", "Seats"], ["N1", 30], ["N2", 30]],

@@ -146,7 +146,7 @@ BUGS = {
 
 
 @pytest.mark.parametrize("bug", BUGS)
-def test_a_bug_fails_only_its_own_request(bug):
+def test_application_exception_fails_only_the_request_that_caused_it(bug):
     driver = primary()
     submit(driver, "committed", accept(note("committed")))
     commit(driver)
@@ -167,7 +167,7 @@ def test_a_bug_fails_only_its_own_request(bug):
     assert "\n" not in failure.message and len(failure.message) < 500
 
 
-def test_the_failure_names_the_last_line_of_application_code():
+def test_failure_report_names_the_last_line_of_application_code():
     def parse():
         json.loads("{\n")
 
@@ -204,7 +204,7 @@ class Pair(NamedTuple):
         pytest.param(nested(200), nested(200), id="deep"),
     ],
 )
-def test_unusual_events_are_accepted_and_applied_as_a_backup_reads_them(body, stored):
+def test_primary_applies_unusual_events_in_the_form_that_a_backup_decodes(body, stored):
     driver = primary()
     assert submit(driver, "w", accept(Event(Color.RED, Floor.SECOND, Color.RED, bytearray(b"id"), body))) is None
     commit(driver)

@@ -140,7 +140,7 @@ def test_digest_mismatch_counts_once_and_is_cleared_by_the_next_match(order: int
     assert (comparer.comparisons, comparer.mismatches, comparer.differing()) == (2, 1, [])
 
 
-def test_a_repaired_peer_is_compared_again_at_the_same_point() -> None:
+def test_corrected_digest_from_a_peer_clears_the_mismatch() -> None:
     comparer = comparer_with("ab", digest("a", 1), digest("b", 1, "bad"), digest("b", 1))
     assert (comparer.comparisons, comparer.differing()) == (2, [])
 
@@ -150,12 +150,14 @@ def test_a_repaired_peer_is_compared_again_at_the_same_point() -> None:
     [("abc", "xxx", []), ("abc", "xxy", ["c"]), ("abc", "yxx", ["a"]), ("abc", "xyz", []), ("abc", "xy", []),
      ("abcd", "xxyy", []), ("abcde", "xyxzx", ["b", "d"])],
 )  # fmt: skip
-def test_only_a_majority_identifies_outliers(servers: str, states: str, outliers: list[str]) -> None:
+def test_diverged_server_is_identified_only_if_a_majority_agrees(
+    servers: str, states: str, outliers: list[str]
+) -> None:
     digests = [digest(node, 1, state) for node, state in zip(servers, states, strict=False)]
     assert comparer_with(servers, *digests).outliers() == outliers
 
 
-def test_the_outlier_stays_known_while_the_next_digests_arrive() -> None:
+def test_diverged_server_stays_reported_while_the_next_digests_are_incomplete() -> None:
     first_digests = digest("a", 1), digest("b", 1), digest("c", 1, "bad")
     assert comparer_with("abc", *first_digests, digest("a", 2), digest("c", 2, "bad")).outliers() == ["c"]
 

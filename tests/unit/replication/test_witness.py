@@ -121,7 +121,7 @@ def test_witness_without_a_register_grants_nothing() -> None:
     assert witness.ignored == {"empty witness": 3}
 
 
-def test_a_witness_grants_no_prevote_for_grace_after_its_start() -> None:
+def test_witness_grants_no_prevote_during_its_startup_grace_period() -> None:
     witness = Witness(REGISTER, TIMING, LATER_US, NAMES)
     assert granted(witness.step(prevote(), LATER_US + TIMING.grace_us - 1)) == []
     assert granted(witness.step(prevote(), LATER_US + TIMING.grace_us)) == [Granted("c", 7, B)]
@@ -146,7 +146,7 @@ def test_swap_younger_than_the_grace_period_is_accepted() -> None:
     assert witness.register == Register("c", 8, B, (B,), 4, "b-life")
 
 
-def test_a_swap_is_saved_before_it_is_answered_and_names_its_author() -> None:
+def test_witness_persists_a_register_swap_with_its_author_before_replying() -> None:
     witness = running_witness()
     save, reply = witness.step(swap(), LATER_US)
     new_register = Register("c", 8, B, (B,), 4, "b-life")
@@ -154,7 +154,7 @@ def test_a_swap_is_saved_before_it_is_answered_and_names_its_author() -> None:
     assert witness.register == new_register
 
 
-def test_of_two_swaps_of_one_epoch_the_first_wins() -> None:
+def test_first_of_two_register_swaps_for_the_same_epoch_wins() -> None:
     witness = running_witness()
     witness.step(swap(), LATER_US)
     effects = witness.step(swap(member=A, primary=A, in_sync=(A,)), LATER_US)

@@ -119,7 +119,7 @@ def test_a07_partial_request_is_denied_if_no_room_is_free() -> None:
     assert driver.reserve("t2", 1, 1, partial=True).status == "DENIED"
 
 
-def test_a08_accept_confirms_and_reject_frees(driver: Driver) -> None:
+def test_a08_accepting_a_proposal_confirms_its_rooms_and_rejecting_it_frees_them(driver: Driver) -> None:
     proposal = driver.reserve("t1", 7, 2)
     result = driver.accept("t1")
     assert (result.status, result.classrooms, result.labs) == ("ACCEPTED", proposal.classrooms, proposal.labs)
@@ -182,7 +182,7 @@ def test_a09_a_repeated_request_at_the_deadline_finds_the_hold_expired(driver: D
     assert free_counts(driver) == (380, 60)
 
 
-def test_a09_an_outage_moves_every_deadline(driver: Driver) -> None:
+def test_a09_outage_extends_every_hold_deadline(driver: Driver) -> None:
     first = driver.reserve("t1", 7, 2)
     driver.extend(60 * SECOND_US)
     driver.now_us += 30 * SECOND_US
@@ -211,7 +211,7 @@ def test_a09_request_blocked_by_overdue_holds_is_busy_not_denied(classrooms: int
     assert (len(proposal.classrooms), len(proposal.labs), proposal.mobile) == (classrooms, labs, ())
 
 
-def test_a10_a_repeated_request_gets_its_proposal_then_its_result(driver: Driver) -> None:
+def test_a10_retry_returns_the_proposal_while_held_and_the_result_afterwards(driver: Driver) -> None:
     proposal = driver.reserve("t1", 7, 2)
     retry = driver.decide(request("t1", 7, 2))
     assert retry == ReadResult(proposal, seq=driver.batches[-1].last_seq)
@@ -231,7 +231,7 @@ def test_a10_retry_uses_the_catalog_of_its_own_term() -> None:
     assert driver.reserve("t2", 1, 0, term="2026-1") == result == driver.accept("t2")
 
 
-def test_a10_an_answer_that_differs_from_the_first_gets_the_first_result(driver: Driver) -> None:
+def test_a10_second_contradictory_answer_to_a_proposal_gets_the_original_result(driver: Driver) -> None:
     driver.reserve("t1", 7, 2)
     driver.accept("t1")
     assert driver.reject("t1").status == "ACCEPTED"
@@ -240,7 +240,7 @@ def test_a10_an_answer_that_differs_from_the_first_gets_the_first_result(driver:
     assert driver.accept("t2").code == "REJECTED"
 
 
-def test_a10_a_denial_is_repeated_though_rooms_became_free() -> None:
+def test_a10_retry_of_a_denied_request_stays_denied_after_rooms_become_free() -> None:
     driver = small_driver(1, 0)
     driver.reserve("t1", 1, 0)
     denied = driver.reserve("t2", 1, 0)
@@ -410,7 +410,7 @@ def test_a12_a_confirmed_allocation_can_be_released(driver: Driver) -> None:
     assert len(driver.events("Released")) == 1
 
 
-def test_a12_the_registrar_must_give_a_reason(driver: Driver) -> None:
+def test_a12_release_by_the_registrar_requires_a_reason(driver: Driver) -> None:
     driver.allocate("t1", 7, 2)
     for reason in ("", " ", " padded", "two\nlines", "\x1b[31mred", "\u202eturned round", "x" * 201):
         refusal = driver.do(Release("t1", 1, "operator:registrar", reason))
@@ -457,14 +457,14 @@ def test_a13_server_raises_an_overload_alert_once(driver: Driver) -> None:
     assert [entry.actor for entry in driver.events("AlertRaised")] == ["es", "es"]
 
 
-def test_a14_a_room_granted_twice_stops_the_machine(driver: Driver) -> None:
+def test_a14_state_machine_raises_if_a_room_is_granted_twice(driver: Driver) -> None:
     driver.reserve("t1", 7, 2)
     [reserved] = driver.events("Reserved")
     with pytest.raises(AssertionError, match="not conserved"):
         driver.machine.evolve(_event(reserved._replace(request_id="t2")), 99, 0)
 
 
-def test_a14_a_lab_granted_as_a_classroom_stops_the_machine(driver: Driver) -> None:
+def test_a14_state_machine_raises_if_a_lab_is_granted_as_a_classroom(driver: Driver) -> None:
     driver.reserve("t1", 7, 2)
     [reserved] = driver.events("Reserved")
     invalid_body = (*reserved.body[:8], (50, 82), (), ())
@@ -473,7 +473,7 @@ def test_a14_a_lab_granted_as_a_classroom_stops_the_machine(driver: Driver) -> N
         driver.machine.evolve(_event(reserved._replace(request_id="t2", body=invalid_body)), 99, 0)
 
 
-def test_a14_a_room_named_twice_in_one_event_stops_the_machine(driver: Driver) -> None:
+def test_a14_state_machine_raises_if_an_event_lists_a_room_twice(driver: Driver) -> None:
     driver.reserve("t1", 7, 2)
     [reserved] = driver.events("Reserved")
     invalid_body = (*reserved.body[:8], (100, 100), (), ())
@@ -488,7 +488,7 @@ def test_a14_rooms_that_are_held_cannot_be_released(driver: Driver) -> None:
         term.release(RoomSet(1, 1, 0, 0))
 
 
-def test_a14_a_room_in_two_states_stops_the_machine_though_the_counts_agree(driver: Driver) -> None:
+def test_a14_state_machine_raises_if_a_room_is_in_two_states_despite_matching_counts(driver: Driver) -> None:
     driver.reserve("t1", 1, 0)
     term = driver.machine.inventory.terms["2025-2"]
     term.free ^= 0b100001
@@ -503,7 +503,7 @@ def test_a14_rooms_that_are_confirmed_cannot_be_held(driver: Driver) -> None:
         term.hold(RoomSet(1, 1, 0, 0))
 
 
-def test_a16_second_confirmation_of_a_transaction_stops_the_machine(driver: Driver) -> None:
+def test_a16_state_machine_raises_on_a_second_confirmation_of_a_transaction(driver: Driver) -> None:
     driver.allocate("t1", 7, 2)
     [confirmed] = driver.events("Confirmed")
     with pytest.raises((AssertionError, KeyError)):
@@ -564,7 +564,7 @@ def test_a_thousand_terms_may_be_open_at_once(driver: Driver) -> None:
         assert isinstance(driver.reserve(f"t{number}", 1, 0, term=f"term {number}"), Proposal)
 
 
-def test_a16_second_hold_for_a_transaction_stops_the_machine(driver: Driver) -> None:
+def test_a16_state_machine_raises_on_a_second_hold_for_a_transaction(driver: Driver) -> None:
     driver.reserve("t1", 1, 0)
     [reserved] = driver.events("Reserved")
     with pytest.raises(AssertionError, match="already has a hold"):

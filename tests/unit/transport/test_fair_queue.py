@@ -84,7 +84,7 @@ def test_turn_is_shared_equally_among_waiting_senders() -> None:
     assert harness.turn() == {"a": 20, "b": 20, "c": 20, "d": 20, "array": 19, "little": 1}
 
 
-def test_sole_sender_gets_whole_turns_even_if_heavy() -> None:
+def test_only_sender_gets_the_whole_capacity_even_if_it_is_a_heavy_sender() -> None:
     harness = QueueHarness()
     harness.enqueue("a")
     harness.turn()
@@ -183,7 +183,7 @@ def test_blocked_message_delays_only_its_own_sender() -> None:
     assert harness.turn() == {"stuck": 5}
 
 
-def test_message_that_is_put_back_is_processed_first() -> None:
+def test_requeued_message_is_processed_first() -> None:
     harness = QueueHarness()
     harness.enqueue("a", messages=2)
     returned_message = Message("a", 5)
@@ -223,7 +223,7 @@ def test_turn_does_not_exceed_the_available_capacity() -> None:
     assert harness.turn(room=10).total() == 10
 
 
-def test_an_idle_sender_is_forgotten_for_a_new_one(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_idle_sender_is_evicted_to_make_room_for_a_new_sender(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(fair_queue, "SENDERS_MAX", 3)
     harness = QueueHarness(RateLimits(requests_per_s=1, burst_requests=1))
     harness.enqueue("waits", 2)

@@ -359,7 +359,7 @@ def test_invalid_handshake_is_refused_and_counted(
     assert harness.refusal_counts() == {reason: 1}
 
 
-def test_a_connection_that_is_only_opened_and_closed_is_counted_as_left(harness: ListenerHarness) -> None:
+def test_connection_closed_without_a_handshake_is_counted_as_left(harness: ListenerHarness) -> None:
     host, port = harness.endpoint.removeprefix("tcp://").split(":")
     tcp.create_connection((host, int(port))).close()
     harness.turn_until(lambda: harness.refusal_counts().get(rejection_log.LEFT))

@@ -45,7 +45,7 @@ def test_the_clocks_move_forward_in_microseconds() -> None:
     assert 1_600_000_000_000_000 < first.wall_us < 4_000_000_000_000_000
 
 
-def test_a_ready_source_is_delivered_before_the_turn_ends() -> None:
+def test_ready_source_is_handled_in_the_same_loop_iteration() -> None:
     loop, calls = Loop(), []
     read, write = os.pipe()
     loop.register(read, lambda now: calls.append(os.read(read, 10)))
@@ -61,7 +61,7 @@ def test_a_ready_source_is_delivered_before_the_turn_ends() -> None:
     loop.close()
 
 
-def test_a_deadline_ends_the_wait_and_is_reached() -> None:
+def test_loop_wakes_up_at_the_deadline() -> None:
     loop = Loop()
     turns: list[ClockReading] = []
     due_us = read_clock().boot_us + 3_000

@@ -48,7 +48,7 @@ def members() -> Iterator[tuple[Loop, list[Member], SharedLoopParticipant]]:
     loop.close()
 
 
-def test_only_the_member_with_input_gets_a_turn_and_logs_under_its_name(
+def test_shared_loop_runs_only_the_member_with_input_and_logs_under_its_name(
     members: tuple[Loop, list[Member], SharedLoopParticipant],
 ) -> None:
     loop, (first, second), shared_participant = members

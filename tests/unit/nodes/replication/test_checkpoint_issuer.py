@@ -203,7 +203,7 @@ def test_checkpoint_of_a_different_history_stops_the_server_for_any_incarnation(
         a.receive(a.sign_batch(other_history[-1], incarnation="a0"))
 
 
-def test_new_incarnation_may_be_behind_the_checkpoints_of_the_old_one(node: NodeFactory) -> None:
+def test_recreated_server_is_not_stopped_by_checkpoints_of_its_previous_incarnation(node: NodeFactory) -> None:
     first_batch, second_batch = chain(2)
     a = node("a", [first_batch])
     assert a.receive(a.sign_batch(second_batch, incarnation="a0")) == []

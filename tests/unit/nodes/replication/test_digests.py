@@ -128,7 +128,7 @@ def test_a_digest_is_published_only_if_its_batch_commits(primary: Primary, commi
         (lambda: os.kill(os.getpid(), signal.SIGKILL), "the hashing process was killed by signal 9"),
     ],
 )
-def test_a_failed_child_is_logged_once_and_tried_again(primary: Primary, fault: Any, why: str) -> None:
+def test_failed_digest_subprocess_is_logged_once_and_retried(primary: Primary, fault: Any, why: str) -> None:
     with capture_logs() as lines:
         for _ in range(2):
             primary.reach_point(fault=fault)
@@ -149,7 +149,7 @@ def test_a_failed_fork_does_not_stop_the_server(primary: Primary, monkeypatch: p
     assert primary.driver.replica.active
 
 
-def test_a_hanging_child_holds_no_port_and_is_replaced(primary: Primary) -> None:
+def test_hanging_digest_subprocess_holds_no_port_and_is_replaced(primary: Primary) -> None:
     with socket.create_server(("127.0.0.1", 0)):
         primary.reach_point(fault=signal.pause)
     hanging_pid = primary.child()
@@ -164,7 +164,7 @@ def test_a_hanging_child_holds_no_port_and_is_replaced(primary: Primary) -> None
     wait_for(lambda: primary.turn() == [] and not Path(f"/proc/{hanging_pid}").exists(), "the killed child is reaped")
 
 
-def test_closing_leaves_no_child(primary: Primary, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_closing_leaves_no_digest_subprocess_running(primary: Primary, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(hashing_process, "EXIT_WITHIN_S", WITHIN_S)
     primary.reach_point(fault=signal.pause)
     child = primary.child()
@@ -181,7 +181,7 @@ def test_an_application_without_snapshots_has_no_digests(missing: str) -> None:
 
 
 @pytest.mark.parametrize("change", [{"cluster_id": "other"}, {"node": "a"}, {"node": "z"}])
-def test_only_digests_of_configured_peers_count(primary: Primary, change: dict[str, str]) -> None:
+def test_digests_from_unconfigured_peers_are_ignored(primary: Primary, change: dict[str, str]) -> None:
     primary.reach_point()
     [own_digest] = primary.await_child()
     primary.digests.on_message(own_digest._replace(**{"node": "b", "digest": bytes(32), **change}))

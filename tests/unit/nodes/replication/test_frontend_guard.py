@@ -110,13 +110,13 @@ def test_a_message_is_dropped_if_the_front_end_fails_before_reading_it(front, re
 
 
 @pytest.mark.parametrize("items", [(b"bad", 1, 2), (1, b"bad", 2), (1, 2, b"bad"), (b"bad", 1, b"bad", b"bad", 2)])
-def test_the_other_answers_and_batches_are_delivered_exactly_once(front, guard, items):
+def test_frontend_exception_on_one_item_still_delivers_the_other_items_once(front, guard, items):
     guard.on_answers(answers(*items), NOW)
     guard.on_committed(items, NOW)
     assert front.handled == [1, 2, 1, 2]
 
 
-def test_answers_that_were_read_by_index_are_not_delivered_again(front, guard):
+def test_answers_read_by_index_are_not_redelivered_after_a_frontend_exception(front, guard):
     front.on_answers = lambda effect, now: [front.handle(effect.answers[index].answer) for index in range(3)]
     guard.on_answers(answers(1, b"bad", 2), NOW)
     assert front.handled == [1]
@@ -148,7 +148,7 @@ def test_a_failure_of_the_replica_stops_the_server(monkeypatch, front, guard, re
 
 
 @pytest.mark.parametrize("method", ["admit", "on_turn"])
-def test_a_periodic_method_stops_the_server_only_if_it_never_succeeds(front, guard, method):
+def test_periodic_callback_stops_the_server_after_failing_for_ten_seconds(front, guard, method):
     def call(item, now_us):
         setattr(front, method, lambda now: front.handle(item))
         getattr(guard, method)(ClockReading(now_us, 0))
@@ -161,6 +161,6 @@ def test_a_periodic_method_stops_the_server_only_if_it_never_succeeds(front, gua
         call(b"bad", 2 * STUCK_US)
 
 
-def test_a_failed_deadline_counts_as_none(front, guard):
+def test_guard_returns_no_deadline_if_the_frontend_deadline_method_raises(front, guard):
     front.deadline = lambda: front.handle(b"bad")
     assert guard.deadline() is None

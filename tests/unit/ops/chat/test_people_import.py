@@ -21,7 +21,9 @@ from ops.chat.people_import import UnknownNameColumn, read_people
     ],
 )  # fmt: skip
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
-def test_names_and_groups_are_found(text: str, people: dict[str, list[str]], encoding: str) -> None:
+def test_people_and_their_groups_are_read_from_a_csv_file(
+    text: str, people: dict[str, list[str]], encoding: str
+) -> None:
     assert read_people(text.encode(encoding)) == people
 
 
@@ -52,12 +54,12 @@ def test_people_with_the_same_surname_stay_separate(header: str) -> None:
         ("Last name,First name,Middle name\nSmith,Anna,Lee\n", "Anna Lee Smith"),
     ],
 )
-def test_each_part_of_a_name_is_used_once(text: str, name: str) -> None:
+def test_name_columns_are_joined_without_duplicating_a_part(text: str, name: str) -> None:
     assert list(read_people(text.encode())) == [name]
 
 
 @pytest.mark.parametrize("header", ["Imię,Last name", "First name,Imię"])
-def test_an_unknown_column_beside_half_a_name_is_refused(header: str) -> None:
+def test_unknown_column_next_to_a_partial_name_column_is_refused(header: str) -> None:
     with pytest.raises(UnknownNameColumn, match="'Imię'"):
         read_people(f"{header},Group\nAnna,Smith,Law\n".encode())
 
@@ -94,7 +96,7 @@ def test_different_identifiers_are_never_merged_because_another_row_has_none() -
 
 
 @pytest.mark.parametrize(("same_name", "warns"), [(None, True), ("merge", False)])
-def test_a_script_can_list_a_person_once_per_group(tmp_path, monkeypatch, capsys, same_name, warns) -> None:
+def test_non_interactive_import_merges_rows_with_the_same_name(tmp_path, monkeypatch, capsys, same_name, warns) -> None:
     path = tmp_path / "people.csv"
     path.write_text("Name,Group\nAna,Law\nAna,Art\n")
     monkeypatch.setattr("sys.stdin", io.StringIO())

@@ -176,7 +176,9 @@ def test_term_is_named_after_its_half_of_the_year(day: date, term: str) -> None:
     assert term_on(day) == term
 
 
-def test_a_new_cluster_has_the_term_of_the_date_and_keeps_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_default_term_is_derived_from_the_cluster_creation_date_and_stored(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def term_of(name: str) -> str:
         return prepare(tmp_path / name, overrides={}).term
 
@@ -220,7 +222,7 @@ def test_only_async_faculties_of_new_clusters_use_one_round_trip(tmp_path: Path)
     assert "one_round_trip" not in (tmp_path / "old/aulario.toml").read_text(), "older releases refuse the key"
 
 
-def test_full_exchange_is_stored_in_a_new_cluster_and_lasts_one_run_in_an_existing_one(tmp_path: Path) -> None:
+def test_full_exchange_option_is_saved_for_a_new_cluster_but_not_for_an_existing_one(tmp_path: Path) -> None:
     options = "--base-port", 20_000, "--faculties", 1, "--full-exchange"
     assert aulario("init", "--dir", tmp_path / "course", *options).returncode == 0
     assert not prepare(tmp_path / "course", overrides={}).uses_one_round_trip

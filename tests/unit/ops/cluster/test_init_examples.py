@@ -14,7 +14,7 @@ EXAMPLES = re.findall(r"aulario init --dir \w+(.*)", init.help)
 
 
 @pytest.mark.parametrize("options", [options for options in EXAMPLES if "--only" not in options])
-def test_an_example_creates_a_cluster(tmp_path, options):
+def test_each_init_example_command_creates_a_cluster(tmp_path, options):
     process = aulario("init", "--dir", tmp_path / "new", *options.split())
     assert process.returncode == 0, process.stderr
     assert (tmp_path / "new/server-a/data.mdb").exists()
@@ -26,7 +26,7 @@ def test_only_option_on_a_new_directory_suggests_omitting_it(tmp_path):
     assert (process.returncode, "omit --only" in process.stderr, (tmp_path / "new").exists()) == (2, True, False)
 
 
-def test_systemd_creates_no_data_of_another_machine(tmp_path):
+def test_init_with_systemd_option_creates_no_data_for_remote_servers(tmp_path):
     aulario("init", "--dir", tmp_path, "--faculties", 0)
     for name in "ab":
         shutil.rmtree(tmp_path / f"server-{name}")

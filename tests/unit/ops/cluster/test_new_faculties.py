@@ -39,7 +39,7 @@ def test_unknown_names_are_split_into_new_faculties_and_typos(unknown, new, typo
     assert FacultyResolver({1: "Ingeniería", 2: "Ciencias", 3: "CAS"}).split_unknown(unknown) == (new, typos)
 
 
-def test_a_confirmed_name_is_not_a_typo():
+def test_confirmed_faculty_name_is_added_although_it_resembles_an_existing_one():
     assert FacultyResolver({1: "Medicina"}).split_unknown({"Medicine": 1}, ["medicine"]) == (["Medicine"], {})
 
 
@@ -50,7 +50,7 @@ def test_a_confirmed_name_is_not_a_typo():
     "# año: ten faculties by default\n",
     "faculties = []  # año\n[timing]\n",
 ])  # fmt: skip
-def test_the_file_keeps_its_comments_encoding_and_faculties(tmp_path, text, encoding):
+def test_adding_a_faculty_preserves_config_comments_encoding_and_other_faculties(tmp_path, text, encoding):
     path = config_path(tmp_path)
     path.write_bytes(text.encode(encoding))
     before = next_config(tmp_path)
@@ -84,7 +84,7 @@ def test_ids_of_removed_and_stopped_faculties_are_not_reused(tmp_path):
 
 
 @pytest.mark.parametrize(("existing", "new", "message"), [(2, 61, "the limit is 60"), (86, 2, "ids go up to 87")])
-def test_limits_refuse_the_whole_plan(tmp_path, existing, new, message):
+def test_no_faculty_is_added_if_the_new_ones_would_exceed_a_limit(tmp_path, existing, new, message):
     config = new_cluster(tmp_path, faculties=existing)
     with pytest.raises(FacultiesNotAdded, match=message):
         plan_faculties([f"College {number}" for number in range(new)], config, config, tmp_path)
@@ -112,7 +112,7 @@ def test_faculties_are_grouped_to_fit_the_open_file_limit(monkeypatch):
     assert launcher.faculty_processes(separate, shared=False) == (separate, {})
 
 
-def test_only_an_allowed_operator_key_counts(tmp_path):
+def test_only_an_operator_with_an_unrevoked_key_is_recognized_as_operator(tmp_path):
     config = new_cluster(tmp_path)
     ensure_keys(config)
     names = "operator:local", "operator:ana", "auditor:local", "faculty:1"
@@ -121,7 +121,7 @@ def test_only_an_allowed_operator_key_counts(tmp_path):
     assert not is_operator(config, principal("operator:local"))
 
 
-def test_the_manual_steps_give_a_valid_configuration_with_keys(tmp_path):
+def test_printed_steps_for_adding_a_faculty_give_a_valid_configuration_and_keys(tmp_path):
     config = new_cluster(tmp_path)
     offer = offer_faculties(ClusterOptions(tmp_path), config, {"Law": 1})
     assert not offer.can_add

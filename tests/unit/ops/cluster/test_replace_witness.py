@@ -9,7 +9,7 @@ from ops.lab.scratch_directory import free_base_port
 from tests.unit.ops.command import aulario
 
 
-def test_nothing_is_created_until_the_servers_are_stopped(tmp_path):
+def test_replace_witness_is_refused_while_a_server_is_running(tmp_path):
     cluster, new = tmp_path / "cluster", tmp_path / "new"
     assert aulario("init", "--dir", cluster, "--faculties", 1, "--base-port", free_base_port()).returncode == 0
     lock = DirectoryLock(cluster / "server-b")

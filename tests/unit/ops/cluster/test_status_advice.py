@@ -28,7 +28,7 @@ def warnings(tmp_path, monkeypatch):
     return run
 
 
-def test_a_single_copy_is_reported_with_a_remedy_for_each_other_server(warnings, tmp_path):
+def test_status_warns_about_a_single_data_copy_and_suggests_a_fix_per_server(warnings, tmp_path):
     warning, start, wait = warnings(b={"in_sync": ["c"]}, c={"active": True, "in_sync": ["c"]})
     assert warning.startswith("only one copy: new events are stored on server-c alone")
     assert "do not stop, restart or rebuild it" in warning
@@ -40,7 +40,7 @@ def test_two_copies_and_a_small_skew_need_no_warning(warnings):
     assert warnings(a={"active": True, "in_sync": ["a", "b"], "clock_skew_s": 0.2}, b={"in_sync": ["a", "b"]}) == []
 
 
-def test_a_deposed_primary_does_not_hide_a_single_copy(warnings):
+def test_deposed_primary_does_not_suppress_the_single_copy_warning(warnings):
     lines = warnings(a={"active": True, "in_sync": ["a", "b"]}, b={"active": True, "in_sync": ["b"], "epoch": 3})
     assert "stored on server-b alone" in lines[0]
 

@@ -111,7 +111,7 @@ def test_status_from_a_process_with_another_pid_is_reported(config: ClusterConfi
     assert message == f"faculty-1's port is in use by process {pids['faculty-1']} at {http}"
 
 
-def test_process_without_the_cluster_id_is_foreign(config: ClusterConfig, answers: Answers) -> None:
+def test_process_without_the_cluster_id_is_reported_as_foreign(config: ClusterConfig, answers: Answers) -> None:
     assert answers["faculty-1"] is not None
     del answers["faculty-1"]["cluster_id"]
     observed = assemble(config, answers)

@@ -43,7 +43,9 @@ def test_systemd_accepts_unusual_paths(tmp_path: Path, monkeypatch: pytest.Monke
 
 
 @pytest.mark.parametrize("name", NAMES[:4])
-def test_the_program_receives_the_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str) -> None:
+def test_systemd_unit_passes_an_unusual_directory_name_unchanged(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str
+) -> None:
     directory = tmp_path / name
     directory.mkdir()
     program = directory / "aulario"

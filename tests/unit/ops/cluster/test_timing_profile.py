@@ -30,7 +30,7 @@ def test_a_profile_that_is_added_to_a_new_file_takes_effect(tmp_path):
 
 
 @pytest.mark.parametrize("timing", [*PROFILES.values(), *(replace(timing, retry_ms=5) for timing in PROFILES.values())])
-def test_a_new_file_keeps_its_timings(tmp_path, timing):
+def test_timings_round_trip_through_a_generated_config_file(tmp_path, timing):
     assert load(file_with(tmp_path, timing, "", for_editing=True), {}, {}).timing == timing
 
 
@@ -42,7 +42,7 @@ def test_the_commented_timings_are_the_defaults(tmp_path):
 
 
 @pytest.mark.parametrize(("values", "profile"), [("default", "slow"), ("slow", "default")])
-def test_an_older_file_keeps_its_values_and_gets_a_warning(tmp_path, values, profile):
+def test_explicit_timings_in_an_older_config_override_the_profile_with_a_warning(tmp_path, values, profile):
     path = file_with(tmp_path, PROFILES[values], f'profile = "{profile}"', for_editing=False)
     line = path.read_text().splitlines().index("[timing]") + 2
     assert load(path, {}, {}).timing == PROFILES[values]
@@ -54,13 +54,13 @@ def test_a_profile_with_one_adjusted_value_gets_no_warning(tmp_path):
     assert profile_note(path, {}) is None
 
 
-def test_a_variable_that_overrides_the_profile_is_named(tmp_path):
+def test_warning_names_the_environment_variable_that_overrides_the_profile(tmp_path):
     path = file_with(tmp_path, PROFILES["slow"], "", for_editing=True)
     assert profile_note(path, {"AULARIO_TIMING_PROFILE": "slow"}) is None
     assert "AULARIO_TIMING_PROFILE=default overrides it" in profile_note(path, {"AULARIO_TIMING_PROFILE": "default"})
 
 
-def test_validation_and_a_starting_process_warn(tmp_path, monkeypatch):
+def test_config_validate_and_process_startup_warn_about_an_ineffective_profile(tmp_path, monkeypatch):
     file_with(tmp_path, TimingConfig(), 'profile = "slow"', for_editing=False)
     validated = aulario("config", "validate", "--dir", tmp_path)
     assert (validated.returncode, "has no effect" in validated.stderr) == (0, True)

@@ -50,7 +50,7 @@ def test_events_from_before_the_start_are_not_printed():
     assert Console().poll("ab", seconds=60) == []
 
 
-def test_failover_of_a_pair_loses_the_second_copy_until_the_server_rejoins():
+def test_console_reports_failover_and_lost_redundancy_until_the_server_rejoins():
     console = Console()
     console.epochs.append(epoch(4, "failover", "b", "b", silence_ms=510, promote_ms=20))
     assert console.poll("b") == [
@@ -69,13 +69,13 @@ def test_switchover_is_one_line_if_the_old_primary_rejoins():
     assert console.poll("ab", seconds=10) == []
 
 
-def test_switchover_loses_the_second_copy_if_the_old_primary_stays_away():
+def test_console_reports_lost_redundancy_if_the_old_primary_does_not_rejoin():
     console = Console()
     console.epochs.append(epoch(4, "switchover", "b", "b"))
     assert console.poll("b", seconds=REJOIN_WITHIN_S + 1)[1:] == ["second copy lost: only server b stores new events"]
 
 
-def test_three_servers_report_each_copy():
+def test_console_reports_each_lost_and_restored_replica_of_three_servers():
     console = Console("abc")
     console.epochs += [epoch(4, "failover", "b", "b"), epoch(5, "grow", "b", "bc")]
     assert console.poll("bc")[1:] == ["copy on server a lost: servers b and c store new events"]
@@ -91,7 +91,7 @@ def test_start_without_the_backup_reports_the_missing_copy():
     assert Console(in_sync="a").poll("a", seconds=10) == ["second copy lost: only server a stores new events"]
 
 
-def test_long_outage_is_reported_once_and_its_end_gives_the_polled_duration():
+def test_console_reports_a_long_outage_once_and_its_duration_on_recovery():
     console = Console()
     assert console.poll("", seconds=5) == []
     assert console.poll("", seconds=15) == ["no primary for 5 s; `aulario status` shows which servers are down"]

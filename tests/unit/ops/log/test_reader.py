@@ -150,7 +150,7 @@ main()
     [("pid", "os.getpid()"), ("pid == 0", "os.getppid()")],
     ids=["before the child", "by the child"],
 )
-def test_a_signal_at_the_moment_of_the_fork_ends_both(
+def test_signal_during_the_fork_ends_both_parent_and_reader_process(
     history: Path, number: signal.Signals, code: int, condition: str, target_pid: str
 ) -> None:
     script = FORKED.format(where=condition, whom=target_pid, number=int(number))

@@ -80,7 +80,7 @@ def results(tmp_path_factory: pytest.TempPathFactory) -> SavedResults:
     return SavedResults(tmp_path_factory.mktemp("log"))
 
 
-def test_answers_of_every_kind_in_one_file_pass(results: SavedResults) -> None:
+def test_audit_accepts_a_results_file_with_every_kind_of_reply(results: SavedResults) -> None:
     for line in results.lines.values():
         assert results.check(line)["ok"], line
     findings = results.check(*results.lines.values(), {"faculty_id": 1, "transaction_id": "t9", "status": "UNKNOWN"})
@@ -127,7 +127,7 @@ def forgeries(results: SavedResults, line: Line) -> Iterator[tuple[str, Line]]:
 
 
 @pytest.mark.parametrize("name", ["accepted", "rejected", "expired", "denied", "released", "closed", "settled"])
-def test_any_altered_field_is_a_violation(results: SavedResults, name: str) -> None:
+def test_audit_reports_any_altered_field_of_a_saved_result(results: SavedResults, name: str) -> None:
     line = results.lines[name]
     altered_fields = set()
     for field, forged in forgeries(results, deepcopy(line)):

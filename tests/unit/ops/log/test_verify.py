@@ -67,7 +67,7 @@ def verify(directory: Path, *options: object) -> tuple[int, dict[str, Any]]:
     return process.returncode, json.loads(process.stdout)
 
 
-def test_a_log_without_signatures_is_not_proven(history: Path) -> None:
+def test_log_without_signatures_is_reported_as_unproven(history: Path) -> None:
     code, report = verify(history)
     assert (code, report["findings"], report["signed_seq"], report["checkpoints"]) == (1, [], 0, 0)
     assert report["unsigned_events"] == report["head_seq"]
@@ -210,7 +210,7 @@ def test_checkpoint_of_the_other_server_detects_an_altered_log(history: Path) ->
     assert "server b had signed" in report["findings"][0]
 
 
-def test_truncated_log_is_a_finding_but_a_lagging_log_is_not(history: Path) -> None:
+def test_verify_reports_a_truncated_log_but_not_a_lagging_log(history: Path) -> None:
     batches = batches_of(history / "server-a")
     store(history / "server-a", batches[:2])
     keep(history / "server-b", signed(history, batches[-1], "b"))
@@ -223,7 +223,7 @@ def test_truncated_log_is_a_finding_but_a_lagging_log_is_not(history: Path) -> N
     assert f"the log ends at seq {batches[1].last_seq}" in report["findings"][0]
 
 
-def test_recreated_directory_is_a_finding_until_it_has_caught_up(history: Path) -> None:
+def test_verify_reports_a_recreated_data_directory_until_it_has_caught_up(history: Path) -> None:
     batches = batches_of(history / "server-a")
     keep(history / "witness", signed(history, batches[-1], incarnation="before"))
     assert verify(history)[0] == 0
@@ -232,7 +232,7 @@ def test_recreated_directory_is_a_finding_until_it_has_caught_up(history: Path) 
     assert (code, "recreated and has not caught up" in report["findings"][0]) == (4, True)
 
 
-def test_missing_own_checkpoints_are_a_finding_if_a_peer_has_one(history: Path) -> None:
+def test_verify_reports_missing_local_checkpoints_if_a_peer_has_one(history: Path) -> None:
     keep(history / "witness", signed(history, batches_of(history / "server-a")[0]))
     code, report = verify(history)
     assert code == 4
@@ -243,7 +243,7 @@ def test_missing_own_checkpoints_are_a_finding_if_a_peer_has_one(history: Path) 
     assert "the server's own checkpoint file is empty, though it had signed up to seq" in report["damaged"][0]
 
 
-def test_swapped_server_directory_is_a_finding(history: Path) -> None:
+def test_verify_reports_a_swapped_server_directory(history: Path) -> None:
     (history / "server-a").rename(history / "aside")
     (history / "server-b").rename(history / "server-a")
     code, report = verify(history)
@@ -335,7 +335,7 @@ def test_malformed_saved_checkpoint_is_a_usage_error(history: Path, text: str) -
     assert str(saved) in process.stderr
 
 
-def test_checkpoints_of_a_rotated_key_are_covered_by_a_newer_one(history: Path) -> None:
+def test_log_verifies_after_key_rotation_if_the_new_key_signed_a_later_checkpoint(history: Path) -> None:
     batches = batches_of(history / "server-a")
     old_checkpoint = signed(history, batches[0])
     shutil.rmtree(history / "keys" / "allowed")
@@ -366,7 +366,7 @@ def against(directory: Path, saved: Path) -> tuple[int, dict[str, Any], str]:
     return process.returncode, json.loads(process.stdout), process.stderr
 
 
-def test_a_saved_checkpoint_that_was_altered_is_forged(history: Path) -> None:
+def test_altered_saved_checkpoint_is_reported_as_forged(history: Path) -> None:
     checkpoint = signed(history, batches_of(history / "server-a")[-1])
     own_history(history, checkpoint)
     saved = save(

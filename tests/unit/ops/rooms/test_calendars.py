@@ -105,7 +105,7 @@ def test_the_weekly_format_excludes_holidays_and_gives_moved_dates_their_own_eve
     assert events[series]["EXDATE"] == "20260907T120000,20261012T120000,20261019T120000"
 
 
-def test_from_and_to_only_limit_the_range_in_a_term_with_dates():
+def test_calendar_date_range_options_cannot_extend_beyond_the_term_dates():
     campus = Campus(40)
     campus.book("Algebra", "MO 12:00-13:00")
     campus.book("Exam", "TU 09:00-10:00", weeks=["7"])
@@ -156,7 +156,7 @@ def test_importing_the_file_after_each_change_leaves_exactly_the_current_meeting
 
 
 @pytest.mark.parametrize("calendar", [dated, weekly])
-def test_a_new_hour_keeps_the_uids_and_a_removed_meeting_is_cancelled(calendar):
+def test_changing_meeting_times_keeps_event_uids_and_cancels_removed_meetings(calendar):
     campus = Campus(40)
     campus.book("Algebra", "MO 08:00-09:00", "WE 10:00-11:00")
     before = calendar(campus)
@@ -169,7 +169,7 @@ def test_a_new_hour_keeps_the_uids_and_a_removed_meeting_is_cancelled(calendar):
         assert (event["DTSTART"] == before[uid]["DTSTART"]) == was_monday
 
 
-def test_new_term_dates_raise_the_sequence():
+def test_changing_term_dates_increments_the_icalendar_sequence():
     campus = painted()
     [(uid, before), *_] = sorted(weekly(campus).items())
     campus.dates(last="2026-12-11")
@@ -185,7 +185,7 @@ def test_a_meeting_without_a_room_has_no_location(calendar):
 
 
 @pytest.mark.parametrize("calendar", [dated, weekly])
-def test_a_room_for_the_whole_week_follows_a_closure(calendar):
+def test_calendar_of_an_all_week_booking_shows_another_room_during_a_closure(calendar):
     campus = Campus(40, 40)
     campus.book("Office")
     campus.close("A-1", FALL.periods(october(12), october(13)))
@@ -229,12 +229,12 @@ def cluster(tmp_path_factory):
     return directory
 
 
-def test_a_new_cluster_records_the_machines_zone(tmp_path):
+def test_init_stores_the_local_time_zone_in_the_configuration(tmp_path):
     assert aulario("init", "--dir", tmp_path, environ=in_zone("America/Bogota")).returncode == 0
     assert tomllib.loads((tmp_path / "aulario.toml").read_text())["time_zone"] == "America/Bogota"
 
 
-def test_without_a_zone_the_file_is_written_with_a_warning(cluster):
+def test_calendar_is_written_with_a_warning_if_no_time_zone_is_configured(cluster):
     command = "room", "week", "--program", "algebra", "-o", "ics", "--term", TERM, "--dir", cluster
     process = aulario(*command, environ=in_zone("UTC"))
     assert (process.returncode, "warning: no time_zone" in process.stderr) == (0, True)

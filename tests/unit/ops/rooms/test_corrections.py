@@ -149,7 +149,7 @@ def test_previews_are_applied_exactly_and_reopening_restores_every_meeting(seed)
     assert meetings(campus) == original
 
 
-def test_a_smaller_room_can_be_chosen_in_the_preview_or_later():
+def test_displaced_section_can_be_given_a_smaller_room_during_or_after_a_closure():
     campus = Campus(60, 20)
     campus.book("Algebra", *MO_WE, seats=50)
     before = meetings(campus)

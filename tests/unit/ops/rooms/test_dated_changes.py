@@ -69,12 +69,12 @@ def test_larger_enrollment_moves_only_meetings_from_today(campus):
     assert campus.days_in("Algebra", "A-1")[-1] == october(12)
 
 
-def test_whole_term_moves_past_meetings_too(campus):
+def test_move_with_whole_term_option_also_moves_past_meetings(campus):
     command = CorrectionBuilder(campus.history, campus.command(), CorrectionScope()).move("A-1", "A-2")
     assert apply(campus, command) == ["A-2 instead of A-1"]
 
 
-def test_room_used_only_in_the_past_has_nothing_to_move(campus):
+def test_move_from_a_room_used_only_in_the_past_is_refused(campus):
     apply(campus, CorrectionBuilder(campus.history, campus.command(), FROM_TODAY).move("A-1", "A-2"))
     builder = CorrectionBuilder(campus.history, campus.command(), FROM_TODAY)
     with pytest.raises(InvalidCorrection, match="unused_from_today"):
@@ -121,14 +121,14 @@ def test_moved_meeting_is_listed_as_removed_and_added(campus):
     assert apply(campus, command)[1] == "now meets October 16, 10:00–12:00, in A-1"
 
 
-def test_new_hours_keep_the_room_of_a_moved_meeting(campus):
+def test_changing_hours_keeps_the_room_of_a_previously_moved_meeting(campus):
     apply(campus, CorrectionBuilder(campus.history, campus.command(), on(october(19))).move("A-1", "A-3"))
     phrases = apply(campus, amend(campus, hours=hours_of(["MO 08:00-09:30", "WE 08:00-10:00"])))
     assert "now meets October 19, 8:00–9:30, in A-3" in phrases
     assert "now meets Mon 8:00–9:30, October 26 to December 14 (8 meetings), in A-1" in phrases
 
 
-def test_last_day_alone_shortens_and_extends_the_series(campus):
+def test_changing_only_the_end_date_shortens_or_extends_a_recurring_booking(campus):
     def end_on(day):
         return series_bounds_command(campus.command(), booking(campus), CorrectionScope(last=day, today=TODAY))
 
@@ -143,7 +143,7 @@ def test_details_are_set_and_removed_without_dates(campus):
         amend(campus, on(october(14)), details=(("title", "Quiz"),))
 
 
-def test_term_dates_name_the_meetings_that_a_series_gains_and_loses(campus):
+def test_term_date_change_lists_added_and_removed_meetings(campus):
     command = SetTermDates("dates", TERM, ANA, last="2026-12-21", pauses=(("2026-11-23", "2026-11-27", "Recess"),))
     assert apply(campus, command) == [
         "no longer meets Mon Wed 8:00–10:00, November 23 to 25 (2 meetings), in A-1",
@@ -151,13 +151,13 @@ def test_term_dates_name_the_meetings_that_a_series_gains_and_loses(campus):
     ]
 
 
-def test_earlier_first_week_adds_only_its_own_meetings(campus):
+def test_earlier_term_start_adds_only_the_meetings_of_the_added_days(campus):
     assert apply(campus, SetTermDates("earlier", TERM, ANA, first="2026-08-26")) == [
         "now meets August 26, 8:00–10:00, in A-1"
     ]
 
 
-def test_first_dates_name_the_bookings_tied_to_week_numbers(campus):
+def test_setting_initial_term_dates_lists_bookings_that_use_week_numbers(campus):
     for name, weeks in (("Course", 0), ("Exam", weeks_of(["2"]))):
         requirements = booking(campus).requirements._replace(hours=hours_of(["TH 09:00-11:00"]), weeks=weeks)
         campus.reserve(name, 1, 0, fit=requirements, term="spring")

@@ -121,7 +121,7 @@ def test_a_date_that_cannot_be_booked_is_not_sent(run, words, problem):
     assert problem in run("request", "Talk", 1, 0, "--faculty", 1, "--term", TERM, "--when", *words, code=2).stderr
 
 
-def test_the_week_has_dates_closures_and_meetings_without_a_room(run):
+def test_room_week_command_shows_dates_closures_and_meetings_without_a_room(run):
     room = run("room", "week", "A-1", "--term", TERM, "-o", "json")
     dates = [row["dates"] for row in json_lines(room.stdout)]
     assert dates == ["except October 12 to 19", "September 7", "except October 14 to 21"]

@@ -49,7 +49,7 @@ def explain(cluster: Path, subject: str) -> str:
     return process.stdout
 
 
-def test_a_room_is_explained_by_its_present_and_earlier_requests(cluster: Path) -> None:
+def test_explain_room_lists_its_current_and_earlier_requests(cluster: Path) -> None:
     about, newest, oldest = explain(cluster, "b01-c01").strip().split("\n\n")
     assert about == "B01-C01 belongs to Física."
     assert newest.startswith("Física, Ingeniería, term 2025-2: confirmed\ntransaction  t2\nclassrooms   3: B01-C01")
@@ -103,7 +103,7 @@ def test_unknown_name_is_a_usage_error(cluster: Path) -> None:
     assert "no transaction, room or program is called 'nothing'" in process.stderr
 
 
-def test_a_room_is_described_by_its_current_holders_whatever_its_name_or_term(tmp_path: Path) -> None:
+def test_explain_room_names_the_current_holder_including_joined_rooms_and_other_terms(tmp_path: Path) -> None:
     def rooms_with(name: str) -> tuple[Room, ...]:
         singles = (Room(room_id, "classroom", "Campus", 40) for room_id in ("J1", "J2", name))
         return (*singles, Room("J1+J2", "classroom", "Campus", 80, parts=("J1", "J2")))

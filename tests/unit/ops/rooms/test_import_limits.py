@@ -29,7 +29,7 @@ def test_file_with_more_than_10000_courses_is_refused(tmp_path: Path) -> None:
     assert "at most 10000 programs (courses) in open terms" in refused.stderr
 
 
-def test_courses_of_other_open_terms_count() -> None:
+def test_course_limit_includes_courses_of_other_open_terms() -> None:
     driver = Driver(RoomsMachine(default_catalog(), bounds=Quotas(programs_per_faculty_max=3)))
     driver.allocate("earlier", 1, 0, program_id=ID_MAX - 1, term="another")
     rows = list(ImportPreview(driver.machine, 100, driver.now_us, {1: "Artes"}).trials(courses(4), "T1"))

@@ -62,13 +62,13 @@ def test_moved_section_has_only_its_new_room(run, command):
     ]
 
 
-def test_whole_term_and_ended_allocations_show_past_rooms(run):
+def test_allocations_with_whole_term_and_all_options_show_past_rooms(run):
     algebra, botany, _ = json_lines(run("allocations", "--term", TERM, "--whole-term", "--all", "-o", "json"))
     assert algebra["dates"] == "A1, February 22 to March 8; A3, March 15 to April 5"
     assert (botany["state"], botany["past"]) == ("released", "A2, February 22 to March 8")
 
 
-def test_move_from_today_is_a_change_and_ends_the_period_in_the_old_room(run):
+def test_move_from_today_appears_in_replay_and_ends_the_old_rooms_period(run):
     changes = run("replay", "--since", 0, "--all", "--program", "Algebra", "-o", "json")
     assert fields(changes, "change", "before", "after") == [("added", [], ["A1"]), ("moved", ["A1"], ["A3"])]
     periods = run("allocations", "--all", "--room", "A1", "-o", "json")
@@ -82,7 +82,7 @@ def test_details_have_their_own_columns_and_can_be_searched(run):
     assert (explained["now"], explained["details"]["teacher"]) == (["A3"], "Ada Lovelace")
 
 
-def test_room_states_are_those_from_today(run):
+def test_room_list_shows_room_states_from_today_onward(run):
     rows = run("room", "list", "--term", TERM, "-o", "json")
     assert fields(rows, "id", "state", "program") == [
         ("A1", "closed", None), ("A2", "free", None), ("A3", "shared", "Algebra"), ("A3", "shared", "Drawing"),
@@ -120,7 +120,7 @@ def test_date_outside_every_term_is_rejected(run):
     assert "no term contains 2027-01-01" in run("room", "week", "--on", "2027-01-01", code=2)
 
 
-def test_explain_names_the_blocker_in_another_term(run):
+def test_explain_names_the_conflicting_booking_in_another_term(run):
     text = run("explain", "French")
     assert "Algebra (spring)" in text and "March 29 to April 5" in text
 
@@ -135,7 +135,7 @@ def test_program_list_counts_only_the_new_room(run):
     assert rows[:2] == [("Algebra", 1, None), ("Botany", 0, None)]
 
 
-def test_copy_of_an_import_file_has_the_new_room(run, tmp_path):
+def test_annotated_import_file_shows_the_new_room_of_a_moved_section(run, tmp_path):
     (file := tmp_path / "list.csv").write_text("Course,Enrollment,Days,Start,End\nAlgebra,15,Mon,8:00,10:00\n")
     [row] = csv.DictReader(StringIO(run("allocations", "--term", TERM, "--faculty", 1, "--into", file)))
     assert (row["Aulario room"], row["Aulario note"]) == ("A3", "")

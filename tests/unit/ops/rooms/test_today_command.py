@@ -41,7 +41,7 @@ def test_json_and_csv_have_one_row_for_each_decision(today):
     assert [row["room"] for row in json_lines(today(*options, "json", "--faculty", 2))] == ["A-1"]
 
 
-def test_free_counts_the_rooms_of_each_hour(today):
+def test_today_with_free_option_counts_free_rooms_per_hour(today):
     rows = json_lines(today("--term", TERM, "--on", "2026-10-14", "--free", "-o", "json"))
     assert [(row["hour"], row["free"]) for row in rows[:3]] == [(8, 0), (9, 0), (10, 1)]
 
@@ -51,7 +51,7 @@ def test_free_counts_the_rooms_of_each_hour(today):
     ("2026-09-07", "Monday, September 7. Term 2025-2, week 2 of 16. Labor Day: no weekly classes."),
     ("2027-01-05", "Tuesday, January 5. Term 2025-2 ended on December 18, 2026."),
 ])  # fmt: skip
-def test_heading_places_the_date_within_the_term(today, day, heading):
+def test_today_heading_shows_the_dates_position_in_the_term(today, day, heading):
     assert today("--term", TERM, "--on", day).splitlines()[0] == heading
 
 

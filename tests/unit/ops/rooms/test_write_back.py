@@ -117,7 +117,7 @@ def test_a_denied_exam_does_not_show_the_room_of_its_classes():
     assert results(campus, exams) == [("", "no suitable room was free")]
 
 
-def test_the_faculty_is_needed_only_if_several_have_the_section():
+def test_faculty_must_be_specified_only_if_several_faculties_have_the_section():
     campus = Campus(40, 50)
     imported(campus, HEADER + ALGEBRA)
     imported(campus, HEADER + ALGEBRA, faculty_id=2)
@@ -133,7 +133,7 @@ def test_requests_for_the_whole_week_list_all_their_rooms():
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "cp1252", "utf-16"])
-def test_a_csv_file_keeps_its_text_and_a_copy_gets_no_further_columns(encoding):
+def test_annotating_a_csv_file_preserves_its_text_and_adds_result_columns_once(encoding):
     lines = ["Año 2026", "", "Curso;Grupo;Horario;Notas", '"Física";="01";Lu 8-10;"a;\n""b"""', "Óptica;2;Ma 8-10"]
     added = ["", "", ";Aulario room;Aulario note", ";A-1;", ";;A-1;"]
     campus, data = Campus(40, 50), "\r\n".join(lines).encode(encoding)
@@ -144,7 +144,7 @@ def test_a_csv_file_keeps_its_text_and_a_copy_gets_no_further_columns(encoding):
     assert copy_of(campus, copy.data).data.decode(encoding) == copy.data.decode(encoding).replace("A-1", "A-2")
 
 
-def test_room_names_are_not_formulas_and_may_need_another_encoding():
+def test_annotated_csv_escapes_formula_like_room_names_and_converts_to_utf8_if_needed():
     campus, data = Campus(40, name="=Ł{}"), (HEADER + "Física,01,30,Mo 8:00-10:00\n").encode("cp1252")
     imported(campus, data)
     copy = copy_of(campus, data)
@@ -223,7 +223,7 @@ def test_other_spreadsheets_become_xlsx_with_their_values():
     assert imported(campus, copy.data) == ids
 
 
-def test_a_copy_has_the_same_requests_and_prefers_its_rooms():
+def test_reimporting_an_annotated_file_is_idempotent_and_prefers_its_listed_rooms():
     text = HEADER + ALGEBRA + "Lab,,30,Fr 8:00-10:00\n" * 2 + "Thesis,01,1,\n"
     campus = Campus(40, 50)
     ids = imported(campus, text)

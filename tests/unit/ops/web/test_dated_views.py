@@ -128,7 +128,7 @@ def grow(campus):
     campus.amend("algebra", FROM_TODAY, seats=35)
 
 
-def test_day_keeps_the_room_and_enrollment_of_past_meetings(campus, site, set_clock):
+def test_day_view_shows_the_original_room_and_enrollment_of_past_meetings(campus, site, set_clock):
     grow(campus)
     assert (site.classes("A1", "2027-03-15"), site.classes("A2", "2027-03-15")) == ([], [("algebra", 35)])
     for change in (lambda: None, lambda: release(campus), lambda: campus.do(CloseTerm(TERM, OPERATOR))):
@@ -153,7 +153,7 @@ def test_lists_describe_today_onward_unless_asked_for_the_past(campus, site):
     assert "not within the term" in site.api("/meetings?from=2027-05-01", 422)["detail"]
 
 
-def test_pages_of_meetings_keep_their_day_across_midnight(campus, site, set_clock):
+def test_meetings_pagination_is_stable_across_midnight(campus, site, set_clock):
     campus.book("exam", hours=(), dates=((TODAY, 600, 660),))
     campus.book("zoology", hours=hours_of(["FR 08:00-09:00"]))
     next_url = site.api("/meetings?limit=2")["next"]
@@ -161,7 +161,7 @@ def test_pages_of_meetings_keep_their_day_across_midnight(campus, site, set_cloc
     assert [row["group"] for row in json.loads(site.get(next_url))["meetings"]] == ["zoology"]
 
 
-def test_cached_answers_change_with_the_day(campus, site, set_clock):
+def test_cached_responses_are_refreshed_when_the_date_changes(campus, site, set_clock):
     campus.book("exam", hours=(), dates=((TODAY, 600, 660),), seats=60)
     schedules = ProgramScheduleCache(site.follower, RoomMapBuilder(site.follower, site.config), [])
 
@@ -178,7 +178,7 @@ def test_cached_answers_change_with_the_day(campus, site, set_clock):
     assert mentions_exam() == [False] * 6
 
 
-def test_questions_about_a_date_use_the_terms_that_contain_it(campus, site, set_clock):
+def test_date_queries_use_the_terms_that_contain_the_date(campus, site, set_clock):
     campus.set_dates("summer", "2027-04-05", "2027-05-28")
     campus.book("botany", term="summer", hours=hours_of(["MO 10:00-12:00"]), seats=15)
     assert [name for name, _ in site.classes("A1", "2027-04-05")] == ["algebra", "botany"]
@@ -253,7 +253,7 @@ def test_joined_room_has_a_timetable_and_a_calendar(monkeypatch, tmp_path):
         assert "large" in site.get(f"{url}A1%2BA2")
 
 
-def test_room_that_the_term_of_the_date_lacks_is_answered_from_the_configured_term(campus, site, set_clock):
+def test_room_query_falls_back_to_the_configured_term_if_the_current_term_lacks_it(campus, site, set_clock):
     campus.do(OpenTerm("open", "summer", (Room("B1", "classroom", "B", 20),), OPERATOR))
     campus.set_dates("summer", "2027-05-03", "2027-05-28")
     set_clock("2027-05-03 10:30")

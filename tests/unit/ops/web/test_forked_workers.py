@@ -54,7 +54,7 @@ def test_a_child_does_not_keep_the_servers_sockets_open():
         assert asyncio.run(ForkedWorkerPool().call(sockets)) == 0
 
 
-def test_errors_reach_the_server():
+def test_forked_worker_errors_are_raised_in_the_parent_process():
     def refuse():
         raise HTTPException(404, "no such room")
 

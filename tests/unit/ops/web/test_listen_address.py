@@ -64,7 +64,7 @@ def send(directory, path, headers, form=None, *, through_proxy=False):
     return response
 
 
-def test_it_warns_that_the_connection_is_not_encrypted(directory):
+def test_listening_on_all_interfaces_warns_about_missing_encryption(directory):
     port = listen_port(config_in_force(directory))
     warning = f"warning: the web interface listens on 0.0.0.0:{port} without encryption"
     assert warning in (directory / "stderr").read_text()
@@ -79,7 +79,7 @@ def test_the_user_header_is_accepted_only_from_the_proxy(directory):
 @pytest.mark.parametrize(
     "host", ["192.0.2.7", "192.0.2.7:8080", "[2001:db8::7]:8080", "localhost:8080", "rooms.example.edu:9680"]
 )
-def test_a_link_signs_in_behind_a_published_port(directory, host):
+def test_sign_in_link_works_through_a_forwarded_port(directory, host):
     form = {"code": new_code(directory)}
     assert send(directory, "/entrar", {"Host": host, "Origin": "http://192.0.2.8"}, form).status == 403
     signed_in = send(directory, "/entrar", {"Host": host, "Origin": f"http://{host}"}, form)
@@ -108,7 +108,7 @@ def test_only_loopback_and_the_given_address_are_bound(address, bound, exposed):
     assert is_exposed(address) == exposed
 
 
-def test_an_address_that_cannot_be_bound_is_named_and_releases_the_other():
+def test_bind_failure_names_the_address_and_closes_the_loopback_socket():
     port = free_base_port()
     with socket.create_server(("127.0.0.2", port)):
         error = f"the server cannot listen on 127.0.0.2:{port}: Address already in use"

@@ -31,7 +31,7 @@ async def frames_after(hub, pages, count):
     return [json.loads(frame) for frame in frames]
 
 
-def test_every_page_gets_its_turn_promptly_after_one_change():
+def test_one_change_notifies_all_open_pages_in_staggered_groups():
     async def main():
         hub = LiveUpdateHub(lambda: Freshness("live"))
         hub.publish({"about": "log/"})
@@ -44,7 +44,7 @@ def test_every_page_gets_its_turn_promptly_after_one_change():
     asyncio.run(main())
 
 
-def test_a_frame_describes_each_subject_once_and_many_requests_by_their_range():
+def test_live_update_deduplicates_changes_and_summarizes_many_requests_as_a_range():
     calls = []
 
     def describe():

@@ -72,7 +72,7 @@ def test_viewers_with_equal_permissions_share_an_anonymous_rendering():
         ({"method": "POST"}, "ana"),
     ],
 )
-def test_any_other_request_gets_its_own_page(other, shown):
+def test_cached_page_is_not_shared_with_a_request_that_differs(other, shown):
     async def main():
         site = Site()
         await site.get()
@@ -83,7 +83,7 @@ def test_any_other_request_gets_its_own_page(other, shown):
     asyncio.run(main())
 
 
-def test_a_page_is_rendered_again_after_a_change_and_after_a_while(monkeypatch):
+def test_cached_page_is_rendered_again_after_a_change_or_on_expiry(monkeypatch):
     monkeypatch.setattr(live_updates, "GATHERED_S", 0)
 
     async def main():

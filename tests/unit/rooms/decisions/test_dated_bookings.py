@@ -116,7 +116,7 @@ def test_courses_that_end_and_begin_in_one_week_share_a_room(campus):
         ({"dates": (("2027-03-22", 480, 600), ("2027-03-29", 540, 660))}, ["03-22", "03-29"]),
     ],
 )
-def test_request_meets_on_the_dates_that_it_names(campus, fields, days):
+def test_booking_has_meetings_on_exactly_the_requested_dates(campus, fields, days):
     campus.book("course", **fields)
     assert [meeting[:5] for meeting in campus.meetings("course")] == days
 
@@ -138,7 +138,7 @@ def test_bad_dates_are_refused_without_an_event(campus, fields, reason):
     assert (result.code, len(campus.batches)) == ("BAD_FIELD", batches) and reason in result.reason
 
 
-def test_request_before_the_term_is_stored_in_an_older_version(campus):
+def test_request_made_before_the_term_starts_uses_the_older_event_version(campus):
     campus.book("course", since="2027-01-10", skips_breaks=True)
     assert [entry.version for entry in campus.events("Reserved")] == [3]
 
@@ -154,7 +154,7 @@ def test_retry_with_dates_matches_a_request_that_an_older_release_rounded_to_wee
     assert campus.book("course", weeks=weeks_of(["2-4"]), first="2027-03-03", last="2027-03-15") == first
 
 
-def test_request_without_a_day_that_only_the_past_blocks_is_granted_from_today(campus):
+def test_undated_request_that_conflicts_only_with_past_meetings_is_booked_from_today(campus):
     campus.book("exam", seats=60, weeks=weeks_of(["2"]))
     assert campus.book("whole", seats=60, since=WHOLE_TERM).status == "DENIED"
     assert campus.book("stated", seats=60, weeks=weeks_of(["2-4"])).status == "DENIED"
@@ -162,7 +162,7 @@ def test_request_without_a_day_that_only_the_past_blocks_is_granted_from_today(c
     assert campus.meetings("seminar") == ["03-15 08:00 A3", "03-29 08:00 A3", "04-05 08:00 A3"]
 
 
-def test_release_from_today_keeps_the_past_and_frees_the_room_for_all_week(campus):
+def test_release_from_today_keeps_past_meetings_and_frees_the_room_for_new_bookings(campus):
     campus.book("algebra", seats=60)
     assert campus.do(Release("algebra", 1, OPERATOR, "ended", first="2027-03-29")).code == "BAD_FIELD"
     assert campus.do(Release("algebra", 1, OPERATOR, "ended", since=TODAY)).code == "RELEASED"
@@ -178,20 +178,20 @@ def test_larger_enrollment_moves_only_future_meetings(running):
     assert [requirements.seats_on(date(2027, 3, day)) for day in (9, 10)] == [15, 35]
 
 
-def test_new_hours_keep_the_past_and_every_exception(running):
+def test_changing_hours_keeps_past_meetings_and_single_date_exceptions(running):
     running.move("algebra", "A1", "A3", on("2027-03-29"))
     running.amend("algebra", on("2027-04-05"), dates=(("2027-04-06", 600, 720),))
     running.amend("algebra", FROM_TODAY, hours=hours_of(["MO 09:00-11:00"]))
     assert running.meetings("algebra") == [*PAST, "03-15 09:00 A1", "03-29 09:00 A3", "04-06 10:00 A1"]
 
 
-def test_new_hours_for_the_whole_term_keep_a_date_without_a_room(running):
+def test_changing_hours_for_the_whole_term_leaves_an_unplaced_meeting_unplaced(running):
     running.move("algebra", "A1", "", on("2027-03-01"))
     running.amend("algebra", {}, hours=hours_of(["MO 08:00-09:30"]))
     assert [meeting[:5] for meeting in running.meetings("algebra")] == ["02-22", "03-08", "03-15", "03-29", "04-05"]
 
 
-def test_cancelled_meeting_frees_its_room_and_a_series_can_end(running):
+def test_cancelling_one_or_all_later_meetings_frees_the_room(running):
     running.amend("algebra", on("2027-03-15"), cancels=True)
     running.amend("algebra", {"first": "2027-04-01"}, cancels=True)
     assert running.meetings("algebra") == [*PAST, "03-29 08:00 A1"]
@@ -225,7 +225,7 @@ def test_undo_refuses_a_room_that_the_section_has_outgrown(running):
         running.undo(move_seq)
 
 
-def test_shorter_term_is_refused_for_an_exam_but_not_for_a_series(running):
+def test_shortening_a_term_is_refused_for_a_dated_exam_but_not_for_weekly_meetings(running):
     running.book("exam", dates=(("2027-04-08", 480, 600),))
     assert "Sistemas exam on 2027-04-08" in running.set_dates(TERM, None, "2027-04-02").reason
     running.do(Release("exam", 1, OPERATOR, "ended"))
@@ -233,7 +233,7 @@ def test_shorter_term_is_refused_for_an_exam_but_not_for_a_series(running):
     assert running.meetings("algebra")[-1] == "03-29 08:00 A1"
 
 
-def test_first_dates_must_agree_with_the_day_from_which_a_list_counted_weeks(campus):
+def test_initial_term_dates_must_match_the_start_date_assumed_by_an_import(campus):
     campus.book("exam", term="draft", weeks=weeks_of(["8"]), term_start="2028-02-21")
     assert "exam on 2028-04-10" in campus.set_dates("draft", "2028-02-14", "2028-06-01").reason
     assert isinstance(campus.set_dates("draft", "2028-02-22", "2028-06-01"), TermChangeResult)
@@ -275,14 +275,14 @@ def test_exact_amendment_from_today_that_changes_a_past_meeting_is_refused():
     assert (reply.code, "on 2027-02-22 would change" in reply.reason) == ("OVERTAKEN", True)
 
 
-def test_all_week_request_granted_from_today_follows_the_last_day_of_the_term():
+def test_term_end_can_change_after_an_all_week_request_is_booked_from_today():
     campus = Campus()
     campus.reserve("all rooms", 3, 0, term=TERM, fit=Requirements(hours=MONDAY, last="2027-03-01"), accept=True)
     assert campus.reserve("office", 1, 0, term=TERM, accept=True).fit.since == TODAY
     assert isinstance(campus.set_dates(TERM, None, "2027-04-02"), TermChangeResult)
 
 
-def test_moving_the_only_meeting_keeps_its_earlier_enrollment(campus):
+def test_rescheduling_a_past_meeting_keeps_its_original_enrollment(campus):
     campus.book("exam", seats=15, dates=(("2027-03-03", 480, 600),))
     campus.amend("exam", FROM_TODAY, seats=35)
     campus.amend("exam", on("2027-03-03"), dates=(("2027-03-03", 600, 720),))
@@ -303,7 +303,7 @@ def test_meeting_outside_the_weekly_hours_is_not_left_without_a_room_silently(ru
     assert running.amend("algebra", on("2027-03-15"), dates=(("2027-03-16", 600, 720),)).code == "NOT_FREE"
 
 
-def test_changes_in_a_reply_mean_the_same_when_they_are_sent_back(campus):
+def test_resubmitting_previewed_changes_moves_the_same_meetings(campus):
     campus.book("office", hours=())
     change = PlacementChange(1, "office", "A1", "A2", weeks=weeks_of(["4"]))
     scope = {"since": "2027-03-15", "last": "2027-03-21"}
@@ -356,7 +356,7 @@ def test_room_cannot_be_renamed_to_one_that_an_overlapping_term_uses_at_the_same
     assert result.reason == "cannot rename room A1 to B1: term short also uses that on 2027-04-05"
 
 
-def test_change_that_concerns_only_a_break_can_be_sent_back(running):
+def test_previewed_change_that_affects_only_a_term_break_can_be_resubmitted(running):
     change = PlacementChange(1, "algebra", "A1", "A2", weeks=weeks_of(["5"]))
     command = CorrectPlacements("preview", TERM, OPERATOR, "test", changes=(change,), **on("2027-03-22"))
     changes = running.machine.decide(command, 0).answer.changes

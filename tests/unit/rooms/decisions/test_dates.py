@@ -140,7 +140,7 @@ def test_closed_room_is_not_bookable_on_a_holiday():
     assert campus.book("Exam", MO_WE[0], weeks=["2"]) == ("A-2",)
 
 
-def test_an_exam_gets_a_room_during_a_break_which_then_cannot_be_removed():
+def test_term_break_cannot_be_removed_if_an_exam_would_then_collide_with_a_class():
     campus = Campus(40)
     campus.book("Algebra", *MO_WE)
     assert campus.book("Too early", MO_WE[0], weeks=["1"]) == ()
@@ -284,7 +284,7 @@ def test_weeks_start_on_sunday_if_the_term_starts_on_a_sunday():
     assert (calendar.date_of(1, 6), calendar.week_of(date(2026, 9, 6))) == (date(2026, 8, 30), 2)
 
 
-def test_breaks_must_lie_in_the_term_and_a_dated_closure_pins_week_one():
+def test_breaks_outside_the_term_and_shifting_week_one_after_a_closure_are_refused():
     campus = Campus(40)
     assert isinstance(campus.dates(pauses=(("2026-11-23", "2026-11-27", "Recess"),)), TermChangeResult)
     assert [pause["name"] for pause in campus.last_export()["pauses"]] == ["Labor Day", "Recess"]
@@ -295,7 +295,7 @@ def test_breaks_must_lie_in_the_term_and_a_dated_closure_pins_week_one():
     assert isinstance(campus.dates(first="2026-09-02"), TermChangeResult)
 
 
-def test_single_date_booking_pins_week_one_but_weekly_meetings_do_not():
+def test_single_date_booking_prevents_shifting_week_one_but_weekly_meetings_do_not():
     campus = Campus(40)
     campus.book("Algebra", *MO_WE)
     assert isinstance(campus.dates(first="2026-08-24"), TermChangeResult)
@@ -306,7 +306,7 @@ def test_single_date_booking_pins_week_one_but_weekly_meetings_do_not():
     assert campus.days_in("Exam", "A-1") == [october(14)]
 
 
-def test_the_checker_reports_dates_that_shift_a_booking(monkeypatch):
+def test_audit_reports_a_term_date_change_that_shifts_a_booking(monkeypatch):
     campus = Campus(40)
     campus.book("Exam", "WE 10:00-12:00", weeks=["7"])
     monkeypatch.setattr("projections.rooms.decisions.term_dates._moved_week_one_reason", lambda *_: None)

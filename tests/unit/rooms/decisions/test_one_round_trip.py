@@ -30,7 +30,7 @@ def new_driver() -> Driver:
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_results_and_events_equal_those_of_the_full_exchange(seed):
+def test_one_round_trip_gives_the_same_results_and_events_as_the_full_exchange(seed):
     rng, one_trip_driver, two_trip_driver = random.Random(seed), new_driver(), new_driver()
     statuses = set()
     for number in range(60):
@@ -66,7 +66,7 @@ def test_the_result_and_every_retry_refer_to_the_confirmed_event():
     assert driver.reserve("t1", 2, 3, accept=True).code == "CONFLICT"
 
 
-def test_a_pending_proposal_still_needs_its_answer():
+def test_one_round_trip_retry_does_not_confirm_a_pending_proposal():
     driver = new_driver()
     proposal = driver.reserve("t1", 2, 0)
     assert driver.reserve("t1", 2, 0, accept=True) == proposal
@@ -74,7 +74,7 @@ def test_a_pending_proposal_still_needs_its_answer():
     assert driver.accept("t1").classrooms == proposal.classrooms
 
 
-def test_accept_is_not_part_of_the_identity_of_a_request():
+def test_retry_with_a_different_accept_flag_is_not_a_conflict():
     reserve = request("t1", 2, 0)
     assert reserve.asks_like(reserve._replace(accept=True))
     assert len(reserve) == 12, "programs unpack the released fields"

@@ -159,7 +159,7 @@ def test_likely_rename_is_detected_only_if_it_is_unambiguous(rooms: tuple[str, .
     assert perhaps_renamed(old_catalog, new_catalog, {}, ["101"]) == ({} if new_name is None else {"101": new_name})
 
 
-def test_a_list_replaces_sample_rooms_and_releases_them(driver: Driver) -> None:
+def test_room_list_replaces_sample_rooms_and_releases_their_allocations(driver: Driver) -> None:
     """Allocations of sample rooms that are also in the list stay."""
     term = "2026-1"
     driver.allocate("t1", 7, 2, term=term)
@@ -197,7 +197,7 @@ def test_replacing_sample_rooms_is_refused_if_the_releases_exceed_one_batch(driv
     assert driver.do(OpenTerm("o1", "2026-1", NORTH, ANA)).code == "LIMIT_REACHED"
 
 
-def test_unused_list_is_replaced_completely(driver: Driver) -> None:
+def test_room_list_without_allocations_is_replaced_completely(driver: Driver) -> None:
     driver.do(OPEN)
     rooms = (Room("Z1", "classroom", "Z", 1),)
     driver.do(OpenTerm("o2", TERM, rooms, ANA))
@@ -280,7 +280,7 @@ def test_retries_get_the_room_names_of_their_first_reply(driver: Driver) -> None
     assert driver.machine.inventory.replaced_catalogs == {}
 
 
-def test_sample_allocations_can_be_kept() -> None:
+def test_keep_allocations_option_refuses_to_replace_allocated_sample_rooms() -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.allocate("t1", 1, 0)
     state_before = driver.machine.to_plain()

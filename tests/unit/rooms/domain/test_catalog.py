@@ -12,7 +12,7 @@ from projections.rooms.policies.base import whole_then_mobile
 from tests.unit.rooms.histories import LABELLED
 
 
-def test_the_default_has_ten_buildings_of_38_classrooms_and_6_labs() -> None:
+def test_default_catalog_has_ten_buildings_of_38_classrooms_and_6_labs() -> None:
     catalog = default_catalog()
     assert (catalog.classrooms.bit_count(), catalog.labs_total, catalog.total) == (380, 60, 440)
     assert len(catalog.buildings) == 10
@@ -50,7 +50,7 @@ def test_catalog_can_be_built_from_the_first_releases_fields() -> None:
     assert Catalog(*released_fields).building_from == catalog.building_from
 
 
-def test_rows_become_a_catalog() -> None:
+def test_catalog_is_built_from_table_rows() -> None:
     rows = [
         {"id": " L1 ", "kind": "lab", "building": "B", "seats": "20"},
         {"id": "C1", "kind": "classroom", "building": "B", "seats": "40"},
@@ -86,7 +86,7 @@ def test_room_names_are_normalized_to_nfc() -> None:
         parse_rooms([row | {"id": "Biologi\u0301a"}, row | {"id": "Biolog\u00eda"}])
 
 
-def test_a_missing_column_is_named() -> None:
+def test_error_names_the_missing_catalog_column() -> None:
     with pytest.raises(CatalogInvalid, match="row 1: kind must be 1 to 200 printable characters"):
         parse_rooms([{"id": "C1", "building": "B", "seats": "1"}])
 

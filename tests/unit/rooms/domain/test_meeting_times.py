@@ -86,7 +86,7 @@ def test_a_room_is_free_again_at_the_minute_at_which_a_meeting_ends() -> None:
     assert do_meet(MONDAY, ())
 
 
-def test_a14_a_room_is_shared_by_the_hour(driver: Driver) -> None:
+def test_a14_requests_for_different_hours_can_share_a_room(driver: Driver) -> None:
     assert rooms_of(driver, "t1") == rooms_of(driver, "t2") == ("A1",)
     assert driver.allocate("t3", 1, 0, fit=Requirements(45, hours=LATER)).classrooms == ("A1",)
     assert driver.allocate("t4", 1, 0, fit=Requirements(45, hours=MONDAY)).classrooms == ("A2",)
@@ -255,7 +255,7 @@ def test_invalid_weeks_are_rejected(texts: list[str]) -> None:
         weeks_of(texts)
 
 
-def test_a14_a_room_is_shared_by_the_week(driver: Driver) -> None:
+def test_a14_requests_for_different_weeks_can_share_a_room(driver: Driver) -> None:
     """Only A2 has 60 seats."""
     for number, weeks in enumerate((FIRST_HALF, SECOND_HALF)):
         assert driver.allocate(f"w{number}", 1, 0, fit=in_weeks_only(weeks)).classrooms == ("A2",)
@@ -284,7 +284,7 @@ def test_moved_allocation_keeps_its_weeks(driver: Driver) -> None:
     assert check_rooms(driver.batches) == []
 
 
-def test_the_checker_finds_a_room_that_is_given_twice_in_a_week(driver: Driver, monkeypatch: Any) -> None:
+def test_audit_reports_a_room_that_is_double_booked_in_one_week(driver: Driver, monkeypatch: Any) -> None:
     driver.allocate("w0", 1, 0, fit=in_weeks_only(FIRST_HALF))
     monkeypatch.setattr(Timetable, "free_at", lambda self, _hours: self.rooms)
     driver.allocate("w1", 1, 0, fit=in_weeks_only(weeks_of(["7-9"])))

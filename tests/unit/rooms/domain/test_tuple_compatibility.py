@@ -8,7 +8,7 @@ from projections.rooms.events import Corrected
 RELEASED = (1, (), (2,), (), "repair")
 
 
-def test_unused_fields_are_left_out_but_readable():
+def test_unset_newer_fields_are_omitted_from_the_tuple_but_readable_as_attributes():
     record = Corrected(*RELEASED, at=None)
     assert record == RELEASED == Corrected._make(all_fields(record)) == pickle.loads(pickle.dumps(record))
     assert (record.at, record.amendments, record._asdict()["closures"]) == (None, (), ())

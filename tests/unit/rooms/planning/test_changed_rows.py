@@ -137,7 +137,7 @@ def test_section_too_large_for_every_free_room_keeps_its_current_room():
     )
 
 
-def test_sections_exchange_their_times_although_another_change_is_refused():
+def test_two_sections_swap_times_even_if_another_rows_change_is_refused():
     registrar, blocking_rows = Registrar(), "\nX,A,20,We 8-10,\nY,A,40,We 8-10,\nZ,A,90,We 8-10,"
     registrar.send("Art,A,80,Mo 8-10,\nLaw,A,80,Tu 8-10,\nLaw,B,20,Th 8-10," + blocking_rows)
     preview = registrar.send("Art,A,80,Tu 8-10,\nLaw,A,80,Mo 8-10,\nLaw,B,20,We 8-10," + blocking_rows)
@@ -171,7 +171,7 @@ def test_amendments_are_split_if_they_exceed_one_correction():
     assert max(map(len, batches)) <= 4
 
 
-def test_a_new_feature_gets_the_new_room_before_the_old_one_is_released():
+def test_row_with_a_new_feature_books_its_new_room_before_releasing_the_old_one():
     registrar = Registrar()
     registrar.send("Art,A,35,Mo 8-10,")
     registrar.send("Art,A,30,Mo 8-10,pc", releases=False)
@@ -211,7 +211,7 @@ def test_exams_get_rooms_during_a_break_and_leave_the_classes_alone():
     ("Course,Hours,Exam Date,Exam Time\nArt,Mo 9-10,2026-12-14,8:00-11:00", "MO 09:00-10:00", 0),
     ("Course,Days,Start,End,Exam Date\nArt,MW,9:00,10:00,2026-12-14", "MO 09:00-10:00,WE 09:00-10:00", 0),
 ])  # fmt: skip
-def test_exam_columns_count_only_in_a_list_of_exams(text, hours, weeks):
+def test_exam_time_columns_are_used_only_when_importing_an_exam_list(text, hours, weeks):
     [request] = Registrar(has_dates=True).read(text).requests
     assert (request.fit.hours, request.fit.weeks) == (hours_of(hours.split(",")), weeks)
 

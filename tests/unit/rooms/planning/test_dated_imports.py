@@ -56,7 +56,7 @@ def test_part_term_course_skips_a_break_but_an_exam_does_not(registrar):
     assert (days(registrar, "Art"), days(registrar, "Exam")) == (["11-30", "12-07"], ["12-14"])
 
 
-def test_rows_of_one_section_keep_their_different_last_days(registrar):
+def test_rows_of_one_section_keep_their_different_end_dates(registrar):
     rows = "Art,A,60,Mo 8-10,2026-09-07,2026-09-28\nArt,A,60,We 8-10,2026-09-07,2026-09-23"
     registrar.send(rows, DATED)
     assert days(registrar, "Art") == ["09-07", "09-09", "09-14", "09-16", "09-21", "09-23", "09-28"]
@@ -72,7 +72,7 @@ def test_transaction_ids_are_those_of_earlier_releases():
     assert [request.transaction_id for request in requests] == released_ids
 
 
-def test_first_day_of_a_term_without_dates_is_recorded():
+def test_import_records_the_assumed_start_date_of_a_term_without_dates():
     imported = Registrar().read("Course,Date,Start,End\nExam,2026-10-14,9:00,11:00", first_day=date(2026, 8, 31))
     assert imported.requests[0].fit.term_start == "2026-08-31"
 
@@ -104,12 +104,12 @@ def test_last_day_that_changes_within_its_week_amends_the_request(registrar):
 
 
 @pytest.mark.parametrize(("since", "first_day"), [(TODAY, "10-21"), (WHOLE_TERM, "08-31"), ("2026-08-01", "08-31")])
-def test_new_row_begins_today_only_in_a_running_term(registrar, since, first_day):
+def test_new_row_is_booked_from_today_only_if_the_term_has_started(registrar, since, first_day):
     registrar.send("Art,A,60,Mo We 8-10,2026-08-31,2026-12-18", DATED, since=since)
     assert days(registrar, "Art")[0] == first_day
 
 
-def test_plan_uses_a_room_that_only_a_past_event_took(registrar):
+def test_planner_uses_a_room_that_was_booked_only_in_the_past(registrar):
     registrar.send("Talk,A,60,Mo 8-10,2026-09-07,2026-09-07", DATED)
     assert registrar.send("Art,A,60,Mo 8-10,", since=TODAY).planned_rooms.popitem()[1] == "large"
 
@@ -150,7 +150,7 @@ def test_moves_apply_from_today_and_can_be_repeated(registrar):
     assert meetings(registrar, "Art")[8:11] == [("10-26", "plain"), ("11-02", "plain"), ("11-09", "large")]
 
 
-def test_move_does_not_free_the_past_for_a_row_that_states_its_dates(registrar):
+def test_planner_does_not_move_past_meetings_to_fit_a_row_with_explicit_weeks(registrar):
     registrar.send("Art,A,30,Mo 8-10,")
     header = "Course,Section,Students,Hours,Weeks,Needs\n"
     preview = registrar.send("Code,A,30,Mo 8-10,1-10,pc", header, since=TODAY, move=True)
@@ -167,7 +167,7 @@ def test_plan_avoids_the_rooms_of_an_overlapping_term(registrar):
     assert [row.planned for row in preview.rows] == ["large", "plain"]
 
 
-def test_full_slot_and_other_times_have_the_exact_dates(registrar):
+def test_conflict_report_and_suggested_times_use_the_rows_exact_dates(registrar):
     rows = "Art,A,60,Mo We 8-10,2026-09-02,2026-09-16\nMath,A,60,Mo We 8-10,2026-09-16,2026-09-28"
     preview = registrar.preview(rows, DATED)
     [slot] = preview.plan.full_slots

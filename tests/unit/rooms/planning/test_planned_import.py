@@ -88,11 +88,11 @@ def rooms_after_plain_is_taken(requests):
     return rooms_in(preview_of(driver, requests, earlier._replace(rows=rows)))
 
 
-def test_the_rest_of_a_list_keeps_the_planned_rooms_that_are_still_free():
+def test_remaining_rows_keep_their_planned_rooms_if_still_free():
     assert rooms_after_plain_is_taken([section(2, 20), section(3, 20)]) == ["large", "computers"]
 
 
-def test_the_rest_of_a_list_is_planned_again_if_more_sections_then_fit():
+def test_remaining_rows_are_replanned_if_that_assigns_more_sections():
     assert rooms_after_plain_is_taken([section(2, 20), section(3, 35)]) == ["computers", "large"]
 
 

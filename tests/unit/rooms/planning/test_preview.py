@@ -99,7 +99,7 @@ def test_changed_row_adds_an_allocation_or_replaces_its_sections_old_one() -> No
     assert (replaced_row.is_amended, outcome_of(replaced_row.result), replaced_row.request) == (True, room, first)
 
 
-def test_a_row_that_an_earlier_version_replaced_is_recognized() -> None:
+def test_preview_recognizes_a_row_that_an_earlier_release_replaced() -> None:
     """Earlier versions released the old room and then requested it again as a preference."""
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()

@@ -35,7 +35,7 @@ def policy_of_last(driver):
         ((2, 0), REQUIREMENTS, "large", (("computers", "plain"), (), ()), "best-fit/1"),
     ],
 )
-def test_a_planned_room_is_used_only_if_it_suits(counts, requirements, planned, rooms, policy):
+def test_planned_room_is_used_only_if_it_meets_the_requirements(counts, requirements, planned, rooms, policy):
     driver = campus()
     result = driver.allocate("t", *counts, fit=requirements, planned=planned)
     assert ((result.classrooms, result.labs, result.mobile), policy_of_last(driver)) == (rooms, policy)
@@ -56,7 +56,7 @@ def test_a_retry_may_change_or_omit_the_planned_room():
     assert request("t", 1, 0, planned="large").asks_like(request("t", 1, 0))
 
 
-def test_the_explanation_uses_the_recorded_room():
+def test_explanation_says_that_the_room_was_planned():
     driver = campus()
     driver.allocate("t", 0, 1, fit=REQUIREMENTS, planned="large")
     history = RequestHistory.of(driver.batches)

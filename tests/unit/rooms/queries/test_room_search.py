@@ -9,7 +9,7 @@ def between(start, end, calendar=FALL):
     return list(hours_between(datetime.fromisoformat(start), datetime.fromisoformat(end), calendar))
 
 
-def test_a_span_is_rounded_outwards_and_split_at_midnight():
+def test_time_span_is_rounded_outwards_and_split_at_midnight():
     sunday, monday = hours_of(["SU 23:30-24:00"]), hours_of(["MO 00:00-00:35"])
     span = "2026-09-06 23:33", "2026-09-07 00:30:01"
     assert between(*span) == [in_weeks(sunday, weeks_of(["1"])), in_weeks(monday, weeks_of(["2"]))]
@@ -20,7 +20,7 @@ def test_days_outside_the_term_have_no_hours():
     assert between("2026-12-18 23:00", "2026-12-19 01:00") == [in_weeks(hours_of(["FR 23:00-24:00"]), weeks_of(["16"]))]
 
 
-def test_the_meetings_in_one_room_are_those_of_the_whole_term_filtered():
+def test_meetings_query_for_one_room_equals_filtering_all_meetings():
     campus = Campus(40, 40)
     campus.book("Algebra", *MO_WE)
     campus.book("Botany", "MO 10:00-12:00", weeks=["8-9"])

@@ -74,7 +74,7 @@ def test_collision_from_an_older_release_is_pending_until_it_is_over(campus, mon
     assert pending(campus, date(2027, 4, 6), "summer") == []
 
 
-def test_closure_shows_the_reasons_that_remain(campus):
+def test_closure_reasons_omit_expired_and_undone_closures(campus):
     def close(reason, first, last):
         campus.do(command._replace(transaction_id=reason, reason=reason, first=first, last=last))
 
@@ -106,13 +106,13 @@ def test_cached_room_states_follow_the_day_and_an_overlapping_term(campus):
     assert states(DAY) == ["free", "free", "shared"]
 
 
-def test_terms_of_a_date_begin_with_the_preferred_one(campus):
+def test_terms_containing_a_date_are_listed_with_the_preferred_term_first(campus):
     campus.set_dates("summer", "2027-03-29", "2027-05-07")
     days = DAY, date(2027, 4, 1), date(2027, 5, 1), date(2027, 6, 1)
     assert [terms_on(history_of(campus), day, TERM) for day in days] == [[TERM], [TERM, "summer"], ["summer"], []]
 
 
-def test_utilization_counts_the_past_of_a_released_section_with_its_enrollments(campus):
+def test_utilization_includes_past_meetings_of_a_released_section(campus):
     campus.book("algebra", seats=10)
     campus.amend("algebra", {"first": "2027-03-08"}, seats=20)
     campus.do(Release("algebra", 1, OPERATOR, "canceled", **FROM_TODAY))

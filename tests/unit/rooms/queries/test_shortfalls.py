@@ -52,7 +52,7 @@ def test_blocked_rooms_are_sorted_by_conflicts_and_omit_unrelated_requests():
     assert not result.competitors
 
 
-def test_following_a_remedy_gets_the_room_that_it_names():
+def test_applying_a_suggested_remedy_gets_the_suggested_room():
     remedies = shortfall(denied_section()).remedies
     assert [remedy.kind for remedy in remedies] == ["move_other", *["other_time"] * 3, "fewer_seats", "without_feature"]
     for remedy in remedies:

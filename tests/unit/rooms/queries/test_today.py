@@ -103,7 +103,7 @@ def test_a_denied_section_is_listed_once_until_it_gets_a_room():
     assert kinds(campus) == []
 
 
-def test_meetings_that_are_imported_separately_do_not_hide_each_other():
+def test_separately_imported_meetings_of_one_section_are_each_listed_as_pending():
     campus, ids = Campus(40), [str(uuid5(NAMESPACE_OID, str(number))) for number in range(5)]
     campus.book("Algebra", *MO_WE)
     deny(campus, ids[0], "Biology", MO_WE[0])

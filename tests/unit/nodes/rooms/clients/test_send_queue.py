@@ -47,11 +47,11 @@ def test_overlapping_requests_are_sent_concurrently_only_to_an_order_preserving_
 
 
 @pytest.mark.parametrize("other_request", [request(2), request(2, fit=None), request(2, LATE, checks=True)])
-def test_a_request_without_hours_or_with_checks_overlaps_everything(other_request):
+def test_request_without_hours_or_with_prechecks_is_never_sent_concurrently(other_request):
     assert rounds([request(1, EARLY), other_request, request(3, TUESDAY)]) == [[0], [1], [2]]
 
 
-def test_a_request_with_a_limit_of_one_is_neither_joined_nor_overtaken():
+def test_request_with_a_concurrency_limit_of_one_is_sent_alone_and_in_order():
     requests = [request(1, EARLY), request(2, LATE), request(3, TUESDAY)]
     assert rounds(requests, lambda pending: 1 if pending.faculty.id == 2 else 50) == [[0], [1], [2]]
 

@@ -114,7 +114,7 @@ def faculty() -> Faculty:
     return new_faculty
 
 
-def test_a_request_becomes_a_sol_then_an_ack_then_the_result(faculty: Faculty) -> None:
+def test_faculty_submits_a_request_acknowledges_the_proposal_and_returns_the_result(faculty: Faculty) -> None:
     assert faculty.ask() == [SubmitToServer("t1", "a", RESERVE)]
     faculty.ms = 10
     assert faculty.receive(FULL_PROPOSAL) == [
@@ -144,7 +144,7 @@ def test_one_round_trip_request_gets_its_result_even_after_a_failover() -> None:
     assert answers(effects) == [("r1", "ACCEPTED", None)]
 
 
-def test_with_one_round_trip_the_proposal_of_an_older_server_is_still_answered() -> None:
+def test_one_round_trip_faculty_still_acknowledges_a_proposal_from_an_older_server() -> None:
     faculty = Faculty(one_round_trip=True)
     faculty.heartbeat()
     faculty.ask()
@@ -155,18 +155,18 @@ def test_with_one_round_trip_the_proposal_of_an_older_server_is_still_answered()
     assert answers(faculty.receive(ACCEPTED)) == [("r1", "ACCEPTED", None)]
 
 
-def test_a_faculty_with_its_own_policy_never_accepts_in_advance() -> None:
+def test_custom_acceptance_policy_disables_one_round_trip_requests() -> None:
     faculty = Faculty(one_round_trip=True, accepts=lambda _reserve, _proposal: False)
     faculty.heartbeat()
     assert faculty.ask() == [SubmitToServer("t1", "a", RESERVE)]
 
 
-def test_the_term_is_the_facultys_unless_the_program_names_one(faculty: Faculty) -> None:
+def test_term_in_the_request_overrides_the_facultys_default_term(faculty: Faculty) -> None:
     [submit] = only(faculty.ask(REQUEST._replace(term="2026-1", partial=True)), SubmitToServer)
     assert submit.message == RESERVE._replace(term="2026-1", partial=True)
 
 
-def test_a_request_without_id_gets_one(faculty: Faculty) -> None:
+def test_request_without_a_transaction_id_is_assigned_one(faculty: Faculty) -> None:
     submits = only(faculty.ask(REQUEST._replace(transaction_id=None)), SubmitToServer)
     submits += only(faculty.ask(REQUEST._replace(transaction_id=None)), SubmitToServer)
     assert [submit.transaction_id for submit in submits] == ["drawn-0", "drawn-1"]
@@ -302,7 +302,7 @@ def test_a_silent_server_is_asked_again_with_bounded_backoff() -> None:
     assert times[-1] - times[-2] == BACKOFF_MAX * RETRY_MS
 
 
-def test_only_requests_of_a_burst_wait_longer_for_their_retry(faculty: Faculty) -> None:
+def test_longer_retry_timeout_applies_only_to_requests_beyond_the_burst_threshold(faculty: Faculty) -> None:
     faculty.core._settings = replace(faculty.core._settings, burst_retry_us=4 * RETRY_MS * MS)
     ids = [f"t{number}" for number in range(BURST_IN_FLIGHT + 1)]
     for transaction_id in ids:
@@ -323,7 +323,7 @@ def test_retry_after_a_proposal_resends_the_ack(faculty: Faculty) -> None:
     assert faculty.advance(RETRY_MS) == [SubmitToServer("t1", "a", Answer("t1", 3, True))]
 
 
-def test_a_second_proposal_changes_nothing(faculty: Faculty) -> None:
+def test_second_proposal_for_the_same_request_is_ignored(faculty: Faculty) -> None:
     faculty.ask()
     faculty.receive(FULL_PROPOSAL)
     assert faculty.receive(PARTIAL_PROPOSAL) == []
@@ -355,7 +355,7 @@ def test_busy_is_returned_to_the_program_if_every_attempt_was_busy(faculty: Facu
     assert only(effects, RecordLatency)[-1] == latency("program", 0, 0, "UNAVAILABLE", "BUSY")
 
 
-def test_busy_after_an_unanswered_attempt_is_not_passed_on(faculty: Faculty) -> None:
+def test_busy_reply_after_an_unanswered_attempt_is_not_forwarded_to_the_program(faculty: Faculty) -> None:
     faculty.ask()
     faculty.advance(RETRY_MS)
     assert answers(faculty.receive(BUSY)) == []
@@ -363,7 +363,7 @@ def test_busy_after_an_unanswered_attempt_is_not_passed_on(faculty: Faculty) -> 
     assert answers(effects) == [("r1", "UNKNOWN", None)]
 
 
-def test_busy_after_the_proposal_is_not_passed_on(faculty: Faculty) -> None:
+def test_busy_reply_after_a_proposal_is_not_forwarded_to_the_program(faculty: Faculty) -> None:
     faculty.ask()
     faculty.receive(FULL_PROPOSAL)
     assert faculty.receive(BUSY) == []
@@ -391,7 +391,7 @@ def test_not_active_without_a_usable_hint_waits_for_the_retry(faculty: Faculty, 
     assert only(faculty.advance(RETRY_MS), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
 
 
-def test_not_active_from_every_attempt_ends_unavailable(faculty: Faculty) -> None:
+def test_result_is_unavailable_if_every_attempt_gets_a_not_active_reply(faculty: Faculty) -> None:
     faculty.ask()
     faculty.receive(NOT_ACTIVE)
     for _ in range(ANSWER_MS // 50):
@@ -453,7 +453,7 @@ def test_server_message_for_a_request_not_yet_submitted_is_ignored(late_message:
 # --- joining, conflicts, bounds
 
 
-def test_a_second_request_with_an_id_in_flight_joins_the_first(faculty: Faculty) -> None:
+def test_duplicate_of_an_in_flight_request_shares_its_result(faculty: Faculty) -> None:
     faculty.ask()
     assert faculty.ask(route="r2") == []
     faculty.receive(FULL_PROPOSAL)
@@ -642,7 +642,9 @@ def test_a10_late_refusal_is_still_recognized_after_an_unknown_result(faculty: F
     assert answers(faculty.receive(CONFLICT)) == [("r1", "INVALID", "CONFLICT")]
 
 
-def test_ended_requests_are_remembered_up_to_a_bound(faculty: Faculty, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_cache_of_finished_requests_evicts_the_oldest_at_its_limit(
+    faculty: Faculty, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(finished_transactions, "ENDED_MAX", 2)
     for number in (1, 2, 1, 3):
         faculty.ask(REQUEST._replace(transaction_id=f"t{number}"))
@@ -657,7 +659,7 @@ def test_ended_requests_are_remembered_up_to_a_bound(faculty: Faculty, monkeypat
     assert submitted_classrooms == [7, 8, 7], "remembered requests are resubmitted first"
 
 
-def test_conflicting_waiters_are_limited_too(faculty: Faculty) -> None:
+def test_waiter_limit_also_applies_to_conflicting_requests(faculty: Faculty) -> None:
     faculty.ask()
     for route in range(WAITERS_MAX):
         assert faculty.ask(OTHER_REQUEST, route) == []
@@ -778,7 +780,7 @@ def test_similar_program_name_is_refused_only_if_checks_are_requested() -> None:
     assert any(isinstance(effect, SubmitToServer) for effect in faculty.ask(REQUEST._replace(program="SISTEMAS ")))
 
 
-def test_retry_without_checks_joins_the_same_request_with_checks() -> None:
+def test_retry_without_prechecks_shares_the_result_of_the_request_with_prechecks() -> None:
     faculty = Faculty()
     faculty.heartbeat()
     faculty.ask(REQUEST._replace(checks=True))
@@ -789,14 +791,14 @@ def test_retry_without_checks_joins_the_same_request_with_checks() -> None:
     assert any(isinstance(effect, SubmitToServer) for effect in faculty.ask(REQUEST, "r3"))
 
 
-def test_result_repeats_the_days_of_the_proposal(faculty: Faculty) -> None:
+def test_result_includes_the_effective_dates_from_the_proposal(faculty: Faculty) -> None:
     faculty.ask(REQUEST._replace(fit=Requirements(since="2027-03-10")))
     faculty.receive(FULL_PROPOSAL._replace(days=Days("2027-03-10")))
     [answer] = only(faculty.receive(ACCEPTED), AnswerProgram)
     assert answer.res == ACCEPTED._replace(days=Days("2027-03-10"))
 
 
-def test_a10_retry_with_the_summary_of_its_dates_joins_the_request(faculty: Faculty) -> None:
+def test_a10_retry_that_adds_derived_hours_and_weeks_to_its_dates_is_not_a_conflict(faculty: Faculty) -> None:
     requirements = Requirements(dates=(("2027-03-15", 480, 600),))
     faculty.ask(REQUEST._replace(fit=requirements))
     faculty.ask(REQUEST._replace(fit=requirements._replace(hours=(96, 120), weeks=8, since="2027-03-11")), "r2")
@@ -806,7 +808,7 @@ def test_a10_retry_with_the_summary_of_its_dates_joins_the_request(faculty: Facu
     ]  # fmt: skip
 
 
-def test_a10_servers_decide_whether_other_requirements_are_a_retry(faculty: Faculty) -> None:
+def test_a10_faculty_defers_to_the_server_on_a_retry_with_different_requirements(faculty: Faculty) -> None:
     """An older client sends a list row with weeks, and a newer one sends the same row with its dates too."""
     requirements = Requirements(hours=(96, 120), weeks=0b1100)
     faculty.ask(REQUEST._replace(fit=requirements))

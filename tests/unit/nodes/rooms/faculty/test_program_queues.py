@@ -167,7 +167,7 @@ def test_queue_overflow_gets_a_few_busy_replies_and_the_rest_is_counted(programs
     assert programs.backlogs.refused == REFUSALS_MAX + 3
 
 
-def test_a_bug_drops_one_request_and_frees_its_place(monkeypatch) -> None:
+def test_unexpected_exception_drops_one_request_and_frees_its_in_flight_slot(monkeypatch) -> None:
     programs, errors = Programs(), []
     programs.backlogs = ProgramQueues(
         programs.core, RateLimits(in_flight_max=1), programs.ignored, lambda _session: False, "async",

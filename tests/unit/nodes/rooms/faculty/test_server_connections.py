@@ -67,7 +67,7 @@ def test_blocked_messages_are_sent_with_newer_ones_once_there_is_room() -> None:
     assert uplink.sent == [("b", ["t2"]), ("a", ["t1", "t3"])]
 
 
-def test_a_transaction_keeps_its_connection_while_it_is_answered() -> None:
+def test_connection_is_reused_after_a_reply_and_replaced_for_a_retry() -> None:
     uplink = FakePerRequestConnections()
     uplink.submit("t1", "a", reserve("t1"))
     uplink.flush()

@@ -21,7 +21,7 @@ def frontend() -> SimulatedFrontend:
     return SimulatedFrontend()
 
 
-def test_a_sol_is_answered_by_its_proposal_and_an_ack_by_its_result(frontend: SimulatedFrontend) -> None:
+def test_server_replies_to_a_request_with_a_proposal_and_to_an_ack_with_the_result(frontend: SimulatedFrontend) -> None:
     frontend.send(msgpack(SOL))
     [(route, [proposal])] = frontend.replies()
     assert isinstance(proposal, Proposal)
@@ -32,7 +32,9 @@ def test_a_sol_is_answered_by_its_proposal_and_an_ack_by_its_result(frontend: Si
 
 
 @pytest.mark.parametrize("pattern", PATTERNS)
-def test_a_sol_that_accepts_in_advance_is_answered_and_measured_once(frontend: SimulatedFrontend, pattern: str) -> None:
+def test_one_round_trip_request_gets_one_result_and_one_latency_sample(
+    frontend: SimulatedFrontend, pattern: str
+) -> None:
     registry = CollectorRegistry()
     registry.register(frontend.metrics)
     frontend.send(msgpack(SOL._replace(accept=True)), pattern=pattern)

@@ -53,7 +53,7 @@ def server(request):
     return Server(request.param)
 
 
-def test_proposal_and_result_repeat_the_resolved_requirements(server):
+def test_proposal_and_result_include_the_resolved_requirements(server):
     request = SOL._replace(fit=SERIES._replace(since=TODAY))
     proposal, result = server.ask(request), server.ask(ACK)
     assert proposal.days == Days(TODAY)
@@ -61,21 +61,21 @@ def test_proposal_and_result_repeat_the_resolved_requirements(server):
     assert (result.fit.since, result.fit.details, len(result.fit.schedule)) == (TODAY, SERIES.details, 1)
 
 
-def test_default_day_without_effect_is_not_reported_as_ignored(server):
+def test_start_date_before_the_term_is_not_reported_as_an_ignored_field(server):
     requirements = SERIES._replace(since="2027-01-04")
     result = server.book(requirements)
     assert result.fit == SERIES
     assert ignored_fields(SOL._replace(fit=requirements), result) == []
 
 
-def test_list_of_dates_can_be_retried_as_sent_or_as_repeated(server):
+def test_dated_request_can_be_retried_with_original_or_resolved_requirements(server):
     requirements = Requirements(dates=(("2027-03-17", 540, 600), ("2027-03-25", 540, 600)))
     result = server.book(requirements)
     assert (result.status, result.fit.hours) == ("ACCEPTED", hours_of(["WE 09:00-10:00", "TH 09:00-10:00"]))
     assert server.book(requirements) == server.book(result.fit) == result
 
 
-def test_release_keeps_past_meetings_and_repeats_its_day(server):
+def test_release_keeps_past_meetings_and_its_reply_includes_the_effective_date(server):
     server.book(SERIES)
     assert server.ask(ReleaseRequest("t1", SOL.faculty_id, "", since=TODAY)).days == Days(TODAY)
     history = server.history()

@@ -12,7 +12,7 @@ from tests.unit.nodes.rooms.server.simulated_frontend import ACK, SOL, Simulated
 
 
 @pytest.mark.parametrize("method", ["decide", "evolve"])
-def test_a_bug_is_answered_with_failed_and_the_earlier_proposal_survives(monkeypatch, method):
+def test_unexpected_exception_gets_a_failed_reply_and_keeps_the_earlier_proposal(monkeypatch, method):
     original = getattr(RoomsMachine, method)
 
     def buggy(self, subject, *arguments):

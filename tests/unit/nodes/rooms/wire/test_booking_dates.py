@@ -122,7 +122,7 @@ def test_messages_without_new_fields_keep_their_released_length():
     assert list(map(len, decoded)) == [3, 11, 12, 4, 6]
 
 
-def test_request_has_its_stated_dates_inside_horario():
+def test_request_dates_are_encoded_in_the_horario_field():
     assert sent_map(program_request(hours=MONDAY, first=FIRST, since=TODAY))["horario"] == {
         "semanal": ["MO 08:00-10:00"], "desde": FIRST,
     }  # fmt: skip
@@ -151,7 +151,7 @@ def test_request_does_not_carry_the_fields_that_the_primary_sets():
         ),
     ],
 )
-def test_fields_that_must_not_be_ignored_need_the_second_type_tag(request_, type_tag):
+def test_requests_with_mandatory_new_fields_use_the_version_2_type_tag(request_, type_tag):
     fields = sent_map(request_)
     assert fields["tipo"] == type_tag
     [decoded] = wire.decode_requests(msgpack.packb(fields | {"tipo": type_tag[:3]})).messages
@@ -229,7 +229,7 @@ def test_largest_reply_can_be_read(encoding):
         ),
     ],
 )
-def test_fields_count_as_ignored_unless_the_reply_repeats_the_days(request_, reply, names):
+def test_date_fields_are_reported_as_ignored_if_the_reply_has_no_days_field(request_, reply, names):
     assert ignored_fields(request_, reply) == names
     assert ignored_fields(request_, reply._replace(days=Days())) == []
 

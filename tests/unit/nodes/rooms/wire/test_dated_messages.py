@@ -36,7 +36,7 @@ COR = PlacementsRequest("t", "2026-2", "painting")
     Reserve("t", 1, "F", 1, "P", "2026-2", 1, 0, fit=Requirements(also=("BIOL 3560 B",))),
     TermChangeReply("t", "2026-2", None, CHANGES),
 ])  # fmt: skip
-def test_a_message_survives_the_wire_and_the_workers(message, encoding):
+def test_dated_message_round_trips_over_the_wire_and_through_a_worker(message, encoding):
     decode = wire.decode_closing if isinstance(message, TermChangeReply) else wire.decode_requests
     [decoded] = decode(wire.encode(message, encoding)).messages
     assert repr(decoded) == repr(untagged(unpack(pack(tagged(message))))) == repr(message)

@@ -57,7 +57,7 @@ def with_fields(fields: dict[str, Any], **changes: Any) -> dict[str, Any]:
 
 
 @both_encodings
-def test_sol_and_ack_decode_to_reserve_and_answer(encode_fields: Any) -> None:
+def test_request_and_ack_messages_decode_to_reserve_and_answer_commands(encode_fields: Any) -> None:
     assert wire.decode_requests(encode_fields(SOL)).messages == [RESERVE]
     assert wire.decode_requests(encode_fields(with_fields(SOL, parcial=True))).messages == [
         RESERVE._replace(partial=True)
@@ -67,7 +67,7 @@ def test_sol_and_ack_decode_to_reserve_and_answer(encode_fields: Any) -> None:
 
 
 @both_encodings
-def test_lib_and_cie_decode_to_release_and_close_requests(encode_fields: Any) -> None:
+def test_release_and_term_close_messages_decode_to_their_request_types(encode_fields: Any) -> None:
     assert wire.decode_requests(encode_fields([LIB, CIE])).messages == [
         ReleaseRequest("t1", 3, "gotera"), CloseRequest("q1", "2025-2"),
     ]  # fmt: skip
@@ -78,7 +78,7 @@ def test_lib_and_cie_decode_to_release_and_close_requests(encode_fields: Any) ->
 
 
 @both_encodings
-def test_closing_is_answered_with_cer_or_refused_with_res(encode_fields: Any) -> None:
+def test_term_close_gets_a_term_closed_reply_or_a_refusal(encode_fields: Any) -> None:
     close_reply = TermClosedReply("q1", "2025-2", 2_000, 60, 1, Receipt(2, 9, "ab" * 32, 2))
     assert wire.decode_closing(encode_fields(CER)).messages == [close_reply]
     assert (
@@ -93,7 +93,7 @@ def test_closing_is_answered_with_cer_or_refused_with_res(encode_fields: Any) ->
 
 
 @both_encodings
-def test_cer_is_invalid_as_a_reply_to_a_room_request(encode_fields: Any) -> None:
+def test_term_closed_reply_is_invalid_for_a_room_request(encode_fields: Any) -> None:
     [invalid] = wire.decode_answers(encode_fields(CER)).messages
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == "tipo"
@@ -153,7 +153,9 @@ def test_unknown_fields_are_ignored(encode_fields: Any) -> None:
         ({"x" * 201: 1}, "message"),
     ],
 )
-def test_a_bad_field_of_a_sol_is_named(encode_fields: Any, changes: dict[str, Any], field: str) -> None:
+def test_error_names_the_invalid_field_of_a_room_request(
+    encode_fields: Any, changes: dict[str, Any], field: str
+) -> None:
     [invalid] = wire.decode_requests(encode_fields(with_fields(SOL, **changes))).messages
     assert isinstance(invalid, InvalidMessage)
     assert (invalid.transaction_id, invalid.field) == ("t1", field)
@@ -173,7 +175,7 @@ def test_the_deepest_nesting_allowed_is_four(encode_fields: Any) -> None:
     ("changes", "field"),
     [({"confirm": "YES"}, "confirm"), ({"confirm": True}, "confirm"), ({"faculty_id": None}, "faculty_id")],
 )
-def test_a_bad_field_of_an_ack_is_named(encode_fields: Any, changes: dict[str, Any], field: str) -> None:
+def test_error_names_the_invalid_field_of_an_ack(encode_fields: Any, changes: dict[str, Any], field: str) -> None:
     [invalid] = wire.decode_requests(encode_fields(with_fields(ACK, **changes))).messages
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == field
@@ -197,7 +199,7 @@ def test_a_bad_field_of_an_ack_is_named(encode_fields: Any, changes: dict[str, A
         (CIE, {"nota": {"a": {"b": {"c": {}}}}}, "nota"),
     ],
 )
-def test_a_bad_field_of_a_lib_or_a_cie_is_named(
+def test_error_names_the_invalid_field_of_a_release_or_term_close_request(
     encode_fields: Any, fields: dict[str, Any], changes: dict[str, Any], field: str
 ) -> None:
     [invalid] = wire.decode_requests(encode_fields(with_fields(fields, **changes))).messages
@@ -211,7 +213,9 @@ def test_a_bad_field_of_a_lib_or_a_cie_is_named(
     [({"salones": -1}, "salones"), ({"reservas": True}, "reservas"), ({"recibo": ...}, "recibo"),
      ({"semester": 7}, "semester")],
 )  # fmt: skip
-def test_a_bad_field_of_a_cer_is_named(encode_fields: Any, changes: dict[str, Any], field: str) -> None:
+def test_error_names_the_invalid_field_of_a_term_closed_reply(
+    encode_fields: Any, changes: dict[str, Any], field: str
+) -> None:
     [invalid] = wire.decode_closing(encode_fields(with_fields(CER, **changes))).messages
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == field
@@ -313,7 +317,7 @@ def test_refusal_of_an_oversized_field_stays_within_the_wire_limits(encode_field
 
 
 @both_encodings
-def test_of_two_wrong_fields_the_first_is_named(encode_fields: Any) -> None:
+def test_error_names_the_first_of_two_invalid_fields(encode_fields: Any) -> None:
     [invalid] = wire.decode_requests(encode_fields({**SOL, **dict.fromkeys(("q", "f", "z", "a"), "y" * 201)})).messages
     assert isinstance(invalid, InvalidMessage)
     assert invalid.field == "q"
@@ -378,7 +382,7 @@ def test_proposals_and_results_round_trip(message: Proposal | Res, encoding: Enc
     assert decoded.encoding is encoding
 
 
-def test_prop_and_res_have_the_documented_fields() -> None:
+def test_proposal_and_result_messages_have_the_documented_fields() -> None:
     prop = json.loads(wire.encode(PROPOSAL, Encoding.JSON))
     assert prop == {
         "tipo": "PROP",
@@ -425,13 +429,13 @@ def test_an_answer_whose_counts_contradict_its_lists_is_refused() -> None:
         {"tipo": "SOL"},
     ],
 )
-def test_a_malformed_res_is_refused(changes: dict[str, Any]) -> None:
+def test_malformed_result_message_is_refused(changes: dict[str, Any]) -> None:
     fields = json.loads(wire.encode(ACCEPTED, Encoding.JSON)) | changes
     [invalid] = wire.decode_answers(json.dumps(fields).encode()).messages
     assert isinstance(invalid, InvalidMessage)
 
 
-def test_a_result_of_the_application_becomes_a_res() -> None:
+def test_application_result_is_converted_to_a_result_message() -> None:
     result = Result("t1", "ACCEPTED", None, None, ("C1", "C2"), ("L1",), ("C3",))
     assert wire.res_of(result, Receipt(2, 9, "ab" * 32, 2)) == ACCEPTED
     assert wire.res_of(Result("t1", "DENIED", "NOT_ENOUGH_ROOMS", "no"), None).receipt is None
@@ -464,7 +468,9 @@ def test_a_program_request_needs_neither_term_nor_id(encode_fields: Any) -> None
         ),
     ],
 )
-def test_a_bad_program_request_names_its_field(encode_fields: Any, changes: dict[str, Any], field: str) -> None:
+def test_error_names_the_invalid_field_of_a_program_request(
+    encode_fields: Any, changes: dict[str, Any], field: str
+) -> None:
     request_fields = with_fields({"programa": "Sistemas", "salones": 7, "laboratorios": 2}, **changes)
     invalid, _ = wire.decode_program_request(encode_fields(request_fields))
     assert isinstance(invalid, InvalidMessage)
@@ -530,7 +536,7 @@ MANY_KEYS = {f"k{i}": i for i in range(200)}
     ],
     ids=["escapes", "nested", "in a string", "as a value", "too long", "many keys", "many keys msgpack", "str 32"],
 )
-def test_a_broken_message_is_answered_under_its_own_id(payload: bytes, transaction_id: str) -> None:
+def test_error_reply_to_a_malformed_message_carries_its_transaction_id(payload: bytes, transaction_id: str) -> None:
     for decoded in (wire.decode_requests(payload).messages[0], wire.decode_program_request(payload)[0]):
         assert isinstance(decoded, InvalidMessage)
         assert (decoded.transaction_id, decoded.field) == (transaction_id, "message")

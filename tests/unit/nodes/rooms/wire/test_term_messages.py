@@ -23,7 +23,7 @@ ABR = {
 }  # fmt: skip
 
 
-def test_each_room_in_abr_is_one_tab_separated_string() -> None:
+def test_term_open_message_encodes_each_room_as_one_tab_separated_string() -> None:
     [request] = wire.decode_requests(json.dumps(ABR).encode()).messages
     assert request == OpenRequest("o1", "2026-2", (
         Room("A1", "classroom", "A", 40, ("proyector",)), Room("A2", "classroom", "A", 0),

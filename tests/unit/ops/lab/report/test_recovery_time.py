@@ -26,7 +26,7 @@ KILLED_EPOCH, KILLED_US = 3, 1_000
         pytest.param([(4, 0, 10), (4, 1_001, 1_010)], None, id="takeover before the kill"),
     ],
 )
-def test_only_a_result_of_the_successor_counts(history, expected_us):
+def test_recovery_time_ends_at_the_first_result_from_the_new_primary(history, expected_us):
     results = [
         FinalReply(1, "Physics", "t", None, 7, 2, "async", "ACCEPTED", None, epoch, 1, began_us, ended_us - began_us)
         for epoch, began_us, ended_us in history
@@ -40,7 +40,7 @@ def test_a_stored_negative_time_is_not_reported_as_a_pass():
     assert (run.strike.first_reply_ms, case["is_met"], case["told"]["ms"]) == (None, None, None)
 
 
-def test_the_time_is_shown_beside_the_failover_that_followed_the_kill():
+def test_recovery_time_is_reported_with_the_failover_that_followed_the_kill():
     phases = {"primary": "b", "detect_ms": 500, "promote_ms": 5, "first_event_ms": 1}
     recoveries = [{"epoch": epoch, **phases} for epoch in (2, 4, 6)]
     table = tables.recoveries({"strike": {"epoch": 3, "first_reply_ms": 520}, "recoveries": recoveries}, words_of("en"))

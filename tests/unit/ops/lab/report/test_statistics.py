@@ -25,7 +25,7 @@ def test_nearest_rank_matches_its_definition(values: list[int], percent: int) ->
     assert nearest_rank(sorted(values), percent) == by_definition(values, percent)
 
 
-def test_a_summary_is_in_ms() -> None:
+def test_latency_summary_is_in_milliseconds() -> None:
     summary = summarise([us * 1_000 for us in range(1, 101)] + [None])
     assert summary == (100, 50.5, 1.0, 100.0, 50.0, 95.0, 99.0)
 

@@ -43,6 +43,6 @@ def test_cp9_is_met_only_without_undocumented_losses_or_dead_processes(
     [("en", "797 of 800 answered, 2 recorded as refused or unanswered, 1 unaccounted for"),
      ("es", "797 de 800 respondidas, 2 registradas como rechazadas o sin respuesta, 1 sin registrar")],
 )  # fmt: skip
-def test_the_report_states_the_losses(language: str, expected: str) -> None:
+def test_report_states_the_number_of_lost_requests(language: str, expected: str) -> None:
     case = stress_case(["DENIED"] * 397 + ["UNKNOWN", "UNAVAILABLE"])
     assert expected in str(tables.cases({"cases": [asdict(case)]}, words_of(language)))

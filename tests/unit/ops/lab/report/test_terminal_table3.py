@@ -20,7 +20,7 @@ def words_in(texts):
 
 @pytest.mark.parametrize("language", LANGUAGES)
 @pytest.mark.parametrize(("loads", "width", "parts"), [(4, 100, 1), (8, 100, 2), (4, 60, 2), (8, 200, 1)])
-def test_the_table_fits_and_loses_no_word(tmp_path, language, loads, width, parts):
+def test_summary_table_fits_the_terminal_without_truncation(tmp_path, language, loads, width, parts):
     figures = a_report(tmp_path)
     figures["loads"] = (figures["loads"] * loads)[:loads]
     table = tables.table3(figures, words_of(language))

@@ -172,7 +172,7 @@ def test_every_reason_code_is_documented_with_its_values():
         assert [name for name in values if f"`{name}`" not in row.split("|")[4]] == []
 
 
-def test_a_faculty_forwards_the_code_and_values_to_a_repeated_request_too():
+def test_faculty_forwards_translatable_refusal_fields_also_for_a_repeated_request():
     command, _, _, spanish = REFUSALS[0]
     payload = wire.encode(reply(allocated(), command), Encoding.MSGPACK)
     faculty = Faculty()
@@ -217,7 +217,7 @@ def test_an_unknown_code_or_unusable_values_have_no_translation(code, values):
     ("field", "value"),
     [("motivo", 7), ("valores", []), ("valores", {"room": "x" * 201}), ("valores", {"hours": [1]}), ("reason", 7)],
 )
-def test_a_malformed_field_is_named(field, value):
+def test_error_names_the_malformed_field_of_a_refusal(field, value):
     decoded = server_answer(fields_of(Res("t1", "INVALID", "NOT_FREE", "why")) | {field: value})
     assert isinstance(decoded, InvalidMessage)
     assert decoded.field == field

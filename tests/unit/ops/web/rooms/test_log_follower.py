@@ -107,7 +107,7 @@ def test_event_committed_in_either_log_is_applied_once(config: ClusterConfig) ->
     ],
     ids=["room closed", "dates set"],
 )
-def test_an_event_without_a_request_is_announced_for_its_term(
+def test_term_level_event_notifies_listeners_of_that_term(
     config: ClusterConfig, command: CorrectPlacements | SetTermDates
 ) -> None:
     driver = a_history("first")

@@ -31,7 +31,7 @@ def verify_logs(directory: Path) -> LogVerification:
     return asyncio.run(prove())
 
 
-def test_verdicts_for_unsigned_signed_altered_and_damaged_logs(history: Path) -> None:
+def test_verification_distinguishes_unsigned_signed_altered_and_damaged_logs(history: Path) -> None:
     batches = batches_of(history / "server-a")
     assert verify_logs(history).verdict == UNSHOWN
 
