@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from itertools import combinations
 
-from tests.property.bookings.model import LABS, SEATS, facts, parts
+from tests.property.bookings.model import DAYS, LABS, SEATS, facts, parts
 
 
 def _changes(before, after):
@@ -56,8 +56,11 @@ def _departures(model, names, scope, targets, overlapping=True):
     """Map each (section, meeting) that must leave a room to the rooms that it leaves, each with its target."""
     departures = {}
     for name in names:
+        # An all-week section moves for the whole term, but not out of a room that it had only in the past.
+        days = scope.days(model.terms[model.sections[name].term]) if overlapping else DAYS
+        current_rooms = set().union(*(rooms for meeting, rooms in model.rooms[name].items() if meeting.day in days))
         for meeting in _in_scope(model, name, scope):
-            for room in model.rooms[name][meeting]:
+            for room in model.rooms[name][meeting] & current_rooms:
                 for source, target in targets.items():
                     if room == source or (overlapping and parts(room) & parts(source)):
                         departures.setdefault((name, meeting), {})[room] = target
