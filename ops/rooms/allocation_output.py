@@ -172,7 +172,7 @@ def _descriptive_fields(allocation: Allocation, output: str) -> dict[str, Any]:
 
 def _dated_change_fields(history: RequestHistory, change: AllocationChange, output: str) -> dict[str, Any]:
     """Return an allocation's further names, its dates before and after a change, and its amended values."""
-    allocation, say = change.allocation, texts_of("en")
+    allocation, translate = change.allocation, texts_of("en")
     if not (allocation.corrected or _has_dates(allocation)):
         return _descriptive_fields(allocation, output)
     request = allocation.request
@@ -182,10 +182,10 @@ def _dated_change_fields(history: RequestHistory, change: AllocationChange, outp
     ]
     amendments: Iterable[str] = ()
     if revisions and change.change != ADDED:
-        amendments = amendments_in_words(revisions[0].before, revisions[-1].after, after.when.calendar, say)
+        amendments = amendments_in_words(revisions[0].before, revisions[-1].after, after.when.calendar, translate)
     return _descriptive_fields(allocation, output) | filled(
-        dates_before=change.before and schedule_in_words(before, say),
-        dates_after=change.after and schedule_in_words(after, say), amended="; ".join(amendments),
+        dates_before=change.before and schedule_in_words(before, translate),
+        dates_after=change.after and schedule_in_words(after, translate), amended="; ".join(amendments),
     )  # fmt: skip
 
 

@@ -169,15 +169,19 @@ def _state(history: RequestHistory, room: str, today: date, *, was_allocated: bo
 def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[Booking, str]) -> str:
     """Say who has a room as the end of a sentence, such as "belongs to Física"."""
     is_shared = any(booking.when.hours or not booking.when.is_whole for booking in term_of_booking)
-    names_terms, say = len(set(term_of_booking.values())) > 1, texts_of(LANGUAGE)
+    names_terms, translate = len(set(term_of_booking.values())) > 1, texts_of(LANGUAGE)
     descriptions = []
     for booking, term_name in islice(term_of_booking.items(), SHOWN_MAX):
         lifecycle = RequestQuery(history).story(booking.request)
         assert lifecycle is not None, "a room is given by a request"
         if is_shared:
             has_own_dates = booking.when.calendar is not None and is_scheduled(booking.when.hours)
-            is_limited = not booking.when.is_whole or has_own_dates or limits_in_words(booking.when, say)
-            when = f"({meetings_in_words(booking.when, say)})" if is_limited else when_in_words(booking.when.hours, say)
+            is_limited = not booking.when.is_whole or has_own_dates or limits_in_words(booking.when, translate)
+            when = (
+                f"({meetings_in_words(booking.when, translate)})"
+                if is_limited
+                else when_in_words(booking.when.hours, translate)
+            )
             description = f"{printable(lifecycle.called)} {when}"
         else:
             description = (
@@ -228,21 +232,21 @@ def _explained(
 ) -> ExplainedRequest:
     reason = reason_of(history, lifecycle.number)
     other_requests = [other for number in reason.others if (other := requests.story(number)) is not None]
-    shortfall, say = shortfall_of(history, lifecycle.number, reason, today), texts_of(LANGUAGE)
+    shortfall, translate = shortfall_of(history, lifecycle.number, reason, today), texts_of(LANGUAGE)
     return ExplainedRequest(
         lifecycle=lifecycle,
         reason=reason,
         others=other_requests,
         shortfall=shortfall,
         schedule=schedule_of(history, lifecycle.number, today=today),
-        steps=list(steps(history, lifecycle, say)),
-        blocked=blocked_rows(history, lifecycle, shortfall.blocked, say),
+        steps=list(steps(history, lifecycle, translate)),
+        blocked=blocked_rows(history, lifecycle, shortfall.blocked, translate),
         past=past_placements_of(history, lifecycle.number),
     )
 
 
 def _lines(explanation: ExplainedRequest) -> Iterator[str]:
-    lifecycle, say = explanation.lifecycle, texts_of(LANGUAGE)
+    lifecycle, translate = explanation.lifecycle, texts_of(LANGUAGE)
     yield printable(f"{lifecycle.called}, {lifecycle.faculty}, term {lifecycle.term}: {lifecycle.result}")
     yield f"transaction  {printable(lifecycle.transaction_id)}"
     for title, rooms in (
@@ -255,11 +259,11 @@ def _lines(explanation: ExplainedRequest) -> Iterator[str]:
     if lifecycle.now is not None:
         yield f"now          {len(lifecycle.now)}: {shortened(lifecycle.now)}"
     if (schedule := explanation.schedule).is_split:
-        for phrase in placements_in_words(schedule.placements, schedule.unplaced, say):
+        for phrase in placements_in_words(schedule.placements, schedule.unplaced, translate):
             yield f"dates        {printable(phrase)}"
     elif is_scheduled(schedule.when.hours):
-        yield f"dates        {meetings_in_words(schedule.when, say)}"
-    for phrase in placements_in_words(explanation.past, None, say):
+        yield f"dates        {meetings_in_words(schedule.when, translate)}"
+    for phrase in placements_in_words(explanation.past, None, translate):
         yield f"past         {printable(phrase)}"
     for name, text in lifecycle.details.items():
         yield printable(f"detail       {name}: {text}")
@@ -271,28 +275,28 @@ def _lines(explanation: ExplainedRequest) -> Iterator[str]:
 
 
 def _print_shortfall(explanation: ExplainedRequest) -> None:
-    shortfall, say = explanation.shortfall, texts_of(LANGUAGE)
+    shortfall, translate = explanation.shortfall, texts_of(LANGUAGE)
     rows = [
         {"room": "" if line else rooms, "seats": "" if line else seats, "when": blocker.when, "taken by": blocker.who}
         for rooms, seats, blockers in explanation.blocked
         for line, blocker in enumerate(blockers)
     ]
     if rows:
-        echo(f"\n{say('shortfall.title')}:")
+        echo(f"\n{translate('shortfall.title')}:")
         print_table(rows, ("room", "seats", "when", "taken by"))
     if shortfall.more_blocked:
-        click.echo(say("shortfall.more", count=shortfall.more_blocked))
+        click.echo(translate("shortfall.more", count=shortfall.more_blocked))
     if shortfall.competitors:
-        echo(f"{say('request.others')}:")
+        echo(f"{translate('request.others')}:")
     for other in explanation.others:
         if other.number in shortfall.competitors:
-            requested = rooms_in_words(say, other.asked_classrooms, other.asked_labs)
-            when = f" {when_in_words(other.hours, say)}" if other.hours else ""
+            requested = rooms_in_words(translate, other.asked_classrooms, other.asked_labs)
+            when = f" {when_in_words(other.hours, translate)}" if other.hours else ""
             echo(f"  {time_text(other.decided.ts_us)}  {printable(other.called)}: {requested}{when}, {other.result}")
     if shortfall.remedies:
-        echo(f"\n{say('shortfall.remedies')}:")
+        echo(f"\n{translate('shortfall.remedies')}:")
     for remedy in shortfall.remedies:
-        echo(f"  {printable(remedy_in_words(remedy, say))}")
+        echo(f"  {printable(remedy_in_words(remedy, translate))}")
 
 
 def _fields(explanation: ExplainedRequest) -> dict[str, Any]:

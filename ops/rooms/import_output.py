@@ -69,9 +69,9 @@ class ProgressLine:
 
 def print_plan(preview: ListPreview) -> None:
     """Print what needs a decision: the outcome, the moves, the full time slots and the sections without a room."""
-    say = texts_of(LANGUAGE)
-    echo(printable(" ".join((outcome_in_words(preview, say), *quality_in_words(preview, say)))))
-    if first_day := first_day_in_words(preview, say):
+    translate = texts_of(LANGUAGE)
+    echo(printable(" ".join((outcome_in_words(preview, translate), *quality_in_words(preview, translate)))))
+    if first_day := first_day_in_words(preview, translate):
         echo(f"{first_day} --whole-term includes the days that are over.")
     if gain := gain_of_ignoring_order(preview):
         echo(f"--ignore-order would assign {gain} more, but some earlier rows would lose their rooms.")
@@ -80,11 +80,11 @@ def print_plan(preview: ListPreview) -> None:
     if denied_count := sum(row.is_known and row.result.status != ACCEPTED for row in preview.rows):
         echo(f"{count(denied_count, 'row')} got no room when sent before; --again tries again.")
     print_moves(preview)
-    if changes := changes_in_words(preview, say):
+    if changes := changes_in_words(preview, translate):
         echo(f"\n{changes}")
-    for change in notable_changes(preview, say):
+    for change in notable_changes(preview, translate):
         echo(f"  {printable(change)}")
-    slots = list(full_slots_in_words(preview, say))
+    slots = list(full_slots_in_words(preview, translate))
     _print_full_slots(slots)
     _print_unassigned(preview)
     if preview.moves or changes or slots or not all(row.has_room for row in preview.rows):
@@ -104,31 +104,31 @@ def _print_full_slots(slots: Sequence[FullSlotText]) -> None:
 
 def _print_unassigned(preview: ListPreview) -> None:
     """Print each section without a room, the cause, and the other times at which a room is free."""
-    say, shortages = texts_of(LANGUAGE), preview.unassigned
+    translate, shortages = texts_of(LANGUAGE), preview.unassigned
     rows = [(row, shortages.get(index)) for index, row in enumerate(preview.rows) if not row.has_room]
     if rows:
         echo(f"\n{count(len(rows), 'section')} without a room:")
     for row, shortage in rows:
         requirements = row.wish.fit or ANY
         times = requirements.times
-        when = requested_in_words(times, preview.calendar, say) if weeks_in(times) else hours_in_short(times)
+        when = requested_in_words(times, preview.calendar, translate) if weeks_in(times) else hours_in_short(times)
         seats = [count(requirements.seats, "seat")] if requirements.seats else []
         description = ", ".join((*seats, *requirements.needs, when))
         echo(printable(f"  line {row.wish.line}: {section_name(row.wish.program, requirements)} ({description})"))
-        cause = cause_in_words(row, shortage, say) or outcome_of(row.result)
+        cause = cause_in_words(row, shortage, translate) or outcome_of(row.result)
         echo(printable(f"    {cause}"))
-        if other_times := other_times_in_words(shortage, say, preview.calendar):
-            echo(printable(f"    {say('plan.other_times')} {'; '.join(other_times)}"))
+        if other_times := other_times_in_words(shortage, translate, preview.calendar):
+            echo(printable(f"    {translate('plan.other_times')} {'; '.join(other_times)}"))
 
 
 def print_cross_listings(parsed_file: RequestImport) -> None:
     """Print the cross-listed sections that are combined, and offer to combine any others."""
-    say = texts_of(LANGUAGE)
+    translate = texts_of(LANGUAGE)
     if parsed_file.combined:
-        echo(say("cross_listed.combined", count=len(parsed_file.combined)))
-        echo("".join(f"  {printable(cross_listing_in_words(group, say))}\n" for group in parsed_file.combined))
+        echo(translate("cross_listed.combined", count=len(parsed_file.combined)))
+        echo("".join(f"  {printable(cross_listing_in_words(group, translate))}\n" for group in parsed_file.combined))
     if groups := parsed_file.combinable:
-        sections, example = sum(len(group.members) for group in groups), cross_listing_in_words(groups[0], say)
+        sections, example = sum(len(group.members) for group in groups), cross_listing_in_words(groups[0], translate)
         echo(f"{sections} sections appear to be taught together, such as {printable(example)}.")
         echo(f"--cross-listed would combine them into {count(len(groups), 'request')}.\n")
 

@@ -182,20 +182,20 @@ def _week(
     Raise CommandExit for an unknown term, room, building or program.
     """
     require_term(term, history.terms)
-    catalog, say = history.terms[term].catalog, texts_of("en")
+    catalog, translate = history.terms[term].catalog, texts_of("en")
     try:
         filters = resolve_filters(history, term, catalog.offered, typed_filters)
     except UnknownName as error:
         raise CommandExit(str(error), USAGE) from None
     rows = [
-        timetable_row(history, meeting, say) | filled(details=dict(requirements_of(history, meeting).details))
+        timetable_row(history, meeting, translate) | filled(details=dict(requirements_of(history, meeting).details))
         for meeting in week_of(history, term, **filters._asdict(), today=today, with_past=today is None)
     ]
-    notes = break_notes(history.terms[term].calendar_at(history.seq), say)
+    notes = break_notes(history.terms[term].calendar_at(history.seq), translate)
     if filters.program is not None:
-        return rows, notes + unplaced_notes(history, term, filters.program, say, today)
+        return rows, notes + unplaced_notes(history, term, filters.program, translate, today)
     rooms = _selected_rooms(catalog, filters)
-    notes += closure_notes(history, term, {catalog.ids[position] for position in positions_in(rooms)}, say, today)
+    notes += closure_notes(history, term, {catalog.ids[position] for position in positions_in(rooms)}, translate, today)
     return rows, notes + (list(_other_term_notes(history, term, rooms, today)) if filters.room else [])
 
 

@@ -62,39 +62,39 @@ def today(
       aulario today --faculty 1 -o csv > to-decide.csv
     """
     overviews = from_longest_log(cluster, RequestHistory(), lambda history: _read(history, cluster, term, on))
-    say = texts_of("en")
+    translate = texts_of("en")
     if free:  # the first term's grid already accounts for the others
-        _print_free(overviews[0], output, say)
+        _print_free(overviews[0], output, translate)
     elif output != TABLE:
         rows: list[Mapping[str, Any]] = []
         for overview in overviews:
-            _print_heading(overview, output, say)
+            _print_heading(overview, output, translate)
             term_field = {"term": overview.term} if overviews[1:] else {}
-            rows += [{**row, **term_field} for row in _pending_rows(overview, faculty_id, say)]
+            rows += [{**row, **term_field} for row in _pending_rows(overview, faculty_id, translate)]
         print_rows(rows, (*COLUMNS, "term") if overviews[1:] else COLUMNS, output)
     else:
         for index, overview in enumerate(overviews):
             if index:
                 click.echo()
-            _print_heading(overview, output, say)
-            _print_pending(list(_pending_rows(overview, faculty_id, say)), None if show_all else SHOWN, say)
+            _print_heading(overview, output, translate)
+            _print_pending(list(_pending_rows(overview, faculty_id, translate)), None if show_all else SHOWN, translate)
             if not overview.has_requests and not overview.is_closed:
                 click.echo("The term has no requests yet. Import them with: aulario request --file FILE")
 
 
-def _print_heading(overview: Overview, output: str, say: Translations) -> None:
-    heading = f"{date_in_words(overview.today, say, weekday=True)}. {term_in_words(overview, say)}"
+def _print_heading(overview: Overview, output: str, translate: Translations) -> None:
+    heading = f"{date_in_words(overview.today, translate, weekday=True)}. {term_in_words(overview, translate)}"
     click.echo(printable(heading), err=output != TABLE)
 
 
-def _print_free(overview: Overview, output: str, say: Translations) -> None:
-    _print_heading(overview, output, say)
+def _print_free(overview: Overview, output: str, translate: Translations) -> None:
+    _print_heading(overview, output, translate)
     if output == TABLE:
-        _print_grid(overview.day, say)
+        _print_grid(overview.day, translate)
     else:
         print_rows(_free_rows(overview.day), FREE_COLUMNS, output)
     if other_terms := overview.availability.other_terms:
-        echo(printable(say("today.shared_with", terms=", ".join(other_terms))), err=output != TABLE)
+        echo(printable(translate("today.shared_with", terms=", ".join(other_terms))), err=output != TABLE)
 
 
 def _read(history: RequestHistory, cluster: ClusterOptions, term: str | None, on: datetime | None) -> list[Overview]:
@@ -111,7 +111,7 @@ def _read(history: RequestHistory, cluster: ClusterOptions, term: str | None, on
     return [overview_of(history, term, day)]
 
 
-def _pending_rows(overview: Overview, faculty_id: int | None, say: Translations) -> Iterator[Mapping[str, Any]]:
+def _pending_rows(overview: Overview, faculty_id: int | None, translate: Translations) -> Iterator[Mapping[str, Any]]:
     empty = dict.fromkeys(COLUMNS)
     for section in overview.pending.sections:
         if faculty_id in (None, section.faculty_id):
@@ -120,10 +120,10 @@ def _pending_rows(overview: Overview, faculty_id: int | None, say: Translations)
                 "hours": hour_texts(section.fit.hours), "room": section.room and section.room.id,
                 "room_seats": section.room and section.room.seats, "larger_room": section.larger and section.larger.id,
                 "faculty_id": section.faculty_id, "transaction": section.transaction_id,
-                "detail": section_in_words(section, say),
+                "detail": section_in_words(section, translate),
             }  # fmt: skip
     for closure in overview.pending.closures:
-        common_fields = empty | _dates(closure.when, overview.today) | {"detail": closure_in_words(closure, say)}
+        common_fields = empty | _dates(closure.when, overview.today) | {"detail": closure_in_words(closure, translate)}
         for room in closure.rooms:
             yield common_fields | {"kind": CLOSED_ROOM, "room": room}
 
@@ -133,13 +133,13 @@ def _dates(when: DatedTimes, today: date) -> dict[str, Any]:
     return {"first": days[0], "last": days[-1]} if days else {}
 
 
-def _print_pending(rows: list[Mapping[str, Any]], limit: int | None, say: Translations) -> None:
+def _print_pending(rows: list[Mapping[str, Any]], limit: int | None, translate: Translations) -> None:
     if not rows:
-        click.echo(say("today.nothing"))
+        click.echo(translate("today.nothing"))
     for kind, group in groupby(rows, key=itemgetter("kind")):
         kind_rows = list(group)
         columns = ("room", "detail") if kind == CLOSED_ROOM else ("section", "seats", "detail")
-        title = f"\n{len(kind_rows)} {say(f'today.kinds.{kind}', count=len(kind_rows))}"
+        title = f"\n{len(kind_rows)} {translate(f'today.kinds.{kind}', count=len(kind_rows))}"
         click.echo(title)
         print_table(kind_rows[:limit], columns)
         if limit is not None and len(kind_rows) > limit:
@@ -153,10 +153,10 @@ def _free_rows(day: DayAvailability) -> Iterator[Mapping[str, Any]]:
             yield dict(zip(FREE_COLUMNS, values, strict=True))
 
 
-def _print_grid(day: DayAvailability, say: Translations) -> None:
+def _print_grid(day: DayAvailability, translate: Translations) -> None:
     rows = [
-        {"building": building or say("today.all_rooms"), "rooms": len(rooms)}
+        {"building": building or translate("today.all_rooms"), "rooms": len(rooms)}
         | {str(hour): len(free[hour]) for hour in day.hours}
         for building, rooms, free in (day.total, *day.buildings)
     ]
-    print_table(rows, list(rows[0]), f"Free rooms by the hour on {date_in_words(day.day, say, weekday=True)}")
+    print_table(rows, list(rows[0]), f"Free rooms by the hour on {date_in_words(day.day, translate, weekday=True)}")

@@ -18,7 +18,7 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, parse_date
 
 
-def enrollment_in_words(before: Requirements, after: Requirements, say: Translations) -> Iterator[str]:
+def enrollment_in_words(before: Requirements, after: Requirements, translate: Translations) -> Iterator[str]:
     """Yield a phrase for each range of dates in which the enrollment differs."""
     starts = sorted({date.min, *(parse_date(day) for day, _ in (*before.earlier_seats, *after.earlier_seats))})
     steps = [
@@ -27,42 +27,46 @@ def enrollment_in_words(before: Requirements, after: Requirements, say: Translat
     for index, (first, (old_seats, seats)) in enumerate(steps):
         if old_seats == seats:
             continue
-        text = say("placements.enrollment", count=old_seats, seats=seats)
+        text = translate("placements.enrollment", count=old_seats, seats=seats)
         last = steps[index + 1][0] - timedelta(days=1) if index + 1 < len(steps) else None
         if last is None:
-            yield text if first == date.min else say("effects.from", change=text, day=date_in_words(first, say))
+            yield (
+                text
+                if first == date.min
+                else translate("effects.from", change=text, day=date_in_words(first, translate))
+            )
         elif first == date.min:
-            yield say("effects.until", change=text, day=date_in_words(last, say))
+            yield translate("effects.until", change=text, day=date_in_words(last, translate))
         else:
-            yield f"{text}, {range_in_words(first, last, say)}"
+            yield f"{text}, {range_in_words(first, last, translate)}"
 
 
-def details_in_words(before: Requirements, after: Requirements, say: Translations) -> Iterator[str]:
+def details_in_words(before: Requirements, after: Requirements, translate: Translations) -> Iterator[str]:
     """Yield a phrase for each detail that was set or removed."""
     old_details, details = dict(before.details), dict(after.details)
     for name in sorted(old_details.keys() | details.keys()):
         if name not in details:
-            yield say("effects.detail_removed", name=name)
+            yield translate("effects.detail_removed", name=name)
         elif details[name] != old_details.get(name):
-            yield say("effects.detail_set", name=name, text=details[name])
+            yield translate("effects.detail_set", name=name, text=details[name])
 
 
-def times_by_pattern(when: DatedTimes, say: Translations) -> list[str]:
+def times_by_pattern(when: DatedTimes, translate: Translations) -> list[str]:
     """Describe meetings with one phrase for each time of day: `Mon Wed 8:00–10:00, October 12 to 21 (4 meetings)`."""
     if when.calendar is None:
-        return [hours_in_words(period.times, say) for period in when.periods]
+        return [hours_in_words(period.times, translate) for period in when.periods]
     all_meetings = when._replace(stored=Times.of(when.hours)).occurrences()
     by_time = defaultdict[tuple[int, int], list[date]](list)
     for day, start, end in when.occurrences():
         by_time[start, end].append(day)
-    return [_pattern_in_words(days, *times, all_meetings, say) for times, days in by_time.items()]
+    return [_pattern_in_words(days, *times, all_meetings, translate) for times, days in by_time.items()]
 
 
 def _pattern_in_words(
-    days: Sequence[date], start: int, end: int, all_meetings: Iterable[Occurrence], say: Translations
+    days: Sequence[date], start: int, end: int, all_meetings: Iterable[Occurrence], translate: Translations
 ) -> str:
     if len(days) == 1:
-        return f"{date_in_words(days[0], say)}, {times_in_words(start, end)}"
+        return f"{date_in_words(days[0], translate)}, {times_in_words(start, end)}"
     weekdays, selected_days = {day.weekday() for day in days}, set(days)
     midnights = (weekday * SLOTS_A_DAY for weekday in weekdays)
     hours = sorted_hours((midnight + start // SLOT_MINUTES, midnight + end // SLOT_MINUTES) for midnight in midnights)
@@ -70,13 +74,18 @@ def _pattern_in_words(
     candidates = {day for day, *times in all_meetings if day.weekday() in weekdays and times == [start, end]}
     runs = [list(run) for is_selected, run in groupby(sorted(candidates | selected_days), selected_days.__contains__)
             if is_selected]  # fmt: skip
-    ranges = listed([range_in_words(run[0], run[-1], say) for run in runs], say)
-    return say("effects.pattern", hours=hours_in_words(hours, say), dates=ranges, count=len(days))
+    ranges = listed([range_in_words(run[0], run[-1], translate) for run in runs], translate)
+    return translate("effects.pattern", hours=hours_in_words(hours, translate), dates=ranges, count=len(days))
 
 
-def changed_meetings_in_words(before: Hours, after: Hours, calendar: TermCalendar, say: Translations) -> Iterator[str]:
+def changed_meetings_in_words(
+    before: Hours, after: Hours, calendar: TermCalendar, translate: Translations
+) -> Iterator[str]:
     """Yield a phrase for each pattern of meetings that only the old times have, and then for the new ones."""
     old, new = (DatedTimes(Times.of(hours), hours, calendar) for hours in (before, after))
     common = unchanged_meetings(before, after) & old.times & new.times
     for key, when in (("placements.removed", old), ("placements.added", new)):
-        yield from (say(key, times=times) for times in times_by_pattern(when._replace(stored=when.times - common), say))
+        yield from (
+            translate(key, times=times)
+            for times in times_by_pattern(when._replace(stored=when.times - common), translate)
+        )

@@ -20,22 +20,23 @@ _EFFECTS: Final = "refused", "too_small", "moves", "stays"
 """The possible effects of a change on a section, most urgent first."""
 
 
-def former_in_words(row: PreviewRow, calendar: TermCalendar | None, say: Translations) -> str:
+def former_in_words(row: PreviewRow, calendar: TermCalendar | None, translate: Translations) -> str:
     """Describe a section's rooms and times before the imported row changes them."""
     return "; ".join(
-        f"{', '.join(allocation.rooms) or say('plan.no_room')} {requested_in_words(allocation.hours, calendar, say)}"
+        f"{', '.join(allocation.rooms) or translate('plan.no_room')} "
+        f"{requested_in_words(allocation.hours, calendar, translate)}"
         for allocation in row.former
     )
 
 
-def difference_in_words(row: PreviewRow, calendar: TermCalendar | None, say: Translations) -> str:
+def difference_in_words(row: PreviewRow, calendar: TermCalendar | None, translate: Translations) -> str:
     """Like `former_in_words`, followed by the enrollment and times to which the row changes them."""
     requirements, changes = row.wish.fit or ANY, []
     if row.has_other_times:
-        changes.append(say("changes.times", times=requested_in_words(requirements.times, calendar, say)))
+        changes.append(translate("changes.times", times=requested_in_words(requirements.times, calendar, translate)))
     if len(row.former) == 1 and row.former[0].seats != requirements.seats:
-        changes.append(say("changes.enrollment", before=row.former[0].seats, after=requirements.seats))
-    return former_in_words(row, calendar, say) + (f" ({', '.join(changes)})" if changes else "")
+        changes.append(translate("changes.enrollment", before=row.former[0].seats, after=requirements.seats))
+    return former_in_words(row, calendar, translate) + (f" ({', '.join(changes)})" if changes else "")
 
 
 def _rooms(row: PreviewRow) -> Sequence[str]:
@@ -49,43 +50,45 @@ def _effect(row: PreviewRow) -> str:
     return "stays" if set(_rooms(row)) == {room for allocation in row.former for room in allocation.rooms} else "moves"
 
 
-def changes_in_words(preview: ListPreview, say: Translations) -> str:
+def changes_in_words(preview: ListPreview, translate: Translations) -> str:
     """Count the changed rows by their effect, or return "" if there are none."""
     counts = Counter(map(_effect, preview.changed))
-    effects = [say(f"changes.{effect}", count=counts[effect]) for effect in reversed(_EFFECTS) if counts[effect]]
-    return say("changes.summary", count=counts.total(), effects=listed(effects, say)) if effects else ""
+    effects = [translate(f"changes.{effect}", count=counts[effect]) for effect in reversed(_EFFECTS) if counts[effect]]
+    return translate("changes.summary", count=counts.total(), effects=listed(effects, translate)) if effects else ""
 
 
-def change_in_words(row: PreviewRow, calendar: TermCalendar | None, say: Translations) -> str:
+def change_in_words(row: PreviewRow, calendar: TermCalendar | None, translate: Translations) -> str:
     """Say what a changed row does to its section, or return "" if it simply keeps its rooms."""
-    effect, rooms = _effect(row), ", ".join(_rooms(row)) or say("plan.no_room")
+    effect, rooms = _effect(row), ", ".join(_rooms(row)) or translate("plan.no_room")
     if effect == "refused":
-        cause = say("changes.no_room" if row.original else "changes.no_second_room")
+        cause = translate("changes.no_room" if row.original else "changes.no_second_room")
         cause = cause if row.result.status == DENIED else row.result.reason or cause
-        return say("changes.kept", cause=cause, former=former_in_words(row, calendar, say))
+        return translate("changes.kept", cause=cause, former=former_in_words(row, calendar, translate))
     if effect == "too_small":
         students = (row.wish.fit or ANY).seats
-        return say("changes.over", rooms=listed(row.too_small, say), count=len(row.too_small), students=students)
-    former_rooms = ", ".join(dict.fromkeys(room for allocation in row.former for room in allocation.rooms)) or say(
-        "plan.no_room"
-    )
-    return say("changes.move", before=former_rooms, rooms=rooms) if effect == "moves" else ""
+        return translate(
+            "changes.over", rooms=listed(row.too_small, translate), count=len(row.too_small), students=students
+        )
+    former_rooms = ", ".join(
+        dict.fromkeys(room for allocation in row.former for room in allocation.rooms)
+    ) or translate("plan.no_room")
+    return translate("changes.move", before=former_rooms, rooms=rooms) if effect == "moves" else ""
 
 
-def notable_changes(preview: ListPreview, say: Translations) -> Sequence[str]:
+def notable_changes(preview: ListPreview, translate: Translations) -> Sequence[str]:
     """Describe each changed row that does not simply keep its rooms, most urgent first."""
     rows = sorted(preview.changed, key=lambda row: _EFFECTS.index(_effect(row)))
     return [
-        f"{section_name(row.wish.program, row.wish.fit)} ({say('plan.row', line=str(row.wish.line))}): {text}"
-        for row in rows if (text := change_in_words(row, preview.calendar, say))
+        f"{section_name(row.wish.program, row.wish.fit)} ({translate('plan.row', line=str(row.wish.line))}): {text}"
+        for row in rows if (text := change_in_words(row, preview.calendar, translate))
     ]  # fmt: skip
 
 
-def cross_listing_in_words(group: CrossListing, say: Translations) -> str:
+def cross_listing_in_words(group: CrossListing, translate: Translations) -> str:
     """Name cross-listed sections, with their enrollments and that of their combined request."""
     names = " + ".join(
         f"{section_name(member.program, member.fit)} ({(member.fit or ANY).seats})" for member in group.members
     )
     seats = (group.request.fit or ANY).seats
     is_capped = seats < sum((member.fit or ANY).seats for member in group.members)
-    return say("cross_listed.capped" if is_capped else "cross_listed.one", names=names, count=seats)
+    return translate("cross_listed.capped" if is_capped else "cross_listed.one", names=names, count=seats)

@@ -17,27 +17,27 @@ from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.placements import PlacedSection
 
 
-def needs_in_words(requirements: Requirements, calendar: TermCalendar | None, say: Translations) -> str:
+def needs_in_words(requirements: Requirements, calendar: TermCalendar | None, translate: Translations) -> str:
     """Describe a request's meeting times and enrollment, or return "" if it has neither."""
-    students = say("correct.students", count=requirements.seats) if requirements.seats else ""
-    return ", ".join(filter(None, (requested_in_words(requirements.times, calendar, say), students)))
+    students = translate("correct.students", count=requirements.seats) if requirements.seats else ""
+    return ", ".join(filter(None, (requested_in_words(requirements.times, calendar, translate), students)))
 
 
-def rooms_of_section(section: PlacedSection, say: Translations) -> str:
+def rooms_of_section(section: PlacedSection, translate: Translations) -> str:
     """List a section's rooms, with dates for those that it has only some of the time."""
     whole_rooms = shortened([room for room, when in section.placements if when.is_whole])
     partial_rooms = [
-        with_dates(room, when, say) for room, when in section.placements if not when.is_whole and when.times
+        with_dates(room, when, translate) for room, when in section.placements if not when.is_whole and when.times
     ]
-    return "; ".join(filter(None, (whole_rooms, *partial_rooms))) or say("effects.no_room")
+    return "; ".join(filter(None, (whole_rooms, *partial_rooms))) or translate("effects.no_room")
 
 
-def state_in_words(section: PlacedSection | None, say: Translations) -> str:
+def state_in_words(section: PlacedSection | None, translate: Translations) -> str:
     """Describe a section's rooms, meeting times and enrollment. None stands for a section that was released."""
     if section is None:
-        return say("effects.released")
-    needs = needs_in_words(section.fit, section.calendar, say)
-    return rooms_of_section(section, say) + (f" ({needs})" if needs else "")
+        return translate("effects.released")
+    needs = needs_in_words(section.fit, section.calendar, translate)
+    return rooms_of_section(section, translate) + (f" ({needs})" if needs else "")
 
 
 def scope_of(command: CorrectPlacements, calendar: TermCalendar | None) -> Times:
@@ -45,7 +45,9 @@ def scope_of(command: CorrectPlacements, calendar: TermCalendar | None) -> Times
     return Times.during(command.at) & date_scope(calendar, command.since, command.first, command.last).times
 
 
-def closures_in_words(command: CorrectPlacements, calendar: TermCalendar | None, say: Translations) -> Iterator[str]:
+def closures_in_words(
+    command: CorrectPlacements, calendar: TermCalendar | None, translate: Translations
+) -> Iterator[str]:
     """Yield a phrase for each group of rooms that a correction closes or reopens at the same times."""
     scope = scope_of(command, calendar)
     times = {(room, True): scope for room in command.closes} | {(room, False): scope for room in command.reopens}
@@ -55,5 +57,5 @@ def closures_in_words(command: CorrectPlacements, calendar: TermCalendar | None,
     for (room, closes), during in times.items():
         groups.setdefault((closes, during), []).append(room)
     for (closes, during), rooms in groups.items():
-        text = say("effects.closed" if closes else "effects.open", rooms=shortened(rooms), count=len(rooms))
-        yield with_dates(text, DatedTimes(during, (), calendar), say)
+        text = translate("effects.closed" if closes else "effects.open", rooms=shortened(rooms), count=len(rooms))
+        yield with_dates(text, DatedTimes(during, (), calendar), translate)

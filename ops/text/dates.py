@@ -33,22 +33,22 @@ _RANGES_MAX: Final = 3
 """Above this many date ranges, a weekly pattern such as "Mon 8:00–10:00" is easier to read."""
 
 
-def date_in_words(day: date, say: Translations, *, weekday: bool = False) -> str:
+def date_in_words(day: date, translate: Translations, *, weekday: bool = False) -> str:
     """Format a date without its year: `October 12`, or `Monday, October 12`."""
-    text = say("dates.day", day=day.day, month=say(f"months.{day.month}"))
-    return say("dates.weekday", weekday=say(f"days.{DAYS[day.weekday()]}"), date=text) if weekday else text
+    text = translate("dates.day", day=day.day, month=translate(f"months.{day.month}"))
+    return translate("dates.weekday", weekday=translate(f"days.{DAYS[day.weekday()]}"), date=text) if weekday else text
 
 
-def range_in_words(first: date, last: date, say: Translations) -> str:
+def range_in_words(first: date, last: date, translate: Translations) -> str:
     """Format an inclusive range: `October 12`, `October 12 to 23` or `October 12 to November 3`."""
     if first == last:
-        return date_in_words(first, say)
+        return date_in_words(first, translate)
     if first.replace(day=1) == last.replace(day=1):
-        return say("dates.in_month", first=first.day, last=last.day, month=say(f"months.{first.month}"))
-    return say("dates.range", first=date_in_words(first, say), last=date_in_words(last, say))
+        return translate("dates.in_month", first=first.day, last=last.day, month=translate(f"months.{first.month}"))
+    return translate("dates.range", first=date_in_words(first, translate), last=date_in_words(last, translate))
 
 
-def dates_in_words(when: DatedTimes, say: Translations) -> str:
+def dates_in_words(when: DatedTimes, translate: Translations) -> str:
     """Say to which dates and hours a placement or closure is limited, or return "" if it is not limited.
 
     Examples: `October 12 to 21`; `Mon 12:00–13:00, August 31 to December 14`; without dates, `Mon 12:00–13:00`.
@@ -56,49 +56,49 @@ def dates_in_words(when: DatedTimes, say: Translations) -> str:
     if when.is_whole:
         return ""
     if when.calendar is None:
-        return "; ".join(_period_in_words(period, say) for period in when.periods)
-    return _describe(when, when.calendar, say)[0]
+        return "; ".join(_period_in_words(period, translate) for period in when.periods)
+    return _describe(when, when.calendar, translate)[0]
 
 
-def limits_in_words(when: DatedTimes, say: Translations) -> str:
+def limits_in_words(when: DatedTimes, translate: Translations) -> str:
     """Say on which dates the meetings in `weekly_hours(when)` take place, or return "" if that is every week.
 
     This includes the dates of a request that names its weeks, such as an exam. If the dates have gaps and fewer are
     missing than present, the missing ones are named: `except October 12 to 21; also October 13, 10:00–12:00`.
     """
     if when.calendar is None:
-        return dates_in_words(when, say)
+        return dates_in_words(when, translate)
     if is_scheduled(when.hours):
-        return _schedule_in_words(when, when.calendar, say, with_hours=False)
+        return _schedule_in_words(when, when.calendar, translate, with_hours=False)
     when = _within_all_weeks(when._replace(hours=in_weeks(weekly_hours(when), weeks_in(when.hours))))
     missing = when._replace(stored=Times.of(when.hours) - when.stored)
     if 0 < missing.times.slot_count < when.times.slot_count and len(when.date_ranges()) > 1:
-        return say("dates.except", dates=dates_in_words(missing, say))
-    return dates_in_words(when, say)
+        return translate("dates.except", dates=dates_in_words(missing, translate))
+    return dates_in_words(when, translate)
 
 
-def meetings_in_words(when: DatedTimes, say: Translations) -> str:
+def meetings_in_words(when: DatedTimes, translate: Translations) -> str:
     """Format meeting times with the dates to which they are limited. Return "" for all week of the whole term.
 
     Examples: `Mon Wed 8:00–10:00`; `Mon Wed 8:00–10:00, October 12 to 21`; `October 14, 10:00–12:00`.
     """
     if when.calendar is None or not when.hours:
-        return dates_in_words(when, say) or hours_in_words(when.hours, say)
+        return dates_in_words(when, translate) or hours_in_words(when.hours, translate)
     if is_scheduled(when.hours):
-        return _schedule_in_words(when, when.calendar, say, with_hours=True)
+        return _schedule_in_words(when, when.calendar, translate, with_hours=True)
     weekly = _within_all_weeks(when)
     if weekly.is_whole:
-        return hours_in_words(weekly_hours(when), say)
+        return hours_in_words(weekly_hours(when), translate)
     occurrences = weekly.occurrences()
     if len({occurrence.day for occurrence in occurrences}) == 1:
-        return _pattern_in_words(occurrences, (), say)
-    text, has_hours = _describe(weekly, when.calendar, say)
-    return text if has_hours else f"{hours_in_words(weekly_hours(when), say)}, {text}"
+        return _pattern_in_words(occurrences, (), translate)
+    text, has_hours = _describe(weekly, when.calendar, translate)
+    return text if has_hours else f"{hours_in_words(weekly_hours(when), translate)}, {text}"
 
 
-def requested_in_words(hours: Hours, calendar: TermCalendar | None, say: Translations) -> str:
+def requested_in_words(hours: Hours, calendar: TermCalendar | None, translate: Translations) -> str:
     """Format a request's times (`Requirements.times`) like `meetings_in_words`."""
-    return meetings_in_words(DatedTimes(Times.of(hours), hours, calendar), say)
+    return meetings_in_words(DatedTimes(Times.of(hours), hours, calendar), translate)
 
 
 def weekly_hours(when: DatedTimes) -> Hours:
@@ -107,30 +107,30 @@ def weekly_hours(when: DatedTimes) -> Hours:
     return sorted_hours((start, end) for start, end, _ in within(spans_of(when.hours), times))
 
 
-def _schedule_in_words(when: DatedTimes, calendar: TermCalendar, say: Translations, *, with_hours: bool) -> str:
+def _schedule_in_words(when: DatedTimes, calendar: TermCalendar, translate: Translations, *, with_hours: bool) -> str:
     """Describe meetings that each have their own weeks: the weekly ones with their dates, and then single meetings."""
     times, weekly_spans, single_spans = when.times, list[Span](), list[Span]()
     if not times:
-        return say("dates.never")
+        return translate("dates.never")
     if without_weeks(when.hours) == WHOLE_DAYS:
-        return dates_in_words(DatedTimes(times, (), calendar), say)
+        return dates_in_words(DatedTimes(times, (), calendar), translate)
     for span in spans_of(when.hours):
         (single_spans if span[2].bit_count() == 1 else weekly_spans).extend(within([span], times))
     days_by_time = defaultdict[tuple[int, int], list[date]](list)
     for day, start, end in sorted(chain.from_iterable(calendar.occurrences(Times((span,))) for span in single_spans)):
         days_by_time[start, end].append(day)
     single_dates_text = "; ".join(
-        f"{listed([date_in_words(day, say) for day in days], say)}, {times_in_words(*time)}"
+        f"{listed([date_in_words(day, translate) for day in days], translate)}, {times_in_words(*time)}"
         for time, days in days_by_time.items()
     )
     if not weekly_spans:
         return single_dates_text
-    weekly = _weekly_in_words(weekly_spans, is_weekly(when.hours), calendar, say, with_hours=with_hours)
-    return "; ".join(filter(None, (weekly, single_dates_text and say("dates.also", dates=single_dates_text))))
+    weekly = _weekly_in_words(weekly_spans, is_weekly(when.hours), calendar, translate, with_hours=with_hours)
+    return "; ".join(filter(None, (weekly, single_dates_text and translate("dates.also", dates=single_dates_text))))
 
 
 def _weekly_in_words(
-    spans: Sequence[Span], skips_breaks: bool, calendar: TermCalendar, say: Translations, *, with_hours: bool
+    spans: Sequence[Span], skips_breaks: bool, calendar: TermCalendar, translate: Translations, *, with_hours: bool
 ) -> str:
     """Describe the dates of weekly meetings by their ranges or gaps, or each pattern if they differ by date."""
 
@@ -146,12 +146,12 @@ def _weekly_in_words(
         ranges[meets].append((run_days[0], run_days[-1]))
     has_whole_days = occurrences == [occurrence for occurrence in possible if occurrence.day in days]
     if not has_whole_days or len(ranges[True]) > max(_RANGES_MAX, 2 * len(patterns)):
-        return "; ".join(_pattern_in_words(pattern, possible, say) for pattern in patterns)
+        return "; ".join(_pattern_in_words(pattern, possible, translate) for pattern in patterns)
     if len(ranges[False]) < len(ranges[True]):
-        dates = say("dates.except", dates=_ranges_in_words(ranges[False], say)) if ranges[False] else ""
+        dates = translate("dates.except", dates=_ranges_in_words(ranges[False], translate)) if ranges[False] else ""
     else:
-        dates = _ranges_in_words(ranges[True], say)
-    hours = hours_in_words(sorted_hours(span[:2] for span in spans), say) if with_hours else ""
+        dates = _ranges_in_words(ranges[True], translate)
+    hours = hours_in_words(sorted_hours(span[:2] for span in spans), translate) if with_hours else ""
     return ", ".join(filter(None, (hours, dates)))
 
 
@@ -162,33 +162,33 @@ def _within_all_weeks(when: DatedTimes) -> DatedTimes:
     return when._replace(hours=in_weeks(without_weeks(when.hours), ALL_WEEKS))
 
 
-def _describe(when: DatedTimes, calendar: TermCalendar, say: Translations) -> tuple[str, bool]:
+def _describe(when: DatedTimes, calendar: TermCalendar, translate: Translations) -> tuple[str, bool]:
     """Describe limited times as date ranges or as weekly patterns, and return whether the text includes hours."""
     occurrences = when.occurrences()
     if not occurrences:
-        return say("dates.never"), False
+        return translate("dates.never"), False
     all_occurrences = when._replace(stored=Times.of(when.hours)).occurrences()
     days, ranges = {occurrence.day for occurrence in occurrences}, when.date_ranges()
     has_whole_days = occurrences == [occurrence for occurrence in all_occurrences if occurrence.day in days]
     if has_whole_days and (len(ranges) <= _RANGES_MAX or _weekdays(occurrences) == _weekdays(all_occurrences)):
-        return _ranges_in_words(ranges, say), False
+        return _ranges_in_words(ranges, translate), False
     return "; ".join(
-        _pattern_in_words(pattern, all_occurrences, say) for pattern in _weekly_patterns(occurrences, calendar)
+        _pattern_in_words(pattern, all_occurrences, translate) for pattern in _weekly_patterns(occurrences, calendar)
     ), True
 
 
-def _period_in_words(period: Period, say: Translations) -> str:
+def _period_in_words(period: Period, translate: Translations) -> str:
     if period.hours:
-        return hours_in_words(period.times, say)
-    return say("dates.weeks", count=period.weeks.bit_count(), weeks=weeks_in_words(period.weeks))
+        return hours_in_words(period.times, translate)
+    return translate("dates.weeks", count=period.weeks.bit_count(), weeks=weeks_in_words(period.weeks))
 
 
 def _weekdays(occurrences: Iterable[Occurrence]) -> set[int]:
     return {occurrence.day.weekday() for occurrence in occurrences}
 
 
-def _ranges_in_words(ranges: Sequence[tuple[date, date]], say: Translations) -> str:
-    return listed([range_in_words(first, last, say) for first, last in ranges], say)
+def _ranges_in_words(ranges: Sequence[tuple[date, date]], translate: Translations) -> str:
+    return listed([range_in_words(first, last, translate) for first, last in ranges], translate)
 
 
 def _weekly_patterns(occurrences: Iterable[Occurrence], calendar: TermCalendar) -> list[list[Occurrence]]:
@@ -202,11 +202,13 @@ def _weekly_patterns(occurrences: Iterable[Occurrence], calendar: TermCalendar) 
     return list(patterns.values())
 
 
-def _pattern_in_words(pattern: Collection[Occurrence], all_occurrences: Iterable[Occurrence], say: Translations) -> str:
+def _pattern_in_words(
+    pattern: Collection[Occurrence], all_occurrences: Iterable[Occurrence], translate: Translations
+) -> str:
     days, weekdays = {occurrence.day for occurrence in pattern}, _weekdays(pattern)
     if len(days) == 1:
         times = [times_in_words(occurrence.start, occurrence.end) for occurrence in pattern]
-        return f"{date_in_words(min(days), say)}, {listed(times, say)}"
+        return f"{date_in_words(min(days), translate)}, {listed(times, translate)}"
     possible = sorted({occurrence.day for occurrence in all_occurrences if occurrence.day.weekday() in weekdays})
     runs = [list(run) for is_own, run in groupby(possible, key=days.__contains__) if is_own]
     slots = {
@@ -214,4 +216,4 @@ def _pattern_in_words(pattern: Collection[Occurrence], all_occurrences: Iterable
         for occurrence in pattern
     }
     hours = sorted_hours((midnight + start, midnight + end) for midnight, start, end in slots)
-    return f"{hours_in_words(hours, say)}, {_ranges_in_words([(run[0], run[-1]) for run in runs], say)}"
+    return f"{hours_in_words(hours, translate)}, {_ranges_in_words([(run[0], run[-1]) for run in runs], translate)}"

@@ -14,47 +14,51 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.effects import BookingEffect, Meetings, RoomChange
 
 
-def effects_in_words(effect: BookingEffect, say: Translations) -> Iterator[str]:
+def effects_in_words(effect: BookingEffect, translate: Translations) -> Iterator[str]:
     """Yield a phrase for each group of meetings that changes, for changed values, and for remaining problems."""
-    yield from schedule_changes_in_words(effect, say)
-    yield from (move_in_words(move, say) for move in effect.moved if move.to)
+    yield from schedule_changes_in_words(effect, translate)
+    yield from (move_in_words(move, translate) for move in effect.moved if move.to)
     lost_rooms = [move for move in effect.moved if not move.to]
     if effect.unplaced is not None:
-        yield with_dates(say("effects.no_room"), effect.unplaced, say)
+        yield with_dates(translate("effects.no_room"), effect.unplaced, translate)
         lost_rooms = [move for move in lost_rooms if move.when.times - effect.unplaced.times]
     elif not (effect.moved or effect.added or effect.removed):
-        yield say("effects.stays")
-    yield from (with_dates(say("effects.leaves", room=move.room), move.when, say) for move in lost_rooms)
+        yield translate("effects.stays")
+    yield from (with_dates(translate("effects.leaves", room=move.room), move.when, translate) for move in lost_rooms)
     if effect.over_capacity:
-        yield say("effects.too_small", rooms=shortened(effect.over_capacity))
+        yield translate("effects.too_small", rooms=shortened(effect.over_capacity))
 
 
-def schedule_changes_in_words(effect: BookingEffect, say: Translations) -> Iterator[str]:
+def schedule_changes_in_words(effect: BookingEffect, translate: Translations) -> Iterator[str]:
     """Yield the phrases for changed values, and for the meetings that are removed or added."""
-    yield from enrollment_in_words(effect.old_requirements, effect.requirements, say)
-    yield from details_in_words(effect.old_requirements, effect.requirements, say)
-    yield from _meetings_in_words("removed", effect.removed, say)
-    yield from _meetings_in_words("added", effect.added, say)
+    yield from enrollment_in_words(effect.old_requirements, effect.requirements, translate)
+    yield from details_in_words(effect.old_requirements, effect.requirements, translate)
+    yield from _meetings_in_words("removed", effect.removed, translate)
+    yield from _meetings_in_words("added", effect.added, translate)
 
 
-def move_in_words(move: RoomChange, say: Translations) -> str:
+def move_in_words(move: RoomChange, translate: Translations) -> str:
     """Describe a move into a room: `PLB 102 instead of PLB 218, October 12 to 23`."""
-    return with_dates(say("effects.instead", to=move.to, room=move.room) if move.room else f"{move.to}", move.when, say)
+    return with_dates(
+        translate("effects.instead", to=move.to, room=move.room) if move.room else f"{move.to}", move.when, translate
+    )
 
 
-def _meetings_in_words(change: str, meetings: Iterable[Meetings], say: Translations) -> Iterator[str]:
+def _meetings_in_words(change: str, meetings: Iterable[Meetings], translate: Translations) -> Iterator[str]:
     rooms_by_times = defaultdict[DatedTimes, list[str]](list)
     for room, when in meetings:
         rooms_by_times[when] += [room] if room else []
     for when, rooms in rooms_by_times.items():
         if not when.hours:
-            text = say(f"effects.{change}_all_week", rooms=shortened(rooms) or say("effects.no_room"))
-            yield with_dates(text, when, say)
+            text = translate(f"effects.{change}_all_week", rooms=shortened(rooms) or translate("effects.no_room"))
+            yield with_dates(text, when, translate)
             continue
-        place = say("effects.in_rooms", rooms=shortened(rooms)) if rooms else say("effects.without_room")
-        yield from (say(f"effects.{change}", place=place, times=times) for times in times_by_pattern(when, say))
+        place = translate("effects.in_rooms", rooms=shortened(rooms)) if rooms else translate("effects.without_room")
+        yield from (
+            translate(f"effects.{change}", place=place, times=times) for times in times_by_pattern(when, translate)
+        )
 
 
-def summary_of(when: DatedTimes, say: Translations) -> str:
+def summary_of(when: DatedTimes, translate: Translations) -> str:
     """Describe added or removed meetings on one line."""
-    return "; ".join(times_by_pattern(when, say)) if when.hours else dates_in_words(when, say)
+    return "; ".join(times_by_pattern(when, translate)) if when.hours else dates_in_words(when, translate)

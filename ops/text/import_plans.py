@@ -30,50 +30,54 @@ def section_name(program: str, requirements: Requirements | None) -> str:
     return " / ".join((f"{program} {(requirements or ANY).group}".rstrip(), *(requirements or ANY).also))
 
 
-def outcome_in_words(preview: ListPreview, say: Translations) -> str:
+def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
     """Say how many of the list's sections get a room."""
     total = len(preview.rows)
     if preview.assigned == total:
-        return say("plan.all_assigned", count=total)
-    return say("plan.assigned", count=preview.assigned, total=total)
+        return translate("plan.all_assigned", count=total)
+    return translate("plan.assigned", count=preview.assigned, total=total)
 
 
-def first_day_in_words(preview: ListPreview, say: Translations) -> str:
+def first_day_in_words(preview: ListPreview, translate: Translations) -> str:
     """Say from which day an import applies, or return "" if it applies to the whole term."""
-    return "" if preview.first_day is None else say("plan.from_today", day=date_in_words(preview.first_day, say))
+    return (
+        ""
+        if preview.first_day is None
+        else translate("plan.from_today", day=date_in_words(preview.first_day, translate))
+    )
 
 
-def quality_in_words(preview: ListPreview, say: Translations) -> Iterator[str]:
+def quality_in_words(preview: ListPreview, translate: Translations) -> Iterator[str]:
     """Yield sentences on how good the plan is: whether it is optimal, and how it compares with file order."""
     plan = preview.plan
     if plan is None:
         if preview.is_plan_dropped:
-            yield say("plan.dropped")
+            yield translate("plan.dropped")
         return
     if preview.moves_refused is not None:
-        yield say("plan.moves_refused", reason=preview.moves_refused)
+        yield translate("plan.moves_refused", reason=preview.moves_refused)
     if sum(preview.rows[index].has_room for index in preview.sections) != plan.assigned:
         return  # the servers would refuse planned requests, for example in a closed term, so the figures do not apply
     if plan.unassigned:
-        yield from _optimality_in_words(preview, plan, say)
+        yield from _optimality_in_words(preview, plan, translate)
     if plan.assigned > plan.assigned_in_order and not preview.first:
-        yield say("plan.gain", count=plan.assigned - plan.assigned_in_order)
+        yield translate("plan.gain", count=plan.assigned - plan.assigned_in_order)
     if plan.timed_out and not plan.is_optimal:
-        yield say("plan.timed_out")
+        yield translate("plan.timed_out")
 
 
-def _optimality_in_words(preview: ListPreview, plan: Plan, say: Translations) -> Iterator[str]:
+def _optimality_in_words(preview: ListPreview, plan: Plan, translate: Translations) -> Iterator[str]:
     """Say whether another plan could give a room to more sections."""
     if preview.first or any(row.is_known and not row.has_room for row in preview.rows):
-        yield say("plan.partial", count=len(preview.sections))
+        yield translate("plan.partial", count=len(preview.sections))
     if not plan.is_optimal:
-        yield say("plan.bound", count=preview.assigned + plan.upper_bound - plan.assigned)
+        yield translate("plan.bound", count=preview.assigned + plan.upper_bound - plan.assigned)
     elif plan.assigned_ignoring_order > plan.assigned:
-        yield say("plan.optimal_in_order")
+        yield translate("plan.optimal_in_order")
     elif preview.may_move and not preview.options.move:
-        yield say("plan.optimal_unmoved")
+        yield translate("plan.optimal_unmoved")
     else:
-        yield say("plan.optimal")
+        yield translate("plan.optimal")
 
 
 def import_notes(parsed_file: RequestImport, preview_rows: Sequence[PreviewRow]) -> Sequence[Diagnostic]:
@@ -99,33 +103,33 @@ def could_moves_help(preview: ListPreview) -> bool:
     return preview.may_move and not preview.options.move and bool(causes)
 
 
-def full_slots_in_words(preview: ListPreview, say: Translations) -> Iterator[FullSlotText]:
+def full_slots_in_words(preview: ListPreview, translate: Translations) -> Iterator[FullSlotText]:
     """Describe each time at which more sections compete for some rooms than there are rooms."""
     for slot in preview.plan.full_slots if preview.plan else ():
-        rooms = say("plan.rooms", count=len(slot.rooms))
-        if needs := [*([say("plan.seats", count=slot.seats)] if slot.seats else ()), *slot.needs]:
-            rooms = say("plan.rooms_with", rooms=rooms, needs=listed(needs, say))
-        when, count = days_in_words(slot.hours, say), len(slot.sections) + slot.allocated
+        rooms = translate("plan.rooms", count=len(slot.rooms))
+        if needs := [*([translate("plan.seats", count=slot.seats)] if slot.seats else ()), *slot.needs]:
+            rooms = translate("plan.rooms_with", rooms=rooms, needs=listed(needs, translate))
+        when, count = days_in_words(slot.hours, translate), len(slot.sections) + slot.allocated
         if preview.calendar is not None and weeks_in(slot.hours).bit_count() == 1:
-            when = requested_in_words(slot.hours, preview.calendar, say)
-        sentence = say("plan.full_slot", when=when[:1].upper() + when[1:], count=count, rooms=rooms)
+            when = requested_in_words(slot.hours, preview.calendar, translate)
+        sentence = translate("plan.full_slot", when=when[:1].upper() + when[1:], count=count, rooms=rooms)
         if slot.allocated:
-            sentence += " " + say("plan.allocated", count=slot.allocated)
+            sentence += " " + translate("plan.allocated", count=slot.allocated)
         yield FullSlotText(sentence, [preview.rows[preview.sections[index]] for index in slot.sections])
 
 
-def cause_in_words(row: PreviewRow, shortage: Unassigned | None, say: Translations) -> str | None:
+def cause_in_words(row: PreviewRow, shortage: Unassigned | None, translate: Translations) -> str | None:
     """Say why a row has no room. Return None if it has one, or if its result's own reason says it best."""
     if row.result.status == ACCEPTED and not row.has_room:
-        return say("plan.causes.released")
-    return say(f"plan.causes.{shortage.cause}") if shortage is not None and row.result.status == DENIED else None
+        return translate("plan.causes.released")
+    return translate(f"plan.causes.{shortage.cause}") if shortage is not None and row.result.status == DENIED else None
 
 
 def other_times_in_words(
-    shortage: Unassigned | None, say: Translations, calendar: TermCalendar | None
+    shortage: Unassigned | None, translate: Translations, calendar: TermCalendar | None
 ) -> Sequence[str]:
     """Describe the other times at which a room is free for an unassigned section."""
     return [
-        f"{requested_in_words(hours, calendar, say)} ({room})"
+        f"{requested_in_words(hours, calendar, translate)} ({room})"
         for hours, room in (shortage.other_times if shortage else ())
     ]

@@ -27,29 +27,29 @@ _TO: Final = "\N{EN DASH}"
 _JOINED: Final = f"\N{WORD JOINER}{_TO}\N{WORD JOINER}"
 
 
-def hours_in_words(hours: Hours, say: Translations) -> str:
+def hours_in_words(hours: Hours, translate: Translations) -> str:
     """Format meeting times in the short form that users can also type: `Lu Mi 8:00–9:50, Vi 10:00–12:00`.
 
     The weeks are appended unless the meetings take place in every week.
     """
-    names = say.table("short_days")
-    return _in_words(hours, say, lambda days: " ".join(names[DAYS[day]] for day in days))
+    names = translate.table("short_days")
+    return _in_words(hours, translate, lambda days: " ".join(names[DAYS[day]] for day in days))
 
 
-def days_in_words(hours: Hours, say: Translations) -> str:
+def days_in_words(hours: Hours, translate: Translations) -> str:
     """Format meeting times with full day names: `Monday and Wednesday 8:00–9:50, Friday 10:00–12:00`."""
-    names = say.table("days")
-    return _in_words(hours, say, lambda days: listed([names[DAYS[day]] for day in days], say))
+    names = translate.table("days")
+    return _in_words(hours, translate, lambda days: listed([names[DAYS[day]] for day in days], translate))
 
 
-def when_in_words(hours: Hours, say: Translations) -> str:
+def when_in_words(hours: Hours, translate: Translations) -> str:
     """Format meeting times as the end of a sentence: `on Monday 8:00–9:50`, or `all week`."""
-    return say("reason.at", hours=days_in_words(hours, say)) if hours else say("reason.all_week")
+    return translate("reason.at", hours=days_in_words(hours, translate)) if hours else translate("reason.all_week")
 
 
-def _in_words(hours: Hours, say: Translations, name_days: Callable[[Sequence[int]], str]) -> str:
+def _in_words(hours: Hours, translate: Translations, name_days: Callable[[Sequence[int]], str]) -> str:
     if is_scheduled(hours):
-        return "; ".join(_in_words(pattern, say, name_days) for pattern in _patterns(hours))
+        return "; ".join(_in_words(pattern, translate, name_days) for pattern in _patterns(hours))
     text = ", ".join(
         f"{name_days(days)} {times_in_words(SLOT_MINUTES * start, SLOT_MINUTES * end)}"
         for (start, end), days in by_times(hours).items()
@@ -57,7 +57,7 @@ def _in_words(hours: Hours, say: Translations, name_days: Callable[[Sequence[int
     weeks = weeks_in(hours)
     if not weeks:
         return text
-    return say("reason.some_weeks", count=weeks.bit_count(), hours=text, weeks=weeks_in_words(weeks))
+    return translate("reason.some_weeks", count=weeks.bit_count(), hours=text, weeks=weeks_in_words(weeks))
 
 
 def _patterns(hours: Hours) -> list[Hours]:
@@ -73,9 +73,9 @@ def weeks_in_words(weeks: Weeks) -> str:
     return ", ".join(week_texts(weeks)).replace(f"-{WEEKS_MAX}", "+").replace("-", _TO)
 
 
-def listed(names: Sequence[str], say: Translations) -> str:
+def listed(names: Sequence[str], translate: Translations) -> str:
     """Join names with commas, and a translated "and" before the last one."""
-    return names[0] if len(names) == 1 else say("reason.both", some=", ".join(names[:-1]), others=names[-1])
+    return names[0] if len(names) == 1 else translate("reason.both", some=", ".join(names[:-1]), others=names[-1])
 
 
 def unbroken(text: str) -> str:

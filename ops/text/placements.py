@@ -19,84 +19,91 @@ from projections.rooms.queries.request_schedules import ClosureUpdate, DatedMove
 from projections.rooms.queries.room_uses import RoomUse
 
 
-def with_dates(text: str, when: DatedTimes, say: Translations) -> str:
+def with_dates(text: str, when: DatedTimes, translate: Translations) -> str:
     """Append the dates to which something is limited, if any: `PLB 102, October 12 to 23`."""
-    return ", ".join(filter(None, (text, dates_in_words(when, say))))
+    return ", ".join(filter(None, (text, dates_in_words(when, translate))))
 
 
 def placements_in_words(
-    placements: Iterable[RoomPlacement], unplaced: DatedTimes | None, say: Translations
+    placements: Iterable[RoomPlacement], unplaced: DatedTimes | None, translate: Translations
 ) -> list[str]:
     """Return a phrase for each room with its dates, in chronological order, and one for the dates without a room."""
     used_placements = sorted(
         (placement for placement in placements if placement.when.times),
         key=lambda placement: placement.when.occurrences()[:1],
     )
-    phrases = [with_dates(room, when, say) for room, when in used_placements]
-    return phrases if unplaced is None else [*phrases, with_dates(say("placements.no_room"), unplaced, say)]
+    phrases = [with_dates(room, when, translate) for room, when in used_placements]
+    return phrases if unplaced is None else [*phrases, with_dates(translate("placements.no_room"), unplaced, translate)]
 
 
-def schedule_in_words(schedule: Schedule, say: Translations) -> str:
+def schedule_in_words(schedule: Schedule, translate: Translations) -> str:
     """List the rooms of a split request with their dates, or else the dates to which it is limited, if any."""
     if schedule.is_split:
-        return "; ".join(placements_in_words(schedule.placements, schedule.unplaced, say))
-    return limits_in_words(schedule.when, say)
+        return "; ".join(placements_in_words(schedule.placements, schedule.unplaced, translate))
+    return limits_in_words(schedule.when, translate)
 
 
-def booked_in_words(when: DatedTimes, say: Translations) -> str:
+def booked_in_words(when: DatedTimes, translate: Translations) -> str:
     """Like `meetings_in_words`, but say "all week" for a request without meeting times."""
-    return meetings_in_words(when, say) or say("reason.all_week")
+    return meetings_in_words(when, translate) or translate("reason.all_week")
 
 
-def move_in_words(move: DatedMove, say: Translations) -> str:
+def move_in_words(move: DatedMove, translate: Translations) -> str:
     """Describe a move: `A-2 instead of A-1, October 12 to 21`."""
     key = "left" if move.to is None else "moved" if move.room else "placed"
-    return with_dates(say(f"placements.{key}", room=move.room, to=move.to), move.when, say)
+    return with_dates(translate(f"placements.{key}", room=move.room, to=move.to), move.when, translate)
 
 
 def amendments_in_words(
-    before: Requirements, after: Requirements, calendar: TermCalendar | None, say: Translations
+    before: Requirements, after: Requirements, calendar: TermCalendar | None, translate: Translations
 ) -> Iterator[str]:
     """Yield the phrases for a changed enrollment, changed details and changed meeting times."""
-    yield from enrollment_in_words(before, after, say)
-    yield from details_in_words(before, after, say)
+    yield from enrollment_in_words(before, after, translate)
+    yield from details_in_words(before, after, translate)
     if before.times == after.times:
         return
     if calendar is not None and before.hours and after.hours and (before.schedule or after.schedule):
-        yield from changed_meetings_in_words(before.times, after.times, calendar, say)
+        yield from changed_meetings_in_words(before.times, after.times, calendar, translate)
     else:
         old, new = (
-            requested_in_words(requirements.times, calendar, say) or say("reason.all_week")
+            requested_in_words(requirements.times, calendar, translate) or translate("reason.all_week")
             for requirements in (before, after)
         )
-        yield say("placements.rescheduled", old=old, new=new)
+        yield translate("placements.rescheduled", old=old, new=new)
 
 
-def room_use_in_words(history: RequestHistory, use: RoomUse, calendar: TermCalendar | None, say: Translations) -> str:
+def room_use_in_words(
+    history: RequestHistory, use: RoomUse, calendar: TermCalendar | None, translate: Translations
+) -> str:
     """Describe what another term does with a room: `Algebra (spring), Mon 8:00–10:00, April 5 to 12`."""
     when = use.when(calendar)
     if use.holder is None:
-        return with_dates(say("shortfall.closed_in", term=use.term), when, say)
-    return f"{names_of_row(history, use.holder.row)[0]} ({use.term}), {booked_in_words(when, say)}"
+        return with_dates(translate("shortfall.closed_in", term=use.term), when, translate)
+    return f"{names_of_row(history, use.holder.row)[0]} ({use.term}), {booked_in_words(when, translate)}"
 
 
-def closure_in_words(closure: RoomClosure, say: Translations) -> str:
+def closure_in_words(closure: RoomClosure, translate: Translations) -> str:
     """Describe when and why a room is closed: `October 12 to 23 (painting)`."""
-    return f"{dates_in_words(closure.when, say) or say('placements.whole_term')} ({closure.reason})"
+    return f"{dates_in_words(closure.when, translate) or translate('placements.whole_term')} ({closure.reason})"
 
 
-def closures_in_words(closures: Iterable[RoomClosure], say: Translations) -> list[str]:
+def closures_in_words(closures: Iterable[RoomClosure], translate: Translations) -> list[str]:
     """Return a sentence for each group of rooms that are closed at the same times for the same reason."""
     groups = defaultdict[RoomClosure, list[str]](list)
     for closure in closures:
         groups[closure._replace(room="", seq=0)].append(closure.room)
     return [
-        say("placements.rooms_closed", count=len(rooms), rooms=shortened(rooms), when=closure_in_words(closure, say))
+        translate(
+            "placements.rooms_closed",
+            count=len(rooms),
+            rooms=shortened(rooms),
+            when=closure_in_words(closure, translate),
+        )
         for closure, rooms in groups.items()
     ]
 
 
-def closure_updates_in_words(updates: Iterable[ClosureUpdate], say: Translations) -> Iterator[str]:
+def closure_updates_in_words(updates: Iterable[ClosureUpdate], translate: Translations) -> Iterator[str]:
     """Yield a phrase for each group of rooms that a correction closed or reopened for the same limited times."""
     groups = defaultdict[tuple[bool, DatedTimes], list[str]](list)
     for room, closes, when in updates:
@@ -104,4 +111,4 @@ def closure_updates_in_words(updates: Iterable[ClosureUpdate], say: Translations
             groups[closes, when].append(room)
     for (closes, when), rooms in groups.items():
         key = "placements.rooms_closed" if closes else "placements.rooms_reopened"
-        yield say(key, count=len(rooms), rooms=shortened(rooms), when=dates_in_words(when, say))
+        yield translate(key, count=len(rooms), rooms=shortened(rooms), when=dates_in_words(when, translate))

@@ -38,62 +38,62 @@ def in_words(
 
     Pass `lists_rooms=False` if a table of the occupied rooms follows (`ops.text.shortfalls`).
     """
-    say = texts_of(language)
+    translate = texts_of(language)
     free = reason.free_classrooms, reason.free_labs if reason.asked_labs else 0
     fitting = "" if reason.fit is None else "_fitting"
-    rooms_left = rooms_in_words(say, *free, is_whole=bool(reason.asked_labs) and sum(free) > 1)
-    left = say(f"reason.left{fitting}", count=sum(free), rooms=rooms_left)
-    requested = asked_in_words(say, reason.asked_classrooms, reason.asked_labs, reason.fit, calendar)
-    sentences = [say("reason.asked", rooms=requested)]
+    rooms_left = rooms_in_words(translate, *free, is_whole=bool(reason.asked_labs) and sum(free) > 1)
+    left = translate(f"reason.left{fitting}", count=sum(free), rooms=rooms_left)
+    requested = asked_in_words(translate, reason.asked_classrooms, reason.asked_labs, reason.fit, calendar)
+    sentences = [translate("reason.asked", rooms=requested)]
     if reason.code in (NOT_ENOUGH, FEWER):
-        sentences.append(say("reason.not_enough", left=left, count=reason.missing))
+        sentences.append(translate("reason.not_enough", left=left, count=reason.missing))
         if reason.shared:
-            sentences.append(say("reason.shared", count=reason.shared))
+            sentences.append(translate("reason.shared", count=reason.shared))
         if reason.taken and lists_rooms:
-            sentences.append(_taken_in_words(reason, say))
+            sentences.append(_taken_in_words(reason, translate))
     else:
-        sentences.append(say("reason.enough" if reason.code == MOBILE else "reason.whole", left=left))
+        sentences.append(translate("reason.enough" if reason.code == MOBILE else "reason.whole", left=left))
     if reason.code == FEWER:
-        granted = rooms_in_words(say, reason.classrooms + reason.mobile, reason.labs)
-        sentences.append(say("reason.fewer", rooms=granted))
+        granted = rooms_in_words(translate, reason.classrooms + reason.mobile, reason.labs)
+        sentences.append(translate("reason.fewer", rooms=granted))
     if reason.kept and reason.code != WHOLE:
-        sentences.append(say("reason.kept", count=reason.kept, faculties=", ".join(reason.kept_for)))
+        sentences.append(translate("reason.kept", count=reason.kept, faculties=", ".join(reason.kept_for)))
     if reason.mobile:
-        sentences.append(say("reason.mobile", count=reason.mobile))
+        sentences.append(translate("reason.mobile", count=reason.mobile))
     if reason.is_planned:
-        sentences.append(say("reason.planned"))
+        sentences.append(translate("reason.planned"))
     elif reason.building is not None:
-        sentences.append(say(f"reason.together{fitting}", building=reason.building))
+        sentences.append(translate(f"reason.together{fitting}", building=reason.building))
     elif reason.code != NOT_ENOUGH:
-        sentences.append(say("reason.apart"))
+        sentences.append(translate("reason.apart"))
     return " ".join(sentences)
 
 
-def _taken_in_words(reason: ResultExplanation, say: Translations) -> str:
+def _taken_in_words(reason: ResultExplanation, translate: Translations) -> str:
     """Describe the suitable rooms that were unavailable, and the requests that occupied them."""
     parts = []
     for rooms, occupants in reason.taken:
         occupant_names: list[str] = []
-        names = listed(rooms, say)
+        names = listed(rooms, translate)
         for blocker in occupants[:HAD_MAX]:
-            when = when_in_words(blocker.hours, say)
+            when = when_in_words(blocker.hours, translate)
             occupant_names.append(
-                say("reason.had_too" if occupant_names else "reason.had", program=blocker.called, when=when)
+                translate("reason.had_too" if occupant_names else "reason.had", program=blocker.called, when=when)
             )
         if more := len(occupants[HAD_MAX:]):
-            occupant_names.append(say("reason.more", count=more))
+            occupant_names.append(translate("reason.more", count=more))
         if occupant_names:
-            parts.append(say("reason.taken_by", rooms=names, who=", ".join(occupant_names)))
+            parts.append(translate("reason.taken_by", rooms=names, who=", ".join(occupant_names)))
         else:
-            parts.append(say("reason.taken_closed", count=len(rooms), rooms=names))
+            parts.append(translate("reason.taken_closed", count=len(rooms), rooms=names))
     if reason.taken_more:
-        parts.append(say("reason.more", count=reason.taken_more))
+        parts.append(translate("reason.more", count=reason.taken_more))
     count = sum(len(blocker.rooms) for blocker in reason.taken) + reason.taken_more
-    return say("reason.taken", count=count, rooms="; ".join(parts))
+    return translate("reason.taken", count=count, rooms="; ".join(parts))
 
 
 def asked_in_words(
-    say: Translations,
+    translate: Translations,
     classrooms: int,
     labs: int,
     requirements: Requirements | None,
@@ -101,28 +101,30 @@ def asked_in_words(
 ) -> str:
     """Describe a request as a phrase: its room counts, requirements, section and meeting times."""
     seats, needs, wishes, hours, group, weeks, *_ = requirements or ANY
-    requested = rooms_in_words(say, classrooms, labs)
-    if needed := [*([say("reason.seats", count=seats)] if seats else ()), *needs]:
-        requested = say("reason.needs", count=classrooms + labs, rooms=requested, labels=listed(needed, say))
+    requested = rooms_in_words(translate, classrooms, labs)
+    if needed := [*([translate("reason.seats", count=seats)] if seats else ()), *needs]:
+        requested = translate(
+            "reason.needs", count=classrooms + labs, rooms=requested, labels=listed(needed, translate)
+        )
     if wishes:
-        requested = say("reason.wishes", rooms=requested, labels=", ".join(wishes))
+        requested = translate("reason.wishes", rooms=requested, labels=", ".join(wishes))
     if group:
-        requested = say("reason.group", rooms=requested, group=group)
+        requested = translate("reason.group", rooms=requested, group=group)
     if requirements and (requirements.schedule or (weeks and calendar)):
-        return f"{requested}, {requested_in_words(requirements.times, calendar, say)}"
+        return f"{requested}, {requested_in_words(requirements.times, calendar, translate)}"
     if weeks:
-        days, count = days_in_words(hours, say), weeks.bit_count()
-        return say("reason.hours_in_weeks", count=count, rooms=requested, hours=days, weeks=weeks_in_words(weeks))
-    return say("reason.hours", rooms=requested, hours=days_in_words(hours, say)) if hours else requested
+        days, count = days_in_words(hours, translate), weeks.bit_count()
+        return translate("reason.hours_in_weeks", count=count, rooms=requested, hours=days, weeks=weeks_in_words(weeks))
+    return translate("reason.hours", rooms=requested, hours=days_in_words(hours, translate)) if hours else requested
 
 
-def rooms_in_words(say: Translations, classrooms: int, labs: int, *, is_whole: bool = False) -> str:
+def rooms_in_words(translate: Translations, classrooms: int, labs: int, *, is_whole: bool = False) -> str:
     """Describe a number of classrooms and labs in words. A count of zero is omitted or, with `is_whole`, put last."""
-    classrooms_text, labs_text = say("reason.classrooms", count=classrooms), say("reason.labs", count=labs)
+    classrooms_text, labs_text = translate("reason.classrooms", count=classrooms), translate("reason.labs", count=labs)
     if not classrooms:
         classrooms_text, labs_text = labs_text, classrooms_text
     return (
-        say("reason.both", some=classrooms_text, others=labs_text)
+        translate("reason.both", some=classrooms_text, others=labs_text)
         if is_whole or (classrooms and labs)
         else classrooms_text
     )
@@ -136,53 +138,57 @@ class LifecycleStep(NamedTuple):
     sentence: str
 
 
-def steps(history: RequestHistory, lifecycle: RequestLifecycle, say: Translations) -> Iterator[LifecycleStep]:
+def steps(history: RequestHistory, lifecycle: RequestLifecycle, translate: Translations) -> Iterator[LifecycleStep]:
     """Yield the steps of a request's lifecycle in order."""
     revisions, calendar = (
         revisions_of(history, lifecycle.number),
         history.terms[lifecycle.term].calendar_at(history.seq),
     )
     requirements = revisions[0].before if revisions else lifecycle.fit
-    requested = asked_in_words(say, lifecycle.asked_classrooms, lifecycle.asked_labs, requirements, calendar)
-    yield LifecycleStep(*lifecycle.decided, say("story.fewer" if lifecycle.partial else "story.asked", rooms=requested))
+    requested = asked_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs, requirements, calendar)
+    yield LifecycleStep(
+        *lifecycle.decided, translate("story.fewer" if lifecycle.partial else "story.asked", rooms=requested)
+    )
     if lifecycle.result == DENIED:
-        yield LifecycleStep(*lifecycle.decided, say("story.denied"))
+        yield LifecycleStep(*lifecycle.decided, translate("story.denied"))
         dismissed_seq = history.dismissed.get(history.rows_until(lifecycle.number) - 1)
         if dismissed_seq and (note := history.note(dismissed_seq)):
-            sentence = say("story.dismissed", who=actor_in_words(note.actor, say))
+            sentence = translate("story.dismissed", who=actor_in_words(note.actor, translate))
             yield LifecycleStep(dismissed_seq, history.ts_us(dismissed_seq), sentence)
         return
     yield LifecycleStep(
         *lifecycle.decided,
-        say("story.proposed", count=len(lifecycle.classrooms) + len(lifecycle.labs) + len(lifecycle.mobile)),
+        translate("story.proposed", count=len(lifecycle.classrooms) + len(lifecycle.labs) + len(lifecycle.mobile)),
     )
     if lifecycle.answered is not None:
         answer = lifecycle.result if lifecycle.result in (REJECTED, EXPIRED) else CONFIRMED
-        yield LifecycleStep(*lifecycle.answered, say(f"story.{answer}"))
+        yield LifecycleStep(*lifecycle.answered, translate(f"story.{answer}"))
     for revision in revisions:
-        for sentence in revision_in_words(revision, say):
+        for sentence in revision_in_words(revision, translate):
             yield LifecycleStep(revision.seq, revision.ts_us, sentence)
     if lifecycle.ended is not None:
         is_own = lifecycle.ended.actor == f"faculty:{lifecycle.faculty_id}"
-        actor_name = lifecycle.faculty if is_own else actor_in_words(lifecycle.ended.actor, say)
-        reason = reason_in_words(lifecycle.ended, say)
+        actor_name = lifecycle.faculty if is_own else actor_in_words(lifecycle.ended.actor, translate)
+        reason = reason_in_words(lifecycle.ended, translate)
         reason_suffix = f": {reason}" if reason else "."
-        yield LifecycleStep(*lifecycle.ended[:2], say(f"story.{lifecycle.result}", who=actor_name, why=reason_suffix))
+        yield LifecycleStep(
+            *lifecycle.ended[:2], translate(f"story.{lifecycle.result}", who=actor_name, why=reason_suffix)
+        )
 
 
-def revision_in_words(revision: Revision, say: Translations) -> Iterator[str]:
+def revision_in_words(revision: Revision, translate: Translations) -> Iterator[str]:
     """Yield a sentence with the reason for each amendment and move of a correction."""
-    reason = translated_reason(revision.reason, say)
-    for phrase in amendments_in_words(revision.before, revision.after, revision.result.when.calendar, say):
+    reason = translated_reason(revision.reason, translate)
+    for phrase in amendments_in_words(revision.before, revision.after, revision.result.when.calendar, translate):
         yield _with_reason(phrase[:1].upper() + phrase[1:], reason)
-    yield from (move_with_reason(move, reason, say) for move in revision.moves)
+    yield from (move_with_reason(move, reason, translate) for move in revision.moves)
 
 
-def move_with_reason(move: DatedMove, reason: str, say: Translations) -> str:
+def move_with_reason(move: DatedMove, reason: str, translate: Translations) -> str:
     """Describe a move and its reason: `A-2 instead of A-1, October 12 to 21: painting`."""
     if move.to is None and move.when.is_whole:
-        return say("story.given_back", room=move.room, reason=reason)
-    phrase = move_in_words(move, say)
+        return translate("story.given_back", room=move.room, reason=reason)
+    phrase = move_in_words(move, translate)
     return _with_reason(phrase if move.room and move.to else phrase[:1].upper() + phrase[1:], reason)
 
 
@@ -190,18 +196,18 @@ def _with_reason(text: str, reason: str) -> str:
     return f"{text}: {reason}" if reason else text
 
 
-def reason_in_words(ending: EndEvent, say: Translations) -> str:
+def reason_in_words(ending: EndEvent, translate: Translations) -> str:
     """Return why a request's rooms were released, or an empty string."""
-    return translated_reason(ending.reason or "", say)
+    return translated_reason(ending.reason or "", translate)
 
 
-def translated_reason(reason: str, say: Translations) -> str:
+def translated_reason(reason: str, translate: Translations) -> str:
     """Translate a reason that Aulario itself wrote to the log. Other reasons are returned unchanged."""
-    return say(_OWN_REASONS[reason]) if reason in _OWN_REASONS else reason
+    return translate(_OWN_REASONS[reason]) if reason in _OWN_REASONS else reason
 
 
-def actor_in_words(actor: str, say: Translations) -> str:
+def actor_in_words(actor: str, translate: Translations) -> str:
     """Return the display name of an event's actor, such as `Operación (ana)` for the operator ana."""
     kind, _, name = actor.partition(":")
-    role = say(f"people.{kind}")
+    role = translate(f"people.{kind}")
     return f"{role} ({name})" if name else role

@@ -39,7 +39,7 @@ class BlockedRow(NamedTuple):
 
 
 def blocked_rows(
-    history: RequestHistory, lifecycle: RequestLifecycle, groups: Iterable[BlockedRooms], say: Translations
+    history: RequestHistory, lifecycle: RequestLifecycle, groups: Iterable[BlockedRooms], translate: Translations
 ) -> list[BlockedRow]:
     """Describe the rooms that a request could not get, with the dates and closures at the time of its decision."""
     if not (groups := list(groups)):
@@ -47,32 +47,34 @@ def blocked_rows(
     term, seq = history.terms[lifecycle.term], lifecycle.number
     calendar = term.calendar_at(seq)
     closures = {
-        term.catalog.ids[room]: (dates_in_words(use.when(calendar), say), use.term)
+        term.catalog.ids[room]: (dates_in_words(use.when(calendar), translate), use.term)
         for use in uses_in_other_terms(history, term, seq) if use.holder is None
         for room in positions_in(use.rooms & ~term.closed_during(seq, lifecycle.hours))
     }  # fmt: skip
     for room, closure in limited_closures(history, lifecycle.term, seq).items():
-        closures.setdefault(room, (dates_in_words(closure.when, say), ""))
-    return [_blocked_row(group, say, calendar, closures) for group in groups]
+        closures.setdefault(room, (dates_in_words(closure.when, translate), ""))
+    return [_blocked_row(group, translate, calendar, closures) for group in groups]
 
 
 def _blocked_row(
-    group: BlockedRooms, say: Translations, calendar: TermCalendar | None, closures: Mapping[str, tuple[str, str]]
+    group: BlockedRooms, translate: Translations, calendar: TermCalendar | None, closures: Mapping[str, tuple[str, str]]
 ) -> BlockedRow:
     """Describe a group of rooms and what blocked them. `closures` holds dates and, if it is another, the term."""
     blockers = [
         Blocker(
-            requested_in_words(blocker.hours, calendar, say) or say("reason.all_week"), blocker.called, blocker.request
+            requested_in_words(blocker.hours, calendar, translate) or translate("reason.all_week"),
+            blocker.called,
+            blocker.request,
         )
         for blocker in group.by
     ]
     if len(blockers) > BLOCKERS_MAX:
         shown_count = BLOCKERS_MAX - 1
-        blockers[shown_count:] = [Blocker("", say("reason.more", count=len(blockers) - shown_count))]
+        blockers[shown_count:] = [Blocker("", translate("reason.more", count=len(blockers) - shown_count))]
     closed = [
         Blocker(
-            when or say("reason.all_week"),
-            say("shortfall.closed_in", term=term) if term else say("shortfall.closed", count=count),
+            when or translate("reason.all_week"),
+            translate("shortfall.closed_in", term=term) if term else translate("shortfall.closed", count=count),
         )
         for (when, term), count in Counter(closures.get(room, ("", "")) for room in group.rooms).items()
     ]
@@ -80,9 +82,9 @@ def _blocked_row(
     return BlockedRow(shortened(group.rooms) or "", seats, blockers or closed)
 
 
-def remedy_in_words(remedy: Remedy, say: Translations) -> str:
+def remedy_in_words(remedy: Remedy, translate: Translations) -> str:
     """Describe a remedy as one sentence."""
-    return say(
+    return translate(
         f"shortfall.{remedy.kind}", count=len(remedy.rooms), rooms=shortened(remedy.rooms), seats=remedy.seats,
-        hours=days_in_words(remedy.hours, say), feature=remedy.feature, other=remedy.other, to=remedy.to,
+        hours=days_in_words(remedy.hours, translate), feature=remedy.feature, other=remedy.other, to=remedy.to,
     )  # fmt: skip

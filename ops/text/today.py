@@ -14,59 +14,60 @@ from projections.rooms.queries.overview import Overview
 from projections.rooms.queries.pending_decisions import COLLISION, NO_ROOM, PendingClosure, PendingSection
 
 
-def term_in_words(overview: Overview, say: Translations) -> str:
+def term_in_words(overview: Overview, translate: Translations) -> str:
     """Say where the overview's date lies in the term: `Term 2026-2, week 7 of 16.`"""
     term, today, calendar = overview.term, overview.today, overview.calendar
     if overview.is_closed:
-        return say("today.term.closed", term=term)
+        return translate("today.term.closed", term=term)
     if calendar is None:
-        return say("today.term.undated", term=term)
+        return translate("today.term.undated", term=term)
     if today < calendar.first:
-        first = _date_seen_from(today, calendar.first, say)
-        return say("today.term.before", term=term, date=first, count=(calendar.first - today).days)
+        first = _date_seen_from(today, calendar.first, translate)
+        return translate("today.term.before", term=term, date=first, count=(calendar.first - today).days)
     if today > calendar.last:
-        return say("today.term.after", term=term, date=_date_seen_from(today, calendar.last, say))
-    week = say("today.term.week", term=term, week=calendar.week_of(today), weeks=calendar.week_count)
+        return translate("today.term.after", term=term, date=_date_seen_from(today, calendar.last, translate))
+    week = translate("today.term.week", term=term, week=calendar.week_of(today), weeks=calendar.week_count)
     pause = calendar.break_on(today)
-    return week if pause is None else f"{week} {say('today.term.break', name=pause.name)}"
+    return week if pause is None else f"{week} {translate('today.term.break', name=pause.name)}"
 
 
-def _date_seen_from(today: date, day: date, say: Translations) -> str:
-    text = date_in_words(day, say)
-    return text if day.year == today.year else say("today.with_year", date=text, year=str(day.year))
+def _date_seen_from(today: date, day: date, translate: Translations) -> str:
+    text = date_in_words(day, translate)
+    return text if day.year == today.year else translate("today.with_year", date=text, year=str(day.year))
 
 
-def section_in_words(section: PendingSection, say: Translations) -> str:
+def section_in_words(section: PendingSection, translate: Translations) -> str:
     """Say when a section lacks a room, by how much it exceeds its room and which is larger, or who else has it."""
     if section.kind == COLLISION and section.room is not None:
         key = "today.collision" if section.other_name else "today.collision_closed"
-        problem = say(key, room=section.room.id, name=section.other_name, term=section.other_term)
-        return f"{problem}: {meetings_in_words(section.when, say) or say('reason.all_week')}"
+        problem = translate(key, room=section.room.id, name=section.other_name, term=section.other_term)
+        return f"{problem}: {meetings_in_words(section.when, translate) or translate('reason.all_week')}"
     if section.room is not None:
-        return _capacity_in_words(section, section.room, say)
+        return _capacity_in_words(section, section.room, translate)
     if section.kind != NO_ROOM:
-        shortage = say("today.lacks_some", count=section.granted) if section.granted else ""
-        return ", ".join(filter(None, (shortage, dates_in_words(section.when, say))))
-    times = _times_in_words(section, say)
-    return f"{times}: {say('today.unsatisfiable')}" if section.is_unsatisfiable else times
+        shortage = translate("today.lacks_some", count=section.granted) if section.granted else ""
+        return ", ".join(filter(None, (shortage, dates_in_words(section.when, translate))))
+    times = _times_in_words(section, translate)
+    return f"{times}: {translate('today.unsatisfiable')}" if section.is_unsatisfiable else times
 
 
-def _capacity_in_words(section: PendingSection, room: Room, say: Translations) -> str:
-    sizes = say("today.too_small", students=section.fit.seats, seats=room.seats, room=room.id)
+def _capacity_in_words(section: PendingSection, room: Room, translate: Translations) -> str:
+    sizes = translate("today.too_small", students=section.fit.seats, seats=room.seats, room=room.id)
     if section.larger is None:
-        return f"{sizes} {say('today.no_larger')}"
-    return f"{sizes} {say('today.larger', room=section.larger.id, seats=section.larger.seats)}"
+        return f"{sizes} {translate('today.no_larger')}"
+    return f"{sizes} {translate('today.larger', room=section.larger.id, seats=section.larger.seats)}"
 
 
-def _times_in_words(section: PendingSection, say: Translations) -> str:
+def _times_in_words(section: PendingSection, translate: Translations) -> str:
     if is_scheduled(section.fit.times):
-        return meetings_in_words(section.when, say)
+        return meetings_in_words(section.when, translate)
     if section.fit.weeks and section.when.calendar is not None and len(section.when.occurrences()) == 1:
-        return say("today.once", date=date_in_words(section.when.occurrences()[0].day, say),
-                   hours=hours_in_words(section.fit.hours, say))  # fmt: skip
-    return hours_in_words(section.fit.times, say) or say("reason.all_week")
+        return translate("today.once", date=date_in_words(section.when.occurrences()[0].day, translate),
+                   hours=hours_in_words(section.fit.hours, translate))  # fmt: skip
+    return hours_in_words(section.fit.times, translate) or translate("reason.all_week")
 
 
-def closure_in_words(closure: PendingClosure, say: Translations) -> str:
+def closure_in_words(closure: PendingClosure, translate: Translations) -> str:
     """Say when and why rooms are closed: `October 12 to 23: painting`."""
-    return f"{dates_in_words(closure.when, say) or say('today.whole_term')}: {translated_reason(closure.reason, say)}"
+    dates = dates_in_words(closure.when, translate) or translate("today.whole_term")
+    return f"{dates}: {translated_reason(closure.reason, translate)}"

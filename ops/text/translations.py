@@ -26,7 +26,7 @@ _EMPHASIS: Final = re.compile(r"\*(.+?)\*")
 
 
 class Translations:
-    """The message catalog of one language. Keys are dotted paths, as in `say("session.title")`."""
+    """The message catalog of one language. Keys are dotted paths, as in `translate("session.title")`."""
 
     def __init__(self, language: str, tables: Mapping[str, Any]) -> None:
         self.language = language

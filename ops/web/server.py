@@ -126,7 +126,7 @@ def page(request: Request, template: str, status: int = 200, **values: Any) -> H
 
     In addition to `values`, the template can use:
 
-        say(key, **fields)   a text in the reader's language
+        translate(key, ...)  a text in the reader's language, with its fields filled in
         words(key)           a table of such texts, for a script
         number(n)            a number formatted for the reader's language
         clock(us), day(us)   the time of day and the date of a timestamp
@@ -141,8 +141,8 @@ def page(request: Request, template: str, status: int = 200, **values: Any) -> H
     path = request.url.path
     entries = [entry for part in site.parts for entry in part.navigation]
     shared = {
-        "say": texts.html, "words": texts.table, "number": texts.number, "clock": clock, "day": day, "moment": moment,
-        "zone": zone_name(),
+        "translate": texts.html, "words": texts.table, "number": texts.number,
+        "clock": clock, "day": day, "moment": moment, "zone": zone_name(),
         "person": person_of(request), "asked_for": request.query_params,
         "state": shown(site.freshness()), "place": site.hub.place,
         "navigation": [(entry, f"{path}/".startswith(f"{entry.path}/")) for entry in entries],

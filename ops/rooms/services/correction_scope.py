@@ -21,9 +21,11 @@ class InvalidCorrection(Exception):
         super().__init__(code, values, suggestion)
         self.code, self.values, self.suggestion = code, values, suggestion
 
-    def text(self, say: Translations) -> str:
-        problem = say(f"correction_errors.{self.code}", **self.values)
-        return say("correction_errors.meant", problem=problem, day=self.suggestion) if self.suggestion else problem
+    def text(self, translate: Translations) -> str:
+        problem = translate(f"correction_errors.{self.code}", **self.values)
+        return (
+            translate("correction_errors.meant", problem=problem, day=self.suggestion) if self.suggestion else problem
+        )
 
 
 class CorrectionScope(NamedTuple):

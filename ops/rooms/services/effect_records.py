@@ -51,10 +51,10 @@ class SectionEffect(msgspec.Struct):
 
 
 def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
-    say = texts_of("en")
+    translate = texts_of("en")
 
     def changed(groups: Iterable[Meetings]) -> tuple[ChangedMeetings, ...]:
-        return tuple(ChangedMeetings(room, summary_of(when, say), _meeting_texts(when)) for room, when in groups)
+        return tuple(ChangedMeetings(room, summary_of(when, translate), _meeting_texts(when)) for room, when in groups)
 
     return [
         SectionEffect(
@@ -62,7 +62,7 @@ def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
             transaction_id=effect.transaction_id,
             name=effect.name,
             moves=[
-                MovedMeetings(room, to, dates_in_words(when, say), _meeting_texts(when))
+                MovedMeetings(room, to, dates_in_words(when, translate), _meeting_texts(when))
                 for room, to, when in effect.room_changes
             ],
             unplaced=effect.unplaced is not None,

@@ -36,8 +36,8 @@ class MismatchCause(NamedTuple):
     room: str = ""
     detail: str = ""
 
-    def in_words(self, say: Translations) -> str:
-        return say(f"plan.differs.{self.code}", room=self.room, detail=self.detail)
+    def in_words(self, translate: Translations) -> str:
+        return translate(f"plan.differs.{self.code}", room=self.room, detail=self.detail)
 
 
 def cause_of(history: RequestHistory, mismatch: PreviewMismatch) -> MismatchCause:

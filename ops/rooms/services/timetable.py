@@ -67,7 +67,7 @@ def _resolve_name(kind: str, typed_name: str | None, names: Sequence[str]) -> st
 
 
 def timetable_row(
-    history: RequestHistory, meeting: Meeting, say: Translations, seq: int | None = None
+    history: RequestHistory, meeting: Meeting, translate: Translations, seq: int | None = None
 ) -> dict[str, Any]:
     """Return a meeting of `week_of` as a table row.
 
@@ -75,7 +75,7 @@ def timetable_row(
     room every week.
     """
     when = meeting_dates(history, meeting, seq)
-    dates = limits_in_words(when, say) if when.calendar and meeting.weeks else ""
+    dates = limits_in_words(when, translate) if when.calendar and meeting.weeks else ""
     return {**row_of(meeting), **filled(also="; ".join(further_names(history, meeting)), dates=dates)}
 
 
@@ -92,41 +92,41 @@ def dated_row(history: RequestHistory, term: str, meeting: DatedMeeting, room: R
 
 
 def date_footnotes(
-    bookings: Mapping[str, Sequence[Booking]], meetings: Iterable[Meeting], say: Translations
+    bookings: Mapping[str, Sequence[Booking]], meetings: Iterable[Meeting], translate: Translations
 ) -> dict[str, set[tuple[str, int]]]:
     """Return the (room, request) pairs of the meetings that are limited to some dates, by the text of those dates."""
     footnotes = defaultdict[str, set[tuple[str, int]]](set)
     for room, request in dict.fromkeys((meeting.room.id, meeting.request) for meeting in meetings):
         for booking in bookings.get(room, ()):
-            if booking.request == request and (dates := limits_in_words(booking.when, say)):
+            if booking.request == request and (dates := limits_in_words(booking.when, translate)):
                 footnotes[dates].add((room, request))
     return footnotes
 
 
-def break_notes(calendar: TermCalendar | None, say: Translations) -> list[str]:
+def break_notes(calendar: TermCalendar | None, translate: Translations) -> list[str]:
     """Name the breaks, during which single bookings may take the place of weekly meetings."""
     if calendar is None or not calendar.breaks:
         return []
-    breaks = (f"{range_in_words(first, last, say)} ({name})" for first, last, name in calendar.breaks)
-    return [say("placements.breaks", breaks="; ".join(breaks))]
+    breaks = (f"{range_in_words(first, last, translate)} ({name})" for first, last, name in calendar.breaks)
+    return [translate("placements.breaks", breaks="; ".join(breaks))]
 
 
 def closure_notes(
-    history: RequestHistory, term: str, rooms: Collection[str], say: Translations, today: date | None = None
+    history: RequestHistory, term: str, rooms: Collection[str], translate: Translations, today: date | None = None
 ) -> list[str]:
     """Describe the limited closures of these rooms, from `today` on if it is given."""
     return closures_in_words(
-        (closure for room, closure in limited_closures(history, term, today=today).items() if room in rooms), say
+        (closure for room, closure in limited_closures(history, term, today=today).items() if room in rooms), translate
     )
 
 
 def unplaced_notes(
-    history: RequestHistory, term: str, program: str, say: Translations, today: date | None = None
+    history: RequestHistory, term: str, program: str, translate: Translations, today: date | None = None
 ) -> list[str]:
     """Describe the meetings of a program that have no room, and are therefore missing from its timetable."""
     sections = (section.from_day(today) for section in PlacementQuery(history, term).unplaced())
     return [
-        f"{section.name}: {with_dates(say('placements.no_room'), section.unplaced, say)}"
+        f"{section.name}: {with_dates(translate('placements.no_room'), section.unplaced, translate)}"
         for section in sections
         if section.unplaced is not None and (section.program == program or is_listed_under(program, section.fit.also))
     ]

@@ -54,7 +54,7 @@ def file_with_rooms(
     requests: TermRequests,
     faculties: Mapping[int, str],
     options: ReadOptions,
-    say: Translations,
+    translate: Translations,
     describe: Callable[[Diagnostic], str] = str,
 ) -> FileWithRooms:
     """Copy an import file and add the results of its rows. Raise `InvalidImportFile`.
@@ -67,9 +67,9 @@ def file_with_rooms(
     matches = requests.match(imported.requests)
     for row in imported.requests:
         if row.transaction_id in matches.ambiguous:
-            result = "", say("copy.ambiguous")
+            result = "", translate("copy.ambiguous")
         else:
-            result = _result(requests.resolved(row), matches.requests.get(row.transaction_id), requests, say)
+            result = _result(requests.resolved(row), matches.requests.get(row.transaction_id), requests, translate)
         results.update(dict.fromkeys(imported.source_rows[row.transaction_id], result))
     text = printable if imported.sheets else _csv_text
     cells = {row: (text(room), text(note)) for row, (room, note) in results.items()}
@@ -122,34 +122,38 @@ def _skipped_rows(
 
 
 def _result(
-    row: ImportedRequest, request: TermRequest | None, requests: TermRequests, say: Translations
+    row: ImportedRequest, request: TermRequest | None, requests: TermRequests, translate: Translations
 ) -> tuple[str, str]:
     """Return a row's rooms and note."""
     requirements = row.fit or ANY
     if request is None:
         # Servers refuse a request that no room could satisfy without logging it.
         if suited(requests.catalog, requirements):
-            return "", say("copy.not_requested", term=requests.term)
+            return "", translate("copy.not_requested", term=requests.term)
         largest = max((room.seats for room in requests.catalog.rooms), default=0)
-        return "", say("copy.too_large", count=largest) if requirements.seats > largest > 0 else say("copy.unsuitable")
+        return "", translate("copy.too_large", count=largest) if requirements.seats > largest > 0 else translate(
+            "copy.unsuitable"
+        )
     if (section := request.section) is None:
-        return "", say(f"copy.results.{request.result}")
+        return "", translate(f"copy.results.{request.result}")
     rooms = _usual_rooms(section, sum(request.counts))
-    notes = list(_exceptions(section, rooms, say))
+    notes = list(_exceptions(section, rooms, translate))
     if requirements.hours != section.fit.hours or (
         requirements.weeks and section.fit.weeks and requirements.weeks != section.fit.weeks
     ):
         when = section.when
-        times = meetings_in_words(when, say) if is_scheduled(when.hours) else hours_in_words(when.hours, say)
-        notes.insert(0, say("copy.other_times", times=times))
+        times = (
+            meetings_in_words(when, translate) if is_scheduled(when.hours) else hours_in_words(when.hours, translate)
+        )
+        notes.insert(0, translate("copy.other_times", times=times))
     seats = section.fit.seats if section.fit.also else max(section.fit.seats, requirements.seats)
     for room in (
         requests.catalog.rooms[requests.catalog.ids.index(placement.room)] for placement in section.placements
     ):
         if 0 < room.seats < seats:
-            notes.append(say("copy.over_capacity", room=room.id, seats=room.seats, students=seats))
+            notes.append(translate("copy.over_capacity", room=room.id, seats=room.seats, students=seats))
     if section.fit.also:
-        notes.append(say("copy.cross_listed", names=", ".join(section.names)))
+        notes.append(translate("copy.cross_listed", names=", ".join(section.names)))
     return ROOM_SEPARATOR.join(rooms), "; ".join(dict.fromkeys(notes))
 
 
@@ -168,13 +172,13 @@ def _meeting_count(when: DatedTimes) -> int:
     return sum(len(list(meetings(period.hours))) * (period.weeks.bit_count() or 53) for period in when.periods)
 
 
-def _exceptions(section: PlacedSection, usual_rooms: Sequence[str], say: Translations) -> Iterator[str]:
+def _exceptions(section: PlacedSection, usual_rooms: Sequence[str], translate: Translations) -> Iterator[str]:
     """Describe the dates on which a section meets in another room, or has none."""
     for room, when in section.placements:
         if room not in usual_rooms and when.times:
-            yield f"{dates_in_words(when, say)}: {room}"
-    dates = "" if section.unplaced is None else dates_in_words(section.unplaced, say)
+            yield f"{dates_in_words(when, translate)}: {room}"
+    dates = "" if section.unplaced is None else dates_in_words(section.unplaced, translate)
     if dates:
-        yield say("copy.unplaced_on", dates=dates)
+        yield translate("copy.unplaced_on", dates=dates)
     elif not usual_rooms:
-        yield say("copy.unplaced")
+        yield translate("copy.unplaced")

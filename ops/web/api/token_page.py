@@ -42,19 +42,21 @@ def routes(tokens: TokenStore, people: UserSessions) -> Sequence[BaseRoute]:
         return render(request)
 
     async def create(request: Request, name: str, selected_principals: list[str]) -> Response:
-        person, say = _signed_in(request), texts_in(request)
+        person, translate = _signed_in(request), texts_in(request)
         grantable = _grantable(person)
         if not grantable.keys() >= set(selected_principals):
             raise HTTPException(403)
         if not selected_principals:
-            return render(request, 400, name=name, chosen=selected_principals, keys_error=say("tokens.no_principal"))
+            return render(
+                request, 400, name=name, chosen=selected_principals, keys_error=translate("tokens.no_principal")
+            )
         try:
             secret = await asyncio.to_thread(
                 tokens.create, name, [grantable[principal] for principal in selected_principals], _name_of(person)
             )
         except TokenRefused as error:
             return render(
-                request, 400, name=name, chosen=selected_principals, name_error=say(error.key, **error.values)
+                request, 400, name=name, chosen=selected_principals, name_error=translate(error.key, **error.values)
             )
         except KeysError as error:
             raise HTTPException(403, str(error)) from None

@@ -62,7 +62,7 @@ def routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
     async def create_links(request: Request) -> Response:
         if operator_of(person_of(request)) is None:
             raise HTTPException(403)
-        form, say = await form_of(request), texts_in(request)
+        form, translate = await form_of(request), texts_in(request)
         query, selected_name = str(form.get("q", "")), str(form.get("persona", ""))
         selected_people = [
             person for person in await run_in_threadpool(search, query) if selected_name in ("", str(person))
@@ -70,10 +70,11 @@ def routes(people: ChatUserSessions) -> Sequence[BaseRoute]:
         if selected_name:
             links = {person: new_link(request, person) for person in selected_people}
             return await run_in_threadpool(show, request, query, links)
-        headings = [say(f"chat.people.{name}") for name in ("name", "role", "link")]
+        headings = [translate(f"chat.people.{name}") for name in ("name", "role", "link")]
         rows = [
-            (person.name, say(f"chat.roles.{person.kind}"), new_link(request, person)) for person in selected_people
+            (person.name, translate(f"chat.roles.{person.kind}"), new_link(request, person))
+            for person in selected_people
         ]
-        return file_of(say("chat.people.file"), "links.xlsx", headings, rows)
+        return file_of(translate("chat.people.file"), "links.xlsx", headings, rows)
 
     return [Route(PATH, index), Route(PATH, create_links, methods=["POST"])]

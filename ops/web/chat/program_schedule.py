@@ -66,26 +66,26 @@ class ProgramScheduleCache:
         self._now = date.min, 0
         self._cache: dict[tuple[str, str], ProgramSchedule | None] = {}
 
-    def of(self, group: str, say: Translations) -> ProgramSchedule | None:
+    def of(self, group: str, translate: Translations) -> ProgramSchedule | None:
         """Return the localized schedule of the program that `group` is named after, or None if it is not a program.
 
         The same object is returned until the schedule may have changed.
         """
         self._refresh()
-        key = group, say.language
+        key = group, translate.language
         if key not in self._cache:
-            self._cache[key] = self._build(group, say)
+            self._cache[key] = self._build(group, translate)
         return self._cache[key]
 
     def is_program(self, group: str) -> bool:
         """Return whether a group is named after a program."""
         return group in self._configured or group in self._history.programs.values()
 
-    def _build(self, group: str, say: Translations) -> ProgramSchedule | None:
+    def _build(self, group: str, translate: Translations) -> ProgramSchedule | None:
         if not self.is_program(group):
             return None
         meetings = filter(None, starmap(self._next_occurrence, self._meetings.get(group, ())))
-        days = _from_now(self._history, meetings, *self._now, say)
+        days = _from_now(self._history, meetings, *self._now, translate)
         return ProgramSchedule(self._terms[0][0], *_split_days(days))
 
     def _next_occurrence(self, term: str, meeting: Meeting) -> Meeting | None:
@@ -126,7 +126,7 @@ class ProgramScheduleCache:
 
 
 def _from_now(
-    history: RequestHistory, meetings: Iterable[Meeting], today: date, minute: int, say: Translations
+    history: RequestHistory, meetings: Iterable[Meeting], today: date, minute: int, translate: Translations
 ) -> Iterator[ScheduleDay]:
     """Yield a schedule for the next seven days, starting today at `minute` (minutes since midnight).
 
@@ -138,7 +138,7 @@ def _from_now(
         by_day[_days_ahead(meeting, today, minute)].append(meeting)
     for ahead in (0, None, *range(1, len(DAYS) + 1)):
         if ahead in by_day:
-            yield ScheduleDay(_heading(today, ahead, say), _lines(history, by_day[ahead], say))
+            yield ScheduleDay(_heading(today, ahead, translate), _lines(history, by_day[ahead], translate))
 
 
 def _days_ahead(meeting: Meeting, today: date, minute: int) -> int | None:
@@ -147,13 +147,13 @@ def _days_ahead(meeting: Meeting, today: date, minute: int) -> int | None:
     return len(DAYS) if ahead == 0 and meeting.end <= minute else ahead
 
 
-def _heading(today: date, ahead: int | None, say: Translations) -> str:
+def _heading(today: date, ahead: int | None, translate: Translations) -> str:
     """Return a day's heading, such as `Today, Monday 4` or `Monday 11`."""
     if ahead is None:
-        return say("chat.rooms.all_week")
+        return translate("chat.rooms.all_week")
     meeting_day = today + timedelta(ahead)
-    day = f"{say.table('days')[DAYS[meeting_day.weekday()]]} {meeting_day.day}"
-    return day.capitalize() if ahead else say("chat.rooms.today", day=day)
+    day = f"{translate.table('days')[DAYS[meeting_day.weekday()]]} {meeting_day.day}"
+    return day.capitalize() if ahead else translate("chat.rooms.today", day=day)
 
 
 def _split_days(days: Iterable[ScheduleDay]) -> tuple[Sequence[ScheduleDay], Sequence[ScheduleDay]]:
@@ -169,7 +169,7 @@ def _split_days(days: Iterable[ScheduleDay]) -> tuple[Sequence[ScheduleDay], Seq
     return visible, collapsed
 
 
-def _lines(history: RequestHistory, meetings: Iterable[Meeting], say: Translations) -> Sequence[ScheduleLine]:
+def _lines(history: RequestHistory, meetings: Iterable[Meeting], translate: Translations) -> Sequence[ScheduleLine]:
     """Return one line per meeting time and section, listing all its rooms."""
 
     def sort_key(meeting: Meeting) -> tuple[int, int, str, int, str]:
@@ -180,9 +180,9 @@ def _lines(history: RequestHistory, meetings: Iterable[Meeting], say: Translatio
         members = list(same_line)
         times = "" if members[0].day is None else times_in_words(start, end)
         if weeks:
-            times = say("chat.rooms.weeks", times=times, weeks=weeks_in_words(weeks))
+            times = translate("chat.rooms.weeks", times=times, weeks=weeks_in_words(weeks))
         rooms = rooms_named([meeting.room for meeting in members])
-        section = group and say("chat.rooms.group", group=group)
+        section = group and translate("chat.rooms.group", group=group)
         lines.append(ScheduleLine(times, rooms, ", ".join(filter(None, (section, title)))))
     return lines
 

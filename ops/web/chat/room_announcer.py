@@ -169,12 +169,12 @@ class RoomAnnouncer:
                     return
             await asyncio.sleep(AGAIN_S)
 
-    def _messages(self, event: LogEvent, say: Translations) -> Mapping[str, str]:
+    def _messages(self, event: LogEvent, translate: Translations) -> Mapping[str, str]:
         """Return the announcement of an event for each affected group."""
         if event.type == "TermClosed":
-            return {NOTICES: say("chat.told.TermClosed", term=event.body["term"])}
+            return {NOTICES: translate("chat.told.TermClosed", term=event.body["term"])}
         if event.type == "Corrected":
-            return self._corrections(event, say)
+            return self._corrections(event, translate)
         assert event.request is not None, "the remaining event types must refer to a request"
         lifecycle = self._follower.requests.story(event.request)
         assert lifecycle is not None, "a request in the log must be in the read model"
@@ -184,17 +184,17 @@ class RoomAnnouncer:
             else lifecycle.rooms
         )
         schedule = schedule_of(self._follower.history, lifecycle.number, event.seq)
-        rooms, when = self._room_names(lifecycle.term, room_ids), booked_in_words(schedule.when, say)
-        key, day = event.type, release_day(event, self._follower.history, say)
+        rooms, when = self._room_names(lifecycle.term, room_ids), booked_in_words(schedule.when, translate)
+        key, day = event.type, release_day(event, self._follower.history, translate)
         if day:
             key = "released_from"
         elif is_unsatisfiable(event, self._follower.history):
             key = "unsatisfiable"
-        line = say(f"chat.told.{key}", program=_titled_name(lifecycle), rooms=rooms, when=when, day=day)
-        reason = reason_in_words(lifecycle.ended, say) if event.type == "Released" and lifecycle.ended else ""
-        return {lifecycle.program: self._message(lifecycle.term, [line], reason, say)}
+        line = translate(f"chat.told.{key}", program=_titled_name(lifecycle), rooms=rooms, when=when, day=day)
+        reason = reason_in_words(lifecycle.ended, translate) if event.type == "Released" and lifecycle.ended else ""
+        return {lifecycle.program: self._message(lifecycle.term, [line], reason, translate)}
 
-    def _corrections(self, event: LogEvent, say: Translations) -> Mapping[str, str]:
+    def _corrections(self, event: LogEvent, translate: Translations) -> Mapping[str, str]:
         """Return a message for each program whose rooms or meeting times a correction changed."""
         term, reason = event.body["term"], event.body["reason"]
         groups: defaultdict[str, defaultdict[tuple[str, str | None, str], list[str]]]
@@ -204,34 +204,36 @@ class RoomAnnouncer:
             lifecycle = self._follower.requests.story(revision.request)
             assert lifecycle is not None, "a corrected allocation must have a request"
             for room, to, when in revision.moves:
-                groups[lifecycle.program][room, to, dates_in_words(when, say)].append(lifecycle.group)
+                groups[lifecycle.program][room, to, dates_in_words(when, translate)].append(lifecycle.group)
             if revision.before.times != revision.after.times:
-                rescheduled[lifecycle.program] += self._new_times(lifecycle, revision, say)
+                rescheduled[lifecycle.program] += self._new_times(lifecycle, revision, translate)
         messages = {}
         for program in dict.fromkeys((*groups, *rescheduled)):
             changes = rescheduled[program] + [
-                self._move(term, _section_names(program, sections), *move, say)
+                self._move(term, _section_names(program, sections), *move, translate)
                 for move, sections in groups[program].items()
             ]
             lines = changes[:CHANGES_MAX]
             if omitted := len(changes) - len(lines):
-                lines.append(say("reason.more", count=omitted))
-            messages[program] = self._message(term, lines, reason, say)
+                lines.append(translate("reason.more", count=omitted))
+            messages[program] = self._message(term, lines, reason, translate)
         return messages
 
-    def _move(self, term: str, sections: str, room: str, to: str | None, dates: str, say: Translations) -> str:
+    def _move(self, term: str, sections: str, room: str, to: str | None, dates: str, translate: Translations) -> str:
         key = "given_back" if to is None else "moved" if room else "placed"
         old, new = self._room_names(term, [room]), self._room_names(term, [to] if to else [])
-        line = say(f"chat.told.{key}", program=sections, room=old, to=new)
+        line = translate(f"chat.told.{key}", program=sections, room=old, to=new)
         return f"{line}, {dates}" if dates else line
 
-    def _new_times(self, lifecycle: RequestLifecycle, revision: Revision, say: Translations) -> Iterator[str]:
+    def _new_times(self, lifecycle: RequestLifecycle, revision: Revision, translate: Translations) -> Iterator[str]:
         """Yield a section's new weekly times or, if only some dates changed, its cancelled and added meetings."""
         section, schedule, term = _titled_name(lifecycle), revision.result, lifecycle.term
         before, after = revision.before, revision.after
         if schedule.when.calendar is None or not (before.hours and after.hours and (before.schedule or after.schedule)):
-            rooms = self._room_names(term, [room for room, _ in schedule.placements]) or say("placements.no_room")
-            yield say("chat.told.rescheduled", program=section, rooms=rooms, when=booked_in_words(schedule.when, say))
+            rooms = self._room_names(term, [room for room, _ in schedule.placements]) or translate("placements.no_room")
+            yield translate(
+                "chat.told.rescheduled", program=section, rooms=rooms, when=booked_in_words(schedule.when, translate)
+            )
             return
         history = self._follower.history
         row = history.row_of(revision.request)
@@ -240,15 +242,15 @@ class RoomAnnouncer:
         for key, meetings in (("cancelled", effect.removed), ("rescheduled", effect.added)):
             rooms_by_times = defaultdict[str, list[str]](list)
             for room, when in meetings:
-                rooms_by_times[summary_of(when, say)] += [room] if room else []
+                rooms_by_times[summary_of(when, translate)] += [room] if room else []
             for times, room_ids in rooms_by_times.items():
-                rooms = self._room_names(term, room_ids) or say("placements.no_room")
-                yield say(f"chat.told.{key}", program=section, rooms=rooms, when=times)
+                rooms = self._room_names(term, room_ids) or translate("placements.no_room")
+                yield translate(f"chat.told.{key}", program=section, rooms=rooms, when=times)
 
-    def _message(self, term: str, lines: Sequence[str], reason: str, say: Translations) -> str:
+    def _message(self, term: str, lines: Sequence[str], reason: str, translate: Translations) -> str:
         """Join `lines` into an announcement, adding the reason if given, and the term unless it is the current one."""
-        header = [] if term == self._map_builder.default_term else [say("chat.told.term", term=term)]
-        footer = [say("chat.told.reason", reason=translated_reason(reason, say))] if reason else []
+        header = [] if term == self._map_builder.default_term else [translate("chat.told.term", term=term)]
+        footer = [translate("chat.told.reason", reason=translated_reason(reason, translate))] if reason else []
         return "\n".join([*header, *lines, *footer])
 
     def _room_names(self, term: str, ids: Collection[str]) -> str:

@@ -71,11 +71,11 @@ class WebSocketSession:
         shared: SharedChatState,
         sockets: Sockets,
         message_reader: MessageHistoryReader,
-        say: Translations,
+        translate: Translations,
     ) -> None:
         """Create the chat client that suits the person's role: user, censor or advertiser. Raises KeysError."""
         self._message_reader = message_reader
-        self._websocket, self._principal, self._shared, self._say = websocket, principal, shared, say
+        self._websocket, self._principal, self._shared, self._translate = websocket, principal, shared, translate
         self._frames: asyncio.Queue[Frame | None] = asyncio.Queue(WAITING_MAX)
         self._in_flight: set[asyncio.Task[None]] = set()
         self._group = ""
@@ -150,7 +150,7 @@ class WebSocketSession:
         """Add a message's display time, and translate it if it is an announcement."""
         text = fields["text"]
         if fields["author"] == ANNOUNCER:
-            text = self._shared.announcer.in_language(text, self._say.language)
+            text = self._shared.announcer.in_language(text, self._translate.language)
         return {**fields, "text": text, "clock": moment(fields["at_us"])[:-3]}
 
     async def _missed_by_group(self, frame: Frame) -> Sequence[Frame]:
@@ -193,7 +193,7 @@ class WebSocketSession:
 
     def _show_rooms(self) -> None:
         """Send the page the room schedule of the program whose group it displays, if the schedule has changed."""
-        rooms = self._shared.rooms.of(self._group, self._say)
+        rooms = self._shared.rooms.of(self._group, self._translate)
         if rooms is not None and rooms != self._rooms:
             self._push({"tipo": "ROOMS", "group": self._group, **rooms._asdict()})
         self._rooms = rooms
@@ -275,9 +275,9 @@ class WebSocketSession:
         return {}
 
     def _error_text(self, error: RequestFailed) -> str:
-        messages = self._say.table("chat.failed")
+        messages = self._translate.table("chat.failed")
         code = UNREACHABLE if error.code in (NOT_ACTIVE, NO_QUORUM) else error.code
-        return self._say(f"chat.failed.{code if code in messages else 'other'}", code=error.code)
+        return self._translate(f"chat.failed.{code if code in messages else 'other'}", code=error.code)
 
 
 def _timestamp_us(time: str) -> int:

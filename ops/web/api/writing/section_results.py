@@ -100,13 +100,13 @@ def add_dates(
 def _entry(
     row: Section, preview_row: PreviewRow, res: Res, notes: list[str], calendar: TermCalendar | None
 ) -> SectionResult:
-    say, status = texts_of("en"), cast(_Status, res.status)
+    translate, status = texts_of("en"), cast(_Status, res.status)
     if preview_row.is_refused:
         rooms = list(dict.fromkeys(room for allocation in preview_row.former for room in allocation.rooms))
-        reason = change_in_words(preview_row, calendar, say)
+        reason = change_in_words(preview_row, calendar, translate)
         return SectionResult(row.id, status, preview_row.former[0].transaction_id, rooms, reason, None, notes)
     if preview_row.is_released and status == ACCEPTED:
-        return SectionResult(row.id, "CANCELED", res.transaction_id, [], say("plan.causes.released"), None, notes)
+        return SectionResult(row.id, "CANCELED", res.transaction_id, [], translate("plan.causes.released"), None, notes)
     rooms = list(rooms_now(res))
     return SectionResult(row.id, status, res.transaction_id, rooms, reason_of(res), receipt_of(res.receipt), notes)
 

@@ -110,5 +110,8 @@ class CorrectionPreviews:
 
     def conflict_rows(self, request: Request) -> list[tuple[str, str, str]]:
         """Return the name, earlier state and current state of each section in the conflict that the URL names."""
-        say, result = texts_in(request), self._conflicts.get(request.query_params.get("cambios", "")) or ()
-        return [(before.names[0], state_in_words(before, say), state_in_words(after, say)) for before, after in result]
+        translate, result = texts_in(request), self._conflicts.get(request.query_params.get("cambios", "")) or ()
+        return [
+            (before.names[0], state_in_words(before, translate), state_in_words(after, translate))
+            for before, after in result
+        ]

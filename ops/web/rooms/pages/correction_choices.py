@@ -38,12 +38,12 @@ def room_choices(
     map_builder: RoomMapBuilder,
     builder: CorrectionBuilder,
     leaving: Sequence[Occupant],
-    say: Translations,
+    translate: Translations,
 ) -> RoomChoices:
     """Return the choices for a kind of correction. `leaving` is the occupants of the room to move or swap."""
     closures = builder.query.closures() if builder.query else []
     dates = {
-        closure.room: with_dates(say("correct.closed"), closure.when, say)
+        closure.room: with_dates(translate("correct.closed"), closure.when, translate)
         for closure in closures
         if not closure.when.is_whole
     }
@@ -56,7 +56,7 @@ def room_choices(
     if action == MOVE:
         free_rooms = _free_rooms(current_map, map_builder, leaving)
         capacity_warnings = {
-            room: note for room in free_rooms if (note := _capacity_warning(leaving, rooms[room], say))
+            room: note for room in free_rooms if (note := _capacity_warning(leaving, rooms[room], translate))
         }
         return RoomChoices(dict.fromkeys(free_rooms, ""), dates, capacity_warnings, {})
     occupants: defaultdict[str, list[Occupant]] = defaultdict(list)
@@ -78,8 +78,8 @@ def room_choices(
         if rooms[room].kind == current_room.kind and _names(room_occupants) != _names(leaving):
             offered[room] = ", ".join(dict.fromkeys(occupant.section.program for occupant in room_occupants))
             warnings = (
-                _capacity_warning(leaving, rooms[room], say),
-                _capacity_warning(room_occupants, current_room, say),
+                _capacity_warning(leaving, rooms[room], translate),
+                _capacity_warning(room_occupants, current_room, translate),
             )
             if any(warnings):
                 capacity_warnings[room] = "; ".join(filter(None, warnings))
@@ -104,9 +104,9 @@ def _free_rooms(current_map: RoomMap, map_builder: RoomMapBuilder, leaving: Sequ
     return set.intersection(*({cell.room.id for cell in room_map.cells if cell.state == FREE} for room_map in maps))
 
 
-def _capacity_warning(occupants: Sequence[Occupant], room: Room, say: Translations) -> str:
+def _capacity_warning(occupants: Sequence[Occupant], room: Room, translate: Translations) -> str:
     """Return a warning such as `B02-C05: 25 students, 4 seats`, or "" if the room is large enough for each section."""
     students = max((occupant.section.fit.seats for occupant in occupants), default=0)
     if students <= room.seats:
         return ""
-    return f"{room.id}: {say('correct.students', count=students)}, {say('reason.seats', count=room.seats)}"
+    return f"{room.id}: {translate('correct.students', count=students)}, {translate('reason.seats', count=room.seats)}"

@@ -86,18 +86,27 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
         return pending
 
     async def show(request: Request) -> Response:
-        pending, say = pending_of(request), texts_in(request)
-        command, calendar, rows = pending.command, pending.calendar, list(_rows(pending, say))
-        title = say(f"preview.titles.{pending.origin.kind}", subject=pending.origin.subject)
+        pending, translate = pending_of(request), texts_in(request)
+        command, calendar, rows = pending.command, pending.calendar, list(_rows(pending, translate))
+        title = translate(f"preview.titles.{pending.origin.kind}", subject=pending.origin.subject)
         return page(
-            request, "rooms/correction_preview.html", pending=pending, kind=pending.origin.kind,
-            title=with_dates(title, DatedTimes(scope_of(command._replace(since=""), calendar), (), calendar), say),
-            scope_note=_scope_note(command, say),
-            closures=list(closures_in_words(command, calendar, say)), unplaced=[row for row in rows if row.lacks],
-            placed=[row for row in rows if not row.lacks], moving=sum(bool(row.gets) for row in rows),
-            summary=list(_summary(pending, rows, say)), has_effect=_has_effect(pending),
-            conflicts=previews.conflict_rows(request), may_undo=operator_of(person_of(request)) is not None,
-        )  # fmt: skip
+            request,
+            "rooms/correction_preview.html",
+            pending=pending,
+            kind=pending.origin.kind,
+            title=with_dates(
+                title, DatedTimes(scope_of(command._replace(since=""), calendar), (), calendar), translate
+            ),
+            scope_note=_scope_note(command, translate),
+            closures=list(closures_in_words(command, calendar, translate)),
+            unplaced=[row for row in rows if row.lacks],
+            placed=[row for row in rows if not row.lacks],
+            moving=sum(bool(row.gets) for row in rows),
+            summary=list(_summary(pending, rows, translate)),
+            has_effect=_has_effect(pending),
+            conflicts=previews.conflict_rows(request),
+            may_undo=operator_of(person_of(request)) is not None,
+        )
 
     async def confirm(request: Request) -> Response:
         pending, form, url = pending_of(request), await form_of(request), request.url.path
@@ -128,43 +137,47 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
         return conflict or refused_at(url, answer, texts_in(request))
 
     async def preview(request: Request, origin: CorrectionOrigin, command: CorrectPlacements) -> Response:
-        result, say = await previews.preview(origin, command), texts_in(request)
+        result, translate = await previews.preview(origin, command), texts_in(request)
         if not isinstance(result, Res):
             return result
-        problem = say.table("refused").get(result.code or "") or say("refused.other", code=result.code or result.status)
-        return _impossible(request, origin, f"{problem} {in_words(result.reason, say)}")
+        problem = translate.table("refused").get(result.code or "") or translate(
+            "refused.other", code=result.code or result.status
+        )
+        return _impossible(request, origin, f"{problem} {in_words(result.reason, translate)}")
 
     async def undo(request: Request) -> Response:
-        seq, say, operator = request.path_params["seq"], texts_in(request), operator_of(person_of(request))
+        seq, translate, operator = request.path_params["seq"], texts_in(request), operator_of(person_of(request))
         event = follower.log.event(seq) if 0 < seq <= follower.history.seq else None
         if event is None or event.type != Corrected.__name__:
-            raise HTTPException(404, say("preview.no_correction", seq=str(seq)))
+            raise HTTPException(404, translate("preview.no_correction", seq=str(seq)))
         if operator is None:
             raise HTTPException(403)
         origin = CorrectionOrigin(UNDO, f"{seq} ({event.body['reason']})", f"/registro?evento={seq}")
-        reason = say("preview.reasons.undo", seq=str(seq))
+        reason = translate("preview.reasons.undo", seq=str(seq))
         try:
             command = inverse_of(follower.history, seq, str(uuid4()), str(operator), reason)
         except UndoRefused as refusal:
             later_event = follower.log.event(refusal.conflict or seq)
             assert later_event is not None, "the conflict is an event of the same history"
-            problem = say(
-                "preview.undo_conflict", seq=str(later_event.seq), event=event_in_words(later_event, follower, say)
+            problem = translate(
+                "preview.undo_conflict",
+                seq=str(later_event.seq),
+                event=event_in_words(later_event, follower, translate),
             )
             return _impossible(request, origin, problem, later_event.seq)
         return await preview(request, origin, command)
 
     async def find_room(request: Request) -> Response:
-        number, say = request.path_params["number"], texts_in(request)
+        number, translate = request.path_params["number"], texts_in(request)
         if (lifecycle := follower.requests.story(number)) is None:
-            raise HTTPException(404, say("request.none_such", number=number))
+            raise HTTPException(404, translate("request.none_such", number=number))
         if (actor := speaker_for(person_of(request), lifecycle)) is None:
             raise HTTPException(403)
         origin = CorrectionOrigin(FIND_ROOM, lifecycle.called, f"/solicitudes/{number}")
         section = PlacementQuery(follower.history, lifecycle.term).section(number)
         if section is None or section.unplaced is None:
-            return _impossible(request, origin, say("preview.lacks_none", section=lifecycle.called))
-        base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), say("preview.reasons.find_room"))
+            return _impossible(request, origin, translate("preview.lacks_none", section=lifecycle.called))
+        base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), translate("preview.reasons.find_room"))
         base = CorrectionScope(today=today()).limit(base, section.calendar)
         return await preview(request, origin, room_search(base, (lifecycle.faculty_id, lifecycle.transaction_id)))
 
@@ -181,12 +194,12 @@ def _impossible(request: Request, origin: CorrectionOrigin, problem: str, confli
     return page(request, "rooms/no_preview.html", 409, title=title, problem=problem, back=origin.url, conflict=conflict)
 
 
-def _scope_note(command: CorrectPlacements, say: Translations) -> str:
+def _scope_note(command: CorrectPlacements, translate: Translations) -> str:
     if command.at is not None or command.first or command.last:
-        return say("preview.limited")
+        return translate("preview.limited")
     if command.since:
-        return say("correct.from_today", day=date_in_words(parse_date(command.since), say))
-    return say("preview.whole_term")
+        return translate("correct.from_today", day=date_in_words(parse_date(command.since), translate))
+    return translate("preview.whole_term")
 
 
 def _field(index: int) -> str:
@@ -213,54 +226,56 @@ def _has_effect(pending: PendingCorrection) -> bool:
     return bool(has_rooms or is_amended or any(pending.alternatives.values()))
 
 
-def _summary(pending: PendingCorrection, rows: Sequence[AffectedSectionRow], say: Translations) -> Iterator[Markup]:
+def _summary(
+    pending: PendingCorrection, rows: Sequence[AffectedSectionRow], translate: Translations
+) -> Iterator[Markup]:
     """Yield the sentences below the title. A section that lacks a room for any meeting counts as unplaced only."""
     if pending.result_seq == 0:
-        yield say.html("preview.unchanged")
+        yield translate.html("preview.unchanged")
         return
     kind, is_done = pending.origin.kind, pending.result_seq is not None
     tense, unplaced = "done" if is_done else "planned", sum(bool(row.lacks) for row in rows)
     moving = sum(bool(row.gets) and not row.lacks for row in rows)
     if is_done:
-        yield say.html("preview.applied")
+        yield translate.html("preview.applied")
     if pending.ignored_today:
-        yield say.html("preview.ignored_today")
+        yield translate.html("preview.ignored_today")
     if kind == REOPEN and rows and not is_done:
-        yield say.html("preview.may_return", count=len(rows))
+        yield translate.html("preview.may_return", count=len(rows))
     elif moving or not unplaced:
-        yield say.html(f"preview.{tense}.moving", count=moving)
+        yield translate.html(f"preview.{tense}.moving", count=moving)
     if unplaced:
-        yield say.html(f"preview.{tense}.unplaced", count=unplaced)
+        yield translate.html(f"preview.{tense}.unplaced", count=unplaced)
     if kind == AMEND and any(row.warning for row in rows):
-        yield say.html("amend.no_larger_room")
+        yield translate.html("amend.no_larger_room")
     if not (is_done or pending.is_sent):
-        yield say.html("preview.not_yet")
+        yield translate.html("preview.not_yet")
 
 
-def _new_rooms(section: BookingEffect, say: Translations) -> list[str]:
+def _new_rooms(section: BookingEffect, translate: Translations) -> list[str]:
     """Return each room that a section gets, with its dates."""
     rooms: dict[str, DatedTimes] = {}
     for _, to, when in section.room_changes:
         if to is not None:
             rooms[to] = when._replace(stored=when.stored | rooms.get(to, when).stored)
-    return [with_dates(room, when, say) for room, when in rooms.items()]
+    return [with_dates(room, when, translate) for room, when in rooms.items()]
 
 
-def _rows(pending: PendingCorrection, say: Translations) -> Iterator[AffectedSectionRow]:
+def _rows(pending: PendingCorrection, translate: Translations) -> Iterator[AffectedSectionRow]:
     kind = pending.origin.kind
     for index, section in enumerate(pending.sections):
         key, before = section.key, pending.before[section.key]
-        old_rooms = dict.fromkeys(move.room or say("effects.no_room") for move in section.room_changes)
-        old_text = ", ".join(old_rooms) or rooms_of_section(before, say)
-        lacks = "" if section.unplaced is None else dates_in_words(section.unplaced, say)
+        old_rooms = dict.fromkeys(move.room or translate("effects.no_room") for move in section.room_changes)
+        old_text = ", ".join(old_rooms) or rooms_of_section(before, translate)
+        lacks = "" if section.unplaced is None else dates_in_words(section.unplaced, translate)
         if section.unplaced is not None and not lacks:
-            lacks = hours_in_words(section.requirements.times, say) or say("reason.all_week")
+            lacks = hours_in_words(section.requirements.times, translate) or translate("reason.all_week")
         small_rooms = shortened(section.over_capacity)
         yield AffectedSectionRow(
-            before.request, section.name, needs_in_words(section.requirements, pending.calendar, say),
-            old_text if section.requirements == before.fit else state_in_words(before, say),
-            _new_rooms(section, say), lacks,
-            say("effects.too_small", rooms=small_rooms) if small_rooms else "", _field(index),
+            before.request, section.name, needs_in_words(section.requirements, pending.calendar, translate),
+            old_text if section.requirements == before.fit else state_in_words(before, translate),
+            _new_rooms(section, translate), lacks,
+            translate("effects.too_small", rooms=small_rooms) if small_rooms else "", _field(index),
             () if kind in (REOPEN, UNDO) or pending.result_seq is not None else pending.alternatives.get(key, ()),
-            list(schedule_changes_in_words(section, say)),
+            list(schedule_changes_in_words(section, translate)),
         )  # fmt: skip

@@ -62,7 +62,11 @@ def routes(
     history = follower.history
 
     async def choose(request: Request) -> Response:
-        requested_map, say, fields = map_for_request(request, map_builder), texts_in(request), request.query_params
+        requested_map, translate, fields = (
+            map_for_request(request, map_builder),
+            texts_in(request),
+            request.query_params,
+        )
         action_name, selected_rooms = (
             fields.get("accion", ""),
             selections.get(fields.get("elegidas", "")) or fields.getlist("aula"),
@@ -76,9 +80,9 @@ def routes(
         )
         meeting_at = requested_map.hours if action_name == MOVE else ()
         try:
-            builder = CorrectionBuilder(history, base, _scope(fields, say))
+            builder = CorrectionBuilder(history, base, _scope(fields, translate))
         except InvalidCorrection as error:
-            builder, problem = CorrectionBuilder(history, base, form_scope(fields)), error.text(say)
+            builder, problem = CorrectionBuilder(history, base, form_scope(fields)), error.text(translate)
         leaving = builder.occupants(selected_rooms[:1], meeting_at) if action_name in (MOVE, SWAP) else []
         if not problem:
             try:
@@ -87,15 +91,15 @@ def routes(
                 if action_name == SWAP and fields.get("destino"):
                     builder.move(fields["destino"], None)
             except InvalidCorrection as error:
-                problem = error.text(say)
-        buildings, checked = map_buildings(room_map, say), frozenset(selected_rooms)
+                problem = error.text(translate)
+        buildings, checked = map_buildings(room_map, translate), frozenset(selected_rooms)
         room_titles = [
             room_view.title
             for building in buildings
             for room_view in building.rooms
             if room_view.cell.room.id in checked
         ]
-        descriptions = [(occupant.section, _describe(occupant, say)) for occupant in leaving]
+        descriptions = [(occupant.section, _describe(occupant, translate)) for occupant in leaving]
         return page(
             request,
             "rooms/correct.html",
@@ -105,7 +109,7 @@ def routes(
             checked=checked,
             buildings=buildings,
             about=room_titles[0] if room_titles else "",
-            choices=room_choices(action_name, room_map, map_builder, builder, leaving, say),
+            choices=room_choices(action_name, room_map, map_builder, builder, leaving, translate),
             id=fields.get("id") or str(uuid4()),
             reason=fields.get("motivo", ""),
             wrong=fields.get("mal"),
@@ -116,7 +120,7 @@ def routes(
             problem=problem,
             conflicts=previews.conflict_rows(request),
             limits={name: fields.get(name, "") for name in LIMITS},
-            **scope_context(fields, builder.calendar, say),
+            **scope_context(fields, builder.calendar, translate),
         )
 
     def form_url(room_map: RoomMap, form: FormData, rooms: Sequence[str], reason: str) -> str:
@@ -133,7 +137,7 @@ def routes(
 
     async def correct(request: Request) -> Response:
         """Preview the correction if the form has the field `vista`, and otherwise apply it at once."""
-        form, say, operator = await form_of(request), texts_in(request), operator_of(person_of(request))
+        form, translate, operator = await form_of(request), texts_in(request), operator_of(person_of(request))
         if operator is None:
             raise HTTPException(403)
         room_map = (
@@ -158,8 +162,8 @@ def routes(
             return RedirectResponse(f"{url}&mal=elegida", 303)
         base = CorrectPlacements(str(form.get("id") or uuid4()), room_map.term, str(operator), reason)
         try:
-            builder = CorrectionBuilder(history, base, _scope(form, say), seq)
-            command = _command(builder, form, rooms, say)
+            builder = CorrectionBuilder(history, base, _scope(form, translate), seq)
+            command = _command(builder, form, rooms, translate)
         except InvalidCorrection as error:
             # The form finds the problem again and names it, unless the room has got an occupant since.
             is_stale = error.code in ("unused", "unused_from_today") and seq < history.seq
@@ -167,7 +171,7 @@ def routes(
         if action_name == CLOSE and not form.get("mudar") and (occupants := builder.occupants(rooms)):
             refusal = {
                 "rechazo": IN_USE,
-                "detalle": _list_names([occupant.section.names[0] for occupant in occupants], say),
+                "detalle": _list_names([occupant.section.names[0] for occupant in occupants], translate),
             }
             return RedirectResponse(f"{url}&{urlencode(refusal)}", 303)
         if not form.get("vista"):
@@ -177,10 +181,10 @@ def routes(
         command = command._replace(transaction_id=str(uuid4()), allow_unplaced=action_name in (MOVE, CLOSE))
         if action_name == REOPEN:
             command = command._replace(changes=return_changes(builder, rooms))
-        subject = say("reason.both", some=rooms[0], others=form["elegida"]) if action_name == SWAP else None
-        origin = CorrectionOrigin(action_name, subject or _subject(room_map, rooms, say), url)
+        subject = translate("reason.both", some=rooms[0], others=form["elegida"]) if action_name == SWAP else None
+        origin = CorrectionOrigin(action_name, subject or _subject(room_map, rooms, translate), url)
         result = previews.overtaken(url, command, seq) or await previews.preview(origin, command)
-        return refused_at(url, result, say) if isinstance(result, Res) else result
+        return refused_at(url, result, translate) if isinstance(result, Res) else result
 
     async def apply(
         request: Request, command: CorrectPlacements, action_name: str, rooms: Sequence[str], url: str, seq: int
@@ -205,10 +209,10 @@ def routes(
     return [Route(PATH, choose), Route(PATH, correct, methods=["POST"])]
 
 
-def _scope(fields: Mapping[str, object], say: Translations) -> CorrectionScope:
+def _scope(fields: Mapping[str, object], translate: Translations) -> CorrectionScope:
     """Parse the fields in LIMITS. Raises InvalidCorrection."""
     first, last, during = (str(fields.get(name, "")).strip()[:500] for name in LIMITS)
-    hours = hours_typed(during, say)
+    hours = hours_typed(during, translate)
     if hours.problem:
         raise InvalidCorrection("hours", {"problem": hours.problem.removesuffix(".")})
     if first and fields.get(WHOLE_TERM_FIELD):
@@ -223,23 +227,25 @@ def _date(text: str) -> date | None:
         raise InvalidCorrection("date", {"text": text[:20]}) from None
 
 
-def _command(builder: CorrectionBuilder, form: FormData, rooms: Sequence[str], say: Translations) -> CorrectPlacements:
+def _command(
+    builder: CorrectionBuilder, form: FormData, rooms: Sequence[str], translate: Translations
+) -> CorrectPlacements:
     """Build the correction for the sections that the form displayed. Raises InvalidCorrection."""
     action_name, other = form["accion"], str(form.get("elegida", ""))
     if action_name == MOVE:
-        return builder.move(rooms[0], other or None, hours_typed(str(form.get("cuando", "")), say).hours)
+        return builder.move(rooms[0], other or None, hours_typed(str(form.get("cuando", "")), translate).hours)
     if action_name == SWAP:
         return builder.swap(rooms[0], other)
     return builder.reopen(rooms) if action_name == REOPEN else builder.close(rooms, move=bool(form.get("mudar")))
 
 
-def _describe(occupant: Occupant, say: Translations) -> str:
+def _describe(occupant: Occupant, translate: Translations) -> str:
     """Describe a section's meeting times and enrollment, followed by the meetings to move unless all of them do."""
-    needs = needs_in_words(occupant.section.fit, occupant.when.calendar, say)
-    return ": ".join(filter(None, (needs, dates_in_words(occupant.when, say))))
+    needs = needs_in_words(occupant.section.fit, occupant.when.calendar, translate)
+    return ": ".join(filter(None, (needs, dates_in_words(occupant.when, translate))))
 
 
-def _subject(room_map: RoomMap, rooms: Sequence[str], say: Translations) -> str:
+def _subject(room_map: RoomMap, rooms: Sequence[str], translate: Translations) -> str:
     """Name rooms for a title: by building if they are whole buildings, else by id, or by number if there are many."""
     selected_rooms = set(rooms)
     buildings = dict.fromkeys(cell.room.building for cell in room_map.cells if cell.room.id in selected_rooms)
@@ -247,11 +253,11 @@ def _subject(room_map: RoomMap, rooms: Sequence[str], say: Translations) -> str:
         cell.room.id for cell in room_map.cells if cell.room.building in buildings
     }
     names = list(buildings) if is_whole else rooms
-    return ", ".join(names) if len(names) <= TITLE_NAMES_MAX else say("request.rooms", count=len(selected_rooms))
+    return ", ".join(names) if len(names) <= TITLE_NAMES_MAX else translate("request.rooms", count=len(selected_rooms))
 
 
-def _list_names(programs: Sequence[str], say: Translations) -> str:
+def _list_names(programs: Sequence[str], translate: Translations) -> str:
     """List distinct program names, truncated after NAMED_MAX: `Danza 01, Danza 02, and 3 more`."""
     names = list(dict.fromkeys(programs))
-    more = [say("reason.more", count=len(names) - NAMED_MAX)] if len(names) > NAMED_MAX else []
+    more = [translate("reason.more", count=len(names) - NAMED_MAX)] if len(names) > NAMED_MAX else []
     return f"{', '.join([*names[:NAMED_MAX], *more])}."

@@ -71,18 +71,20 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
 
     async def preview(request: Request, lifecycle: RequestLifecycle, fields: Mapping[str, object]) -> Response:
         """Redirect to the preview, or show the form again if a value is invalid or no room is free at the new times."""
-        requirements, say = lifecycle.fit or ANY, texts_in(request)
+        requirements, translate = lifecycle.fit or ANY, texts_in(request)
         form_values = {name: text for name in FIELDS if (text := str(fields.get(name, "")).strip()[:500])}
         enrollment, times = (
             form_values.get(ENROLLMENT, ""),
-            times_typed(form_values.get(TIMES, ""), calendar_for(lifecycle), say),
+            times_typed(form_values.get(TIMES, ""), calendar_for(lifecycle), translate),
         )
         if enrollment and not (enrollment.isdecimal() and 1 <= int(enrollment) <= SEATS_MAX):
-            return render_form(request, lifecycle, form_values, inscritos=say("amend.bad_enrollment", most=SEATS_MAX))
+            return render_form(
+                request, lifecycle, form_values, inscritos=translate("amend.bad_enrollment", most=SEATS_MAX)
+            )
         if times.problem:
             return render_form(request, lifecycle, form_values, cuando=times.problem)
         current = current_booking(follower.history, lifecycle.faculty_id, lifecycle.transaction_id)
-        is_rescheduled = times.text not in ("", _editable_times(requirements, calendar_for(lifecycle), say)) and (
+        is_rescheduled = times.text not in ("", _editable_times(requirements, calendar_for(lifecycle), translate)) and (
             times.times != requirements.times if times.dates else times.hours != requirements.hours
         )
         if current is None or not (enrollment or is_rescheduled):
@@ -93,14 +95,14 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
             amendment = move_to_dates(booking, amendment, times.dates, scope)
         elif is_rescheduled:
             amendment = amendment._replace(hours=times.hours)
-        reason = say("preview.reasons.times" if is_rescheduled else "preview.reasons.enrollment")
+        reason = translate("preview.reasons.times" if is_rescheduled else "preview.reasons.enrollment")
         base = CorrectPlacements(str(uuid4()), lifecycle.term, str(speaker_for(person_of(request), lifecycle)), reason)
         command = amendment_command(base, booking, amendment, scope)
         url = f"{PATH}/{lifecycle.number}/cambiar"
         result = await previews.preview(CorrectionOrigin(AMEND, lifecycle.called, url), command)
         if isinstance(result, Res) and result.code == NOT_FREE:
-            return render_form(request, lifecycle, form_values, cuando=say("amend.no_room"))
-        return refused_at(url, result, say) if isinstance(result, Res) else result
+            return render_form(request, lifecycle, form_values, cuando=translate("amend.no_room"))
+        return refused_at(url, result, translate) if isinstance(result, Res) else result
 
     async def form(request: Request) -> Response:
         """Show the form or, if the URL has an enrollment, its preview: the start page links there for a larger room."""
@@ -116,9 +118,9 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
     return [route for path in paths for route in (Route(path, form), Route(path, change, methods=["POST"]))]
 
 
-def _editable_times(requirements: Requirements, calendar: TermCalendar | None, say: Translations) -> str:
+def _editable_times(requirements: Requirements, calendar: TermCalendar | None, translate: Translations) -> str:
     """Format a request's times so that the form can parse them: as a date if it meets once, otherwise as weekly."""
     occurrences = DatedTimes(Times.of(requirements.times), requirements.times, calendar).occurrences()
     if len(occurrences) == 1 and requirements.weeks:
-        return requested_in_words(requirements.times, calendar, say)
-    return hours_in_words(requirements.hours, say)
+        return requested_in_words(requirements.times, calendar, translate)
+    return hours_in_words(requirements.hours, translate)

@@ -39,23 +39,23 @@ def routes(config: ClusterConfig, follower: LogFollower, store: FileStore) -> Se
 
     @download
     def copy(request: Request) -> Response:
-        say, loaded = texts_in(request), store.load(request.path_params["key"])
+        translate, loaded = texts_in(request), store.load(request.path_params["key"])
         if loaded is None:
-            raise HTTPException(404, say("copy.gone"))
+            raise HTTPException(404, translate("copy.gone"))
         stored, file = loaded
         if not may_download(person_of(request), stored):
             raise HTTPException(403)
         if stored.term not in follower.history.terms:
-            raise HTTPException(404, say("rooms.no_term", term=stored.term))
+            raise HTTPException(404, translate("rooms.no_term", term=stored.term))
         try:
             result = file_with_rooms(
                 file.data, TermRequests(follower.history, stored.term), config.faculty_names(),
-                file.options, say, lambda diagnostic: diagnostics_in_words([diagnostic], say)[0],
+                file.options, translate, lambda diagnostic: diagnostics_in_words([diagnostic], translate)[0],
             )  # fmt: skip
         except InvalidImportFile as invalid:
-            raise HTTPException(400, f"{stored.name}: {refused(invalid, say)}") from None
+            raise HTTPException(400, f"{stored.name}: {refused(invalid, translate)}") from None
         original = PurePath(stored.name)
-        stem = original.stem.removesuffix(suffix := f" ({say('copy.suffix')})")
+        stem = original.stem.removesuffix(suffix := f" ({translate('copy.suffix')})")
         name = stem + suffix + (".xlsx" if result.copy.converted_to == "xlsx" else original.suffix)
         return attached(name, result.copy.data, "application/octet-stream")
 

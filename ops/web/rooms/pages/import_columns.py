@@ -141,17 +141,17 @@ class ColumnChooser:
         return file
 
     async def _page(self, request: Request, file: UploadedFile, error: InvalidImportFile | None = None) -> Response:
-        say = texts_in(request)
+        translate = texts_in(request)
         sheets = [error.diagnostic.sheet] if error and error.diagnostic.sheet and not file.sheets else file.sheets
         outline = await run_in_threadpool(outline_of, file.data, self._kind.vocabularies, sheets)
         preselected_fields = list(islice(chain(file.preselected_fields, repeat(IGNORED)), len(outline.columns)))
         file = file._replace(sheets=outline.selected, preselected_fields=preselected_fields)
-        names = dict(say.table("lists.holds"))
-        names |= {field: say(f"days.{day}") for field, day in zip(request_rows.WEEKDAYS, DAYS, strict=True)}
+        names = dict(translate.table("lists.holds"))
+        names |= {field: translate(f"days.{day}") for field, day in zip(request_rows.WEEKDAYS, DAYS, strict=True)}
         return page(
             request, "rooms/import_columns.html", 200 if error is None else 400,
             action=self._kind.path, key=self._files.keep(file), file=file, outline=outline,
-            choices={IGNORED: say("lists.passed"), **{field: names[field] for field in self._kind.fields}},
-            faculties=self._faculties(request), error=error and f"{file.name}: {refused(error, say)}",
+            choices={IGNORED: translate("lists.passed"), **{field: names[field] for field in self._kind.fields}},
+            faculties=self._faculties(request), error=error and f"{file.name}: {refused(error, translate)}",
             lacks_faculty=error is not None and error.diagnostic.code == "no_faculty",
         )  # fmt: skip

@@ -121,9 +121,9 @@ class SectionRow(NamedTuple):
     is_refused: bool = False
 
 
-def left_out_row(row: SkippedRow, say: Translations) -> SectionRow:
+def left_out_row(row: SkippedRow, translate: Translations) -> SectionRow:
     """Build the table row for an input row that could not be parsed, with the reason."""
-    sentences = diagnostics_in_words([remark._replace(lines=(), sheet=None) for remark in row.why], say)
+    sentences = diagnostics_in_words([remark._replace(lines=(), sheet=None) for remark in row.why], translate)
     reason_text = " ".join(f"{sentence[:1].upper()}{sentence[1:]}." for sentence in sentences)
     return SectionRow(row.row.line, row.program, row.group, row.seats, row.typed, None, why=reason_text)
 
@@ -133,7 +133,7 @@ def section_row(
     times_text: str,
     result: Result | Res | None,
     rooms: Collection[str],
-    say: Translations,
+    translate: Translations,
     *,
     is_known: bool,
     request: int | None,
@@ -148,21 +148,29 @@ def section_row(
     if result is not None and result.status == ACCEPTED:
         granted_rooms = rooms_now(result)
         room_text, preferred_rooms = (
-            shortened(granted_rooms) or say("wishes.nothing"),
+            shortened(granted_rooms) or translate("wishes.nothing"),
             [room for room in requirements.wishes if room in rooms],
         )
         if preferred_rooms:
             instead = "" if set(preferred_rooms) & set(granted_rooms) else ", ".join(preferred_rooms)
     elif result is not None and result.status == DENIED:
-        reason_text = say("sections.nothing", count=requirements.seats)
+        reason_text = translate("sections.nothing", count=requirements.seats)
     elif result is not None:
-        reason_text = localization.in_words(result.reason, say)
+        reason_text = localization.in_words(result.reason, translate)
     return SectionRow(
-        line=imported_request.line, program=imported_request.program, group=requirements.group,
-        seats=requirements.seats or "", typed=times_text,
-        understood=unbroken(requested_in_words(requirements.times, calendar, say)), gets=room_text, why=reason_text,
-        instead=instead, is_known=is_known, request=request, also=requirements.also,
-    )  # fmt: skip
+        line=imported_request.line,
+        program=imported_request.program,
+        group=requirements.group,
+        seats=requirements.seats or "",
+        typed=times_text,
+        understood=unbroken(requested_in_words(requirements.times, calendar, translate)),
+        gets=room_text,
+        why=reason_text,
+        instead=instead,
+        is_known=is_known,
+        request=request,
+        also=requirements.also,
+    )
 
 
 def group_by_result(rows: Sequence[SectionRow]) -> Mapping[str, Sequence[SectionRow]]:
@@ -179,22 +187,24 @@ def titles(columns: Sequence[Column], *fields: str) -> str:
 
 
 def section_rows(
-    job: ImportJob, follower: LogFollower, rooms: Collection[str], say: Translations
+    job: ImportJob, follower: LogFollower, rooms: Collection[str], translate: Translations
 ) -> Iterator[SectionRow]:
     """Yield the table rows, with previewed results before sending and actual results afterwards."""
     shortages = job.preview.unassigned if job.preview else {}
     calendar = job.preview.calendar if job.preview else None
     for index, (request, preview_row, result, is_known, number) in enumerate(_row_results(job, follower)):
         times_text = job.parsed_file.typed[job.parsed_file.requests[index].transaction_id]
-        row = section_row(request, times_text, result, rooms, say, is_known=is_known, request=number, calendar=calendar)
+        row = section_row(
+            request, times_text, result, rooms, translate, is_known=is_known, request=number, calendar=calendar
+        )
         if preview_row and not preview_row.has_room and result and result.status == preview_row.result.status:
             shortage = shortages.get(index)
-            other_times = [unbroken(text) for text in other_times_in_words(shortage, say, calendar)]
-            row = row._replace(why=cause_in_words(preview_row, shortage, say) or row.why, other_times=other_times)
+            other_times = [unbroken(text) for text in other_times_in_words(shortage, translate, calendar)]
+            row = row._replace(why=cause_in_words(preview_row, shortage, translate) or row.why, other_times=other_times)
         if preview_row and preview_row.is_refused:
-            row = row._replace(why=unbroken(change_in_words(preview_row, calendar, say)), is_refused=True)
+            row = row._replace(why=unbroken(change_in_words(preview_row, calendar, translate)), is_refused=True)
         elif preview_row and preview_row.too_small:
-            row = row._replace(change=say("changes.small"))
+            row = row._replace(change=translate("changes.small"))
         yield row
 
 
@@ -221,21 +231,21 @@ def _row_results(job: ImportJob, follower: LogFollower) -> Iterator[_RowResult]:
             yield _RowResult(request, None, None, False, None)
 
 
-def plan_summary(preview: ListPreview, say: Translations) -> Mapping[str, object]:
+def plan_summary(preview: ListPreview, translate: Translations) -> Mapping[str, object]:
     """Return the template values for the part of a preview that needs a decision."""
     return {
-        "outcome": outcome_in_words(preview, say),
-        "quality": " ".join(quality_in_words(preview, say)),
-        "first_day": first_day_in_words(preview, say),
+        "outcome": outcome_in_words(preview, translate),
+        "quality": " ".join(quality_in_words(preview, translate)),
+        "first_day": first_day_in_words(preview, translate),
         "gain": gain_of_ignoring_order(preview),
         "could_move": could_moves_help(preview),
-        "changes": changes_in_words(preview, say),
-        "notable": list(map(unbroken, notable_changes(preview, say))),
-        "slots": list(full_slots_in_words(preview, say)),
+        "changes": changes_in_words(preview, translate),
+        "notable": list(map(unbroken, notable_changes(preview, translate))),
+        "slots": list(full_slots_in_words(preview, translate)),
         "moves": [
             (
                 section_name(program, requirements),
-                unbroken(requested_in_words(requirements.times, preview.calendar, say)),
+                unbroken(requested_in_words(requirements.times, preview.calendar, translate)),
                 change.room,
                 change.to,
             )
@@ -248,37 +258,37 @@ def section_page(
     request: Request, job: ImportJob, config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder
 ) -> Response:
     """Render an import with meeting times: its progress, its preview, or its results once sending has ended."""
-    say, person, submission = texts_in(request), person_of(request), job.submission
+    translate, person, submission = texts_in(request), person_of(request), job.submission
     planning, done_count = job.planning, len(submission.results) if submission else 0
     if planning is not None or job.is_sending:
         return page(request, "rooms/sections.html", job=job, is_busy=True, planning=planning, done=done_count)
-    rows = list(section_rows(job, follower, {cell.room.id for cell in map_builder.plan(job.term).cells}, say))
+    rows = list(section_rows(job, follower, {cell.room.id for cell in map_builder.plan(job.term).cells}, translate))
     return page(
-        request, "rooms/sections.html", job=job, parts=group_by_result(rows), **_file_summary(job, say),
+        request, "rooms/sections.html", job=job, parts=group_by_result(rows), **_file_summary(job, translate),
         new=sum(not (row.is_known or row.is_refused) for row in rows), done=done_count, is_busy=False,
-        halted=why_halted(submission, follower.history, say) if submission and submission.is_halted else (),
-        differing=mismatches_in_words(submission, follower.history, say) if submission else (),
-        plan=plan_summary(job.preview, say) if job.preview and not submission else None,
+        halted=why_halted(submission, follower.history, translate) if submission and submission.is_halted else (),
+        differing=mismatches_in_words(submission, follower.history, translate) if submission else (),
+        plan=plan_summary(job.preview, translate) if job.preview and not submission else None,
         is_operator=operator_of(person) is not None,
         may_replace=job.preview is not None and may_replace(person, job.preview),
         no_keys=", ".join(_forbidden_faculties(job, config, person)),
     )  # fmt: skip
 
 
-def _file_summary(job: ImportJob, say: Translations) -> dict[str, Any]:
+def _file_summary(job: ImportJob, translate: Translations) -> dict[str, Any]:
     """Return the template values that say how a file was read and which of its rows have changed."""
     parsed_file, preview_rows = job.parsed_file, job.preview_rows or ()
     calendar = job.preview.calendar if job.preview else None
     return {
         "columns": {name: titles(parsed_file.columns, *fields) for name, fields in _COLUMN_FIELDS.items()},
         "changed": [
-            f"{section_name(row.wish.program, row.wish.fit)}: {unbroken(difference_in_words(row, calendar, say))}"
+            f"{section_name(row.wish.program, row.wish.fit)}: {unbroken(difference_in_words(row, calendar, translate))}"
             for row in preview_rows if row.former
         ],
-        "left_out": [left_out_row(row, say) for row in parsed_file.left_out],
-        "notes": diagnostics_in_words(import_notes(parsed_file, preview_rows), say),
-        "combined": [cross_listing_in_words(group, say) for group in parsed_file.combined],
-        "combinable": [cross_listing_in_words(group, say) for group in parsed_file.combinable],
+        "left_out": [left_out_row(row, translate) for row in parsed_file.left_out],
+        "notes": diagnostics_in_words(import_notes(parsed_file, preview_rows), translate),
+        "combined": [cross_listing_in_words(group, translate) for group in parsed_file.combined],
+        "combinable": [cross_listing_in_words(group, translate) for group in parsed_file.combinable],
     }  # fmt: skip
 
 
@@ -350,12 +360,12 @@ class _ImportPages:
     async def upload(self, request: Request) -> Response:
         """Parse an uploaded file, dry-run its requests and redirect to the preview."""
         faculties = self._config.faculty_names()
-        fields, say = await form_of(request), texts_in(request)
+        fields, translate = await form_of(request), texts_in(request)
         file = await self.chooser.file_in(request, fields)
         term, faculty = str(fields.get("periodo", "")), str(fields.get("facultad", ""))
         term = term if term in self._map_builder.terms() else self._map_builder.default_term
         if file is None:
-            return await self.form(request, 400, error=say("lists.no_file"))
+            return await self.form(request, 400, error=translate("lists.no_file"))
         faculty_id = int(faculty) if faculty in map(str, faculties) else None
         first_day, apart = _day(str(fields.get("desde", ""))), "aparte" in fields
         read = partial(
@@ -366,7 +376,7 @@ class _ImportPages:
             parsed_file = await run_in_threadpool(read, faculties)
         except InvalidImportFile as error:
             return await self.chooser.after_error(request, file, error) or await self.form(
-                request, 400, error=f"{file.name}: {refused(error, say)}", columns=file.columns,
+                request, 400, error=f"{file.name}: {refused(error, translate)}", columns=file.columns,
                 sheets=file.sheets, first_day=first_day, term=term, faculty_id=faculty_id, apart=apart,
                 whole_term="todo" in fields,
             )  # fmt: skip
@@ -423,18 +433,32 @@ class _ImportPages:
 
     def _request_page(self, request: Request, job: ImportJob) -> Response:
         """Render an import without meeting times."""
-        say, person, submission, parsed_file = texts_in(request), person_of(request), job.submission, job.parsed_file
-        rows = _rows(job, self._config.faculty_names(), self._follower, say)
+        translate, person, submission, parsed_file = (
+            texts_in(request),
+            person_of(request),
+            job.submission,
+            job.parsed_file,
+        )
+        rows = _rows(job, self._config.faculty_names(), self._follower, translate)
         similar_names = {row.wish.program: ", ".join(row.alike) for row in job.preview_rows or () if row.alike}
         return page(
-            request, "rooms/wish_list.html", job=job, rows=rows, columns=held(parsed_file.columns, say),
-            notes=diagnostics_in_words(parsed_file.notes, say),
-            problems=diagnostics_in_words(parsed_file.problems, say), alike=similar_names,
-            without=sum(row.why is not None for row in rows), new=sum(not row.is_known for row in rows),
+            request,
+            "rooms/wish_list.html",
+            job=job,
+            rows=rows,
+            columns=held(parsed_file.columns, translate),
+            notes=diagnostics_in_words(parsed_file.notes, translate),
+            problems=diagnostics_in_words(parsed_file.problems, translate),
+            alike=similar_names,
+            without=sum(row.why is not None for row in rows),
+            new=sum(not row.is_known for row in rows),
             no_keys=", ".join(_forbidden_faculties(job, self._config, person)),
-            done=len(submission.results) if submission else 0, is_operator=operator_of(person) is not None,
-            halted=why_halted(submission, self._follower.history, say) if submission and submission.is_halted else (),
-        )  # fmt: skip
+            done=len(submission.results) if submission else 0,
+            is_operator=operator_of(person) is not None,
+            halted=why_halted(submission, self._follower.history, translate)
+            if submission and submission.is_halted
+            else (),
+        )
 
     async def send(self, request: Request) -> Response:
         """Preview again with the user's choices, or start sending. Sending continues if the user leaves the page."""
@@ -518,7 +542,9 @@ def _send(job: ImportJob, submission: BulkSubmission) -> None:
         job.error = str(error)
 
 
-def _rows(job: ImportJob, faculties: dict[int, str], follower: LogFollower, say: Translations) -> Sequence[ImportRow]:
+def _rows(
+    job: ImportJob, faculties: dict[int, str], follower: LogFollower, translate: Translations
+) -> Sequence[ImportRow]:
     """Build the table rows, with dry-run results before sending and actual results afterwards."""
     rows = []
     for request, preview_row, result, is_known, number in _row_results(job, follower):
@@ -527,12 +553,12 @@ def _rows(job: ImportJob, faculties: dict[int, str], follower: LogFollower, say:
         if result is not None and result.status == ACCEPTED:
             rooms = shortened(lifecycle.rooms if lifecycle else rooms_now(result))
         elif result is not None and result.code == NO_SUCH_ROOM:
-            reason = localization.in_words(result.reason, say)
+            reason = localization.in_words(result.reason, translate)
         elif result is not None:
-            reason = say("wishes.nothing_left")
+            reason = translate("wishes.nothing_left")
         rows.append(ImportRow(
             request=request, faculty=faculties[request.faculty_id],
-            description=asked_in_words(say, request.classrooms, request.labs, request.fit),
+            description=asked_in_words(translate, request.classrooms, request.labs, request.fit),
             current_count=preview_row and preview_row.had, rooms=rooms, why=reason, is_known=is_known, number=number,
         ))  # fmt: skip
     return rows

@@ -71,43 +71,47 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVeri
 
     async def log(request: Request) -> Response:
         verifier.renew()
-        params, say, last = request.query_params, texts_in(request), follower.history.seq
+        params, translate, last = request.query_params, texts_in(request), follower.history.seq
         kind, faculty_id = params.get("tipo", ""), params.get("facultad", "")
         faculties = dict(sorted(follower.history.faculties.items(), key=lambda item: item[1]))
         events = follower.log.events(
             types=KINDS.get(kind), before=_number(params.get("antes", "")), limit=EVENTS + 1,
             faculty_ids=None if _number(faculty_id) not in faculties else {int(faculty_id)},
         )  # fmt: skip
-        seq = _event_number(params.get("evento", str(last)), last, say)
+        seq = _event_number(params.get("evento", str(last)), last, translate)
         return page(
             request, "rooms/log.html", last=last, seq=seq, kinds=KINDS, kind=kind, faculties=faculties,
-            faculty_id=faculty_id, events=[_describe(event, follower, say) for event in events[:EVENTS]],
+            faculty_id=faculty_id, events=[_describe(event, follower, translate) for event in events[:EVENTS]],
             older=events[EVENTS - 1].seq if len(events) > EVENTS else None, address=_address(params),
-            after=await _map_at_event(seq, follower, map_builder, say) if seq else None,
+            after=await _map_at_event(seq, follower, map_builder, translate) if seq else None,
             proof=verifier.worst(), is_proving=verifier.is_proving, verify_command=_verify_command(verifier),
         )  # fmt: skip
 
     @download
     def moves(request: Request) -> Response:
         """Serve a download that lists the old and new room of each request that a correction moved."""
-        say = texts_in(request)
-        seq = _event_number(request.query_params.get("evento", ""), follower.history.seq, say)
+        translate = texts_in(request)
+        seq = _event_number(request.query_params.get("evento", ""), follower.history.seq, translate)
         rows = [
             (
                 lifecycle.program,
                 lifecycle.group,
-                hours_in_words(revision.after.times, say),
+                hours_in_words(revision.after.times, translate),
                 lifecycle.faculty,
                 room,
                 to or "",
-                dates_in_words(when, say),
+                dates_in_words(when, translate),
             )
             for revision in revisions_at(follower.history, seq)
             for room, to, when in revision.moves
             if (lifecycle := follower.requests.story(revision.request)) is not None
         ]
-        headings = [say(key) for key in (*MOVES_HEADS, *(["placements.dates"] if any(row[-1] for row in rows) else ()))]
-        return file_of(f"{say('log.moves')} {seq}", request.url.path, headings, [row[: len(headings)] for row in rows])
+        headings = [
+            translate(key) for key in (*MOVES_HEADS, *(["placements.dates"] if any(row[-1] for row in rows) else ()))
+        ]
+        return file_of(
+            f"{translate('log.moves')} {seq}", request.url.path, headings, [row[: len(headings)] for row in rows]
+        )
 
     async def prove(_request: Request) -> Response:
         verifier.renew(now=True)
@@ -120,10 +124,10 @@ def _number(text: str) -> int | None:
     return int(text) if text.isdecimal() and len(text) < 16 else None
 
 
-def _event_number(text: str, last: int, say: Translations) -> int:
+def _event_number(text: str, last: int, translate: Translations) -> int:
     seq = _number(text.strip())
     if seq is None or not min(1, last) <= seq <= last:
-        raise HTTPException(404, say("log.no_event", event=text[:40], last=last))
+        raise HTTPException(404, translate("log.no_event", event=text[:40], last=last))
     return seq
 
 
@@ -133,8 +137,10 @@ def _address(params: Mapping[str, str]) -> str:
     return f"{PATH}?{urlencode(filters)}&" if filters else f"{PATH}?"
 
 
-def _describe(event: LogEvent, follower: LogFollower, say: Translations) -> DescribedEvent:
-    return DescribedEvent(event, event_in_words(event, follower, say), actor_name(event.actor, follower, say))
+def _describe(event: LogEvent, follower: LogFollower, translate: Translations) -> DescribedEvent:
+    return DescribedEvent(
+        event, event_in_words(event, follower, translate), actor_name(event.actor, follower, translate)
+    )
 
 
 def _verify_command(verifier: LogVerifier) -> str | None:
@@ -143,42 +149,48 @@ def _verify_command(verifier: LogVerifier) -> str | None:
 
 
 async def _map_at_event(
-    seq: int, follower: LogFollower, map_builder: RoomMapBuilder, say: Translations
+    seq: int, follower: LogFollower, map_builder: RoomMapBuilder, translate: Translations
 ) -> RoomsAtEvent:
     event = follower.log.event(seq)
     assert event is not None, "the caller validated the event number"
-    described, digest, term = _describe(event, follower, say), await follower.hash_of(seq), _term_of(event, follower)
+    described, digest, term = (
+        _describe(event, follower, translate),
+        await follower.hash_of(seq),
+        _term_of(event, follower),
+    )
     if term is None:
         return RoomsAtEvent(described, digest, None, (), (), ())
     room_map = map_builder.plan(term, seq)
-    changed, sentences = _state_changes(follower, room_map, seq, say)
+    changed, sentences = _state_changes(follower, room_map, seq, translate)
 
     revisions, updates = revisions_at(follower.history, seq), list(closure_updates(follower.history, term, seq))
     moves = [move for revision in revisions for move in revision.moves]
     changed.update(update.room for update in updates)
     changed.update(room for move in moves for room in (move.room, move.to) if room)
-    sentences += closure_updates_in_words(updates, say)
-    sentences += _revisions_in_words(revisions, follower, say)
-    sentences += _breaks_in_words(event, say)
-    sentences += _dismissals_in_words(follower, seq, say)
+    sentences += closure_updates_in_words(updates, translate)
+    sentences += _revisions_in_words(revisions, follower, translate)
+    sentences += _breaks_in_words(event, translate)
+    sentences += _dismissals_in_words(follower, seq, translate)
 
     lifecycle = None if event.request is None else follower.requests.story(event.request)
-    if release_day(event, follower.history, say):
+    if release_day(event, follower.history, translate):
         for effect in effects_of_event(follower.history, seq):
             changed.update(room for room, _ in effect.removed if room)
-            sentences = [f"{effect.name}: {phrase}" for phrase in schedule_changes_in_words(effect, say)]
+            sentences = [f"{effect.name}: {phrase}" for phrase in schedule_changes_in_words(effect, translate)]
     elif lifecycle is not None and lifecycle.hours and event.type != DENIED:
         # A room that is booked by the hour usually keeps its state, so the states do not show this change.
         rooms = [placement.room for placement in schedule_of(follower.history, lifecycle.number, seq).placements]
         changed.update(rooms)
-        sentences = [say("log.by_hour", rooms=shortened(rooms))]
+        sentences = [translate("log.by_hour", rooms=shortened(rooms))]
     return RoomsAtEvent(
-        described, digest, term, buildings=map_buildings(room_map, say), changed=changed, changes=sentences,
+        described, digest, term, buildings=map_buildings(room_map, translate), changed=changed, changes=sentences,
         has_moves=bool(moves),
     )  # fmt: skip
 
 
-def _state_changes(follower: LogFollower, room_map: RoomMap, seq: int, say: Translations) -> tuple[set[str], list[str]]:
+def _state_changes(
+    follower: LogFollower, room_map: RoomMap, seq: int, translate: Translations
+) -> tuple[set[str], list[str]]:
     """Return the rooms whose state event `seq` changed, and a sentence for each new state."""
     previous_states = {cell.room.id: cell.state for cell in follower.campus.rooms(room_map.term, seq - 1)}
     changed, counts = set(), Counter[str]()
@@ -188,32 +200,34 @@ def _state_changes(follower: LogFollower, room_map: RoomMap, seq: int, say: Tran
         elif previous_states[cell.room.id] != cell.state:
             counts[f"log.became.{cell.state}"] += 1
             changed.add(cell.room.id)
-    return changed, [say(key, count=count) for key, count in counts.items()]
+    return changed, [translate(key, count=count) for key, count in counts.items()]
 
 
-def _dismissals_in_words(follower: LogFollower, seq: int, say: Translations) -> Iterator[str]:
+def _dismissals_in_words(follower: LogFollower, seq: int, translate: Translations) -> Iterator[str]:
     history = follower.history
     for row, dismissed_seq in history.dismissed.items():
         if dismissed_seq == seq and (lifecycle := follower.requests.story(history.decided[row])):
-            yield say("log.dismissed", program=lifecycle.called)
+            yield translate("log.dismissed", program=lifecycle.called)
 
 
-def _breaks_in_words(event: LogEvent, say: Translations) -> Iterator[str]:
+def _breaks_in_words(event: LogEvent, translate: Translations) -> Iterator[str]:
     for first, last, name in event.body.get("pauses", ()):
-        yield say("placements.break", name=name, when=range_in_words(parse_date(first), parse_date(last), say))
+        yield translate(
+            "placements.break", name=name, when=range_in_words(parse_date(first), parse_date(last), translate)
+        )
 
 
-def _revisions_in_words(revisions: Iterable[Revision], follower: LogFollower, say: Translations) -> Iterator[str]:
+def _revisions_in_words(revisions: Iterable[Revision], follower: LogFollower, translate: Translations) -> Iterator[str]:
     for revision in revisions:
         lifecycle = follower.requests.story(revision.request)
         assert lifecycle is not None, "every revision belongs to a request"
-        for phrase in amendments_in_words(revision.before, revision.after, revision.result.when.calendar, say):
+        for phrase in amendments_in_words(revision.before, revision.after, revision.result.when.calendar, translate):
             yield f"{lifecycle.called}: {phrase}"
         for move in revision.moves:
             if move.to is None and move.when.is_whole:
-                yield say("log.given_back", program=lifecycle.called, room=move.room)
+                yield translate("log.given_back", program=lifecycle.called, room=move.room)
             else:
-                yield f"{lifecycle.called}: {move_in_words(move, say)}"
+                yield f"{lifecycle.called}: {move_in_words(move, translate)}"
 
 
 def _term_of(event: LogEvent, follower: LogFollower) -> str | None:

@@ -68,15 +68,15 @@ def routes(
     def term_in(values: Mapping[str, str]) -> str:
         return values["periodo"] if values["periodo"] in map_builder.terms() else map_builder.default_term
 
-    def when_in(values: Mapping[str, str], say: Translations) -> TimeInput:
+    def when_in(values: Mapping[str, str], translate: Translations) -> TimeInput:
         calendar = map_builder.calendar(term_in(values))
-        when = times_typed(values["cuando"], calendar, say)
+        when = times_typed(values["cuando"], calendar, translate)
         if when.dates and values["semanas"]:
-            return when._replace(problem=say("single_date.with_weeks"))
+            return when._replace(problem=translate("single_date.with_weeks"))
         try:
             _booked_times(values, when, calendar)
         except InvalidDates as error:
-            return when._replace(problem=in_words(str(error), say))
+            return when._replace(problem=in_words(str(error), translate))
         return when
 
     async def form(request: Request) -> Response:
@@ -94,9 +94,9 @@ def routes(
             for faculty in config.faculties
             if person and person.may_be(principals.program(faculty.id))
         }
-        say, when = texts_in(request), when_in(values, texts_in(request))
+        translate, when = texts_in(request), when_in(values, texts_in(request))
         times = when.times if when.problem else _booked_times(values, when, map_builder.calendar(term))
-        refusals, room_map = say.table("ask.refused"), map_builder.plan(term, hours=times)
+        refusals, room_map = translate.table("ask.refused"), map_builder.plan(term, hours=times)
         errors = _errors(values) if "revisar" in params else dict.fromkeys(FIELDS)
         return page(
             request,
@@ -107,13 +107,13 @@ def routes(
             terms=terms,
             elsewhere=_address(PATH, values | {"periodo": terms[-1], "id": ""}) if terms else None,
             programs=sorted({name for (faculty_id, _), name in history.programs.items() if faculty_id in faculties}),
-            summary=summary(room_map, say),
+            summary=summary(room_map, translate),
             when=when,
             understood=_understood(when),
             is_limited=bool(weeks_in(times)),
-            told=requested_in_words(room_map.hours, room_map.calendar, say),
+            told=requested_in_words(room_map.hours, room_map.calendar, translate),
             has_dates=room_map.calendar is not None,
-            closures=closures_in_words(room_map.closures(), say),
+            closures=closures_in_words(room_map.closures(), translate),
             errors=errors,
             wrong=next((name for name, error in errors.items() if error), None),
             may_look=any(person and person.may_be(principals.faculty(faculty_id)) for faculty_id in faculties),
@@ -138,9 +138,9 @@ def routes(
         if res is None or res.status == UNKNOWN:
             return _redirect(WAITING, values)
         if res.status not in (ACCEPTED, DENIED, CANCELED):
-            say = texts_in(request)
-            code = res.code if res.code in say.table("ask.refused") else "other"
-            refusal = {"rechazo": code, "detalle": in_words(res.reason, say)}
+            translate = texts_in(request)
+            code = res.code if res.code in translate.table("ask.refused") else "other"
+            refusal = {"rechazo": code, "detalle": in_words(res.reason, translate)}
             return _redirect(PATH, values | {"id": str(uuid4())} | refusal)
         number = await wait_for_number(follower, faculty_id, values["id"])
         if number is None:

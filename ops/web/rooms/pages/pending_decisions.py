@@ -48,7 +48,12 @@ def own_faculties(person: SignedInUser | None) -> set[int]:
 
 
 def decision_groups(
-    overview: Overview, person: SignedInUser | None, faculty_ids: set[int], unfolded: str, page: int, say: Translations
+    overview: Overview,
+    person: SignedInUser | None,
+    faculty_ids: set[int],
+    unfolded: str,
+    page: int,
+    translate: Translations,
 ) -> Iterator[DecisionGroup]:
     """Yield the groups that have rows. The group of kind `unfolded` has a page of rows, the others only a few."""
     closures = overview.pending.closures
@@ -64,15 +69,15 @@ def decision_groups(
         first = min(page - 1, (total - 1) // PAGE_ROWS) * PAGE_ROWS
         visible = slice(first, first + PAGE_ROWS) if kind == unfolded else slice(NAMED)
         if kind == CLOSED_ROOM:
-            rows = [_closure_row(overview.term, closure, person, say) for closure in closures[visible]]
+            rows = [_closure_row(overview.term, closure, person, translate) for closure in closures[visible]]
             yield DecisionGroup(kind, sum(len(closure.rooms) for closure in closures), total, rows)
         else:
             yield DecisionGroup(
-                kind, total, total, [_section_row(section, person, say) for section in sections[visible]]
+                kind, total, total, [_section_row(section, person, translate) for section in sections[visible]]
             )
 
 
-def _section_row(section: PendingSection, person: SignedInUser | None, say: Translations) -> DecisionRow:
+def _section_row(section: PendingSection, person: SignedInUser | None, translate: Translations) -> DecisionRow:
     action, url = "show", f"/solicitudes/{section.request}"
     if person is not None and (operator_of(person) or person.may_be(principals.faculty(section.faculty_id))):
         if section.larger is not None:
@@ -82,12 +87,14 @@ def _section_row(section: PendingSection, person: SignedInUser | None, say: Tran
         else:  # the page of a denied request explains what would have got it a room
             action, url = "find", url if section.is_denied else f"{url}/aula"
     name = f"{section.name} ({section.fit.seats})" if section.fit.seats and section.room is None else section.name
-    return DecisionRow(name, section_in_words(section, say), action, url)
+    return DecisionRow(name, section_in_words(section, translate), action, url)
 
 
-def _closure_row(term: str, closure: PendingClosure, person: SignedInUser | None, say: Translations) -> DecisionRow:
+def _closure_row(
+    term: str, closure: PendingClosure, person: SignedInUser | None, translate: Translations
+) -> DecisionRow:
     rooms = closure.rooms
-    name = ", ".join(rooms[:NAMED]) + (f" {say('today.more', count=len(rooms) - NAMED)}" if rooms[NAMED:] else "")
+    name = ", ".join(rooms[:NAMED]) + (f" {translate('today.more', count=len(rooms) - NAMED)}" if rooms[NAMED:] else "")
     if operator_of(person) is None:
         action, url = "show", f"/aulas?{urlencode({'periodo': term, 'aula': rooms[0]})}"
     else:
@@ -95,4 +102,4 @@ def _closure_row(term: str, closure: PendingClosure, person: SignedInUser | None
         if not closure.when.is_whole and (days := closure.when.occurrences()):
             query |= {"desde": days[0].day, "hasta": days[-1].day}
         action, url = "reopen", f"/aulas/corregir?{urlencode(query, doseq=True)}"
-    return DecisionRow(name, closure_in_words(closure, say), action, url, len(rooms))
+    return DecisionRow(name, closure_in_words(closure, translate), action, url, len(rooms))

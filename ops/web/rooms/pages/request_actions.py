@@ -63,7 +63,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
             if "elegidas" in fields
             else fields.getlist("aula") or lifecycle.rooms
         )
-        booking, say = booking_of(lifecycle), texts_in(request)
+        booking, translate = booking_of(lifecycle), texts_in(request)
         return page(
             request,
             "rooms/release.html",
@@ -72,9 +72,9 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
             id=fields.get("id") or str(uuid4()),
             wrong=fields.get("mal"),
             typed=fields.get("motivo", ""),
-            when=requested_in_words(booking.requirements.times, booking.calendar, say),
-            effects=_removed_meetings(booking, form_scope(fields), say),
-            **scope_context(fields, booking.calendar, say, booking.requirements),
+            when=requested_in_words(booking.requirements.times, booking.calendar, translate),
+            effects=_removed_meetings(booking, form_scope(fields), translate),
+            **scope_context(fields, booking.calendar, translate, booking.requirements),
         )
 
     async def release(request: Request) -> Response:
@@ -133,8 +133,8 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
     ]
 
 
-def _removed_meetings(booking: Booking, scope: CorrectionScope, say: Translations) -> list[str]:
+def _removed_meetings(booking: Booking, scope: CorrectionScope, translate: Translations) -> list[str]:
     """Describe the meetings that releasing all of a booking's rooms would remove, if it has meeting times."""
     times = scope.resolve(booking.calendar).for_request(booking.requirements, booking.calendar).times
     effect = effect_between(booking, booking._replace(released=times))
-    return list(schedule_changes_in_words(effect, say)) if booking.requirements.hours and booking.calendar else []
+    return list(schedule_changes_in_words(effect, translate)) if booking.requirements.hours and booking.calendar else []

@@ -92,7 +92,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
     requests, history = follower.requests, follower.history
 
     async def list_page(request: Request) -> Response:
-        params, say, person = request.query_params, texts_in(request), person_of(request)
+        params, translate, person = request.query_params, texts_in(request), person_of(request)
         filters = {name: params.get(name, "").strip() for name in ("programa", "facultad", "periodo", "resultado")}
         before = params.get("antes", "")
         faculties = dict(sorted(history.faculties.items(), key=lambda item: item[1]))
@@ -118,7 +118,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         return page(
             request,
             "rooms/requests.html",
-            rows=[_row(history, lifecycle, say) for lifecycle in visible],
+            rows=[_row(history, lifecycle, translate) for lifecycle in visible],
             filters=filters,
             faculties=faculties,
             terms=map_builder.terms(),
@@ -130,13 +130,13 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         )
 
     async def request_page(request: Request) -> Response:
-        say, number = texts_in(request), request.path_params["number"]
+        translate, number = texts_in(request), request.path_params["number"]
         lifecycle = requests.story(number, today())
         if lifecycle is None:
-            raise HTTPException(404, say("request.none_such", number=number))
+            raise HTTPException(404, translate("request.none_such", number=number))
         requirements, reason = lifecycle.fit or ANY, reason_of(history, number)
         shortfall = shortfall_of(history, number, reason)
-        competitors = [_row(history, other, say) for other in map(requests.story, shortfall.competitors) if other]
+        competitors = [_row(history, other, translate) for other in map(requests.story, shortfall.competitors) if other]
         schedule, revisions = schedule_of(history, number), revisions_of(history, number)
         moments = lifecycle.decided, lifecycle.answered, *revisions, lifecycle.ended
         last = max(moment.seq for moment in moments if moment is not None)
@@ -149,21 +149,21 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             request,
             "rooms/request.html",
             lifecycle=lifecycle,
-            when=hours_in_words(in_weeks(requirements.hours, requirements.weeks), say),
-            meets=meetings_in_words(schedule.when, say),
-            headline=_headline(lifecycle, schedule_of(history, number, today=today()), say),
-            placements=_split_rooms(lifecycle, schedule, say) or _past_rooms(history, number, say),
-            too_small=list(_too_small(history, lifecycle, say)),
-            steps=list(steps(history, lifecycle, say)),
+            when=hours_in_words(in_weeks(requirements.hours, requirements.weeks), translate),
+            meets=meetings_in_words(schedule.when, translate),
+            headline=_headline(lifecycle, schedule_of(history, number, today=today()), translate),
+            placements=_split_rooms(lifecycle, schedule, translate) or _past_rooms(history, number, translate),
+            too_small=list(_too_small(history, lifecycle, translate)),
+            steps=list(steps(history, lifecycle, translate)),
             buildings=() if lifecycle.result == RELEASED else list(_by_building(follower, lifecycle)),
             competitors=competitors,
-            why=in_words(reason, say.language, lists_rooms=False, calendar=schedule.when.calendar),
+            why=in_words(reason, translate.language, lists_rooms=False, calendar=schedule.when.calendar),
             original_rooms=shortened(original_rooms),
-            blocked=blocked_rows(history, lifecycle, shortfall.blocked, say),
+            blocked=blocked_rows(history, lifecycle, shortfall.blocked, translate),
             more_blocked=shortfall.more_blocked,
-            remedies=[remedy_in_words(remedy, say) for remedy in shortfall.remedies],
-            why_ended=reason_in_words(lifecycle.ended, say) if lifecycle.ended else "",
-            arrows=list(_arrows(lifecycle, say)),
+            remedies=[remedy_in_words(remedy, translate) for remedy in shortfall.remedies],
+            why_ended=reason_in_words(lifecycle.ended, translate) if lifecycle.ended else "",
+            arrows=list(_arrows(lifecycle, translate)),
             last=last,
             hash=await follower.hash_of(last),
             may_move=len(lifecycle.rooms) == 1 and operator_of(person_of(request)) is not None,
@@ -204,13 +204,15 @@ def _is_number(text: str) -> bool:
     return text.isascii() and text.isdecimal() and len(text) < 16
 
 
-def _row(history: RequestHistory, lifecycle: RequestLifecycle, say: Translations) -> RequestListRow:
+def _row(history: RequestHistory, lifecycle: RequestLifecycle, translate: Translations) -> RequestListRow:
     requested_rooms, schedule = (
-        rooms_in_words(say, lifecycle.asked_classrooms, lifecycle.asked_labs),
+        rooms_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs),
         schedule_of(history, lifecycle.number, today=today()),
     )
-    result, when = say(f"request.results.{lifecycle.result}"), meetings_in_words(schedule.when, say)
-    rooms = _split_rooms(lifecycle, schedule, say) or [shortened(lifecycle.rooms) or say("placements.no_room")]
+    result, when = translate(f"request.results.{lifecycle.result}"), meetings_in_words(schedule.when, translate)
+    rooms = _split_rooms(lifecycle, schedule, translate) or [
+        shortened(lifecycle.rooms) or translate("placements.no_room")
+    ]
     return RequestListRow(
         lifecycle,
         requested_rooms,
@@ -221,27 +223,27 @@ def _row(history: RequestHistory, lifecycle: RequestLifecycle, say: Translations
     )
 
 
-def _split_rooms(lifecycle: RequestLifecycle, schedule: Schedule, say: Translations) -> list[str]:
+def _split_rooms(lifecycle: RequestLifecycle, schedule: Schedule, translate: Translations) -> list[str]:
     """Return each room with its dates if the rooms differ between meetings, and otherwise nothing."""
     is_shown = schedule.is_split and lifecycle.result != RELEASED
-    return placements_in_words(schedule.placements, schedule.unplaced, say) if is_shown else []
+    return placements_in_words(schedule.placements, schedule.unplaced, translate) if is_shown else []
 
 
-def _past_rooms(history: RequestHistory, number: int, say: Translations) -> list[str]:
+def _past_rooms(history: RequestHistory, number: int, translate: Translations) -> list[str]:
     """Return the rooms and dates of the meetings that took place before a release."""
-    return placements_in_words(past_placements_of(history, number), None, say)
+    return placements_in_words(past_placements_of(history, number), None, translate)
 
 
-def _headline(lifecycle: RequestLifecycle, schedule: Schedule, say: Translations) -> str:
+def _headline(lifecycle: RequestLifecycle, schedule: Schedule, translate: Translations) -> str:
     key = f"request.headlines.{lifecycle.result}"
     if lifecycle.result == CONFIRMED and schedule.unplaced is not None:
         key = "placements.headline_unplaced" if lifecycle.rooms else "placements.headline_no_room"
     elif lifecycle.result == CONFIRMED and schedule.is_split:
         key = "placements.headline"
-    return say(key, program=lifecycle.called, count=len(lifecycle.rooms))
+    return translate(key, program=lifecycle.called, count=len(lifecycle.rooms))
 
 
-def _too_small(history: RequestHistory, lifecycle: RequestLifecycle, say: Translations) -> Iterator[str]:
+def _too_small(history: RequestHistory, lifecycle: RequestLifecycle, translate: Translations) -> Iterator[str]:
     """Yield a sentence for each room that has fewer seats than the enrollment of its remaining meetings."""
     if lifecycle.result != CONFIRMED:
         return
@@ -251,7 +253,7 @@ def _too_small(history: RequestHistory, lifecycle: RequestLifecycle, say: Transl
         seats = catalog.rooms[catalog.ids.index(room_id)].seats
         students = seats_during(lifecycle.fit or ANY, times, when.calendar)
         if times and 0 < seats < students:
-            yield say("placements.over_capacity", room=room_id, seats=seats, students=students)
+            yield translate("placements.over_capacity", room=room_id, seats=seats, students=students)
 
 
 def _by_building(follower: LogFollower, lifecycle: RequestLifecycle) -> Iterator[RoomsInBuilding]:
@@ -265,9 +267,9 @@ def _by_building(follower: LogFollower, lifecycle: RequestLifecycle) -> Iterator
         yield RoomsInBuilding(building, shortened(names), shortened(mobiles), len(room_ids))
 
 
-def _arrows(lifecycle: RequestLifecycle, say: Translations) -> Iterator[SequenceArrow]:
+def _arrows(lifecycle: RequestLifecycle, translate: Translations) -> Iterator[SequenceArrow]:
     """Yield the protocol messages of a request for its sequence diagram."""
-    texts = say.table("messages")
+    texts = translate.table("messages")
     yield SequenceArrow(1, 2, texts["request"])
     yield SequenceArrow(2, 3, texts["request"], "SOL")
     if lifecycle.result == DENIED:

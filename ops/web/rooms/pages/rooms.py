@@ -83,12 +83,12 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
     """Return the routes of the room map, its table view and its downloads."""
 
     async def rooms(request: Request) -> Response:
-        room_map, say = map_for_request(request, map_builder), texts_in(request)
+        room_map, translate = map_for_request(request, map_builder), texts_in(request)
         search = _search(request)
         selected_room = request.query_params.get("aula") or (search.words if _room_in(room_map, search.words) else None)
         detail = _detail(request, follower, map_builder, room_map, selected_room) if selected_room else None
         closed = PlacementQuery(follower.history, room_map.term).closures() if detail and room_map.has_begun else ()
-        buildings = map_buildings(room_map, say, search)
+        buildings = map_buildings(room_map, translate, search)
         matching = _matching_rooms(room_map, buildings)
         when_query = f"{urlencode({'cuando': search.when})}&" if search.when else ""
         return page(
@@ -97,12 +97,12 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             room_map=room_map,
             buildings=buildings,
             search=search,
-            summary=summary(matching, say),
+            summary=summary(matching, translate),
             counts=matching.counts(),
             terms=map_builder.terms(),
-            unclear=times_typed(search.when, room_map.calendar, say).problem,
+            unclear=times_typed(search.when, room_map.calendar, translate).problem,
             term=address_of(room_map, map_builder),
-            closures=closures_in_words(room_map.closures(), say),
+            closures=closures_in_words(room_map.closures(), translate),
             map_version=map_builder.map_version(room_map.term),
             unbroken=unbroken,
             address=f"{address_of(room_map, map_builder)}{when_query}",
@@ -116,18 +116,24 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
 
     @long_page
     def table(request: Request) -> Response:
-        room_map, say, search = map_for_request(request, map_builder), texts_in(request), _search(request)
-        matching = _matching_rooms(room_map, map_buildings(room_map, say, search))
-        headings, rows = _table(follower, room_map, map_builder.bookings(room_map), say, search)
+        room_map, translate, search = map_for_request(request, map_builder), texts_in(request), _search(request)
+        matching = _matching_rooms(room_map, map_buildings(room_map, translate, search))
+        headings, rows = _table(follower, room_map, map_builder.bookings(room_map), translate, search)
         return page(
-            request, "rooms/table.html", room_map=room_map, summary=summary(matching, say), heads=headings, rows=rows,
-            search_query=_search_query(room_map, map_builder, search), search=search,
-        )  # fmt: skip
+            request,
+            "rooms/table.html",
+            room_map=room_map,
+            summary=summary(matching, translate),
+            heads=headings,
+            rows=rows,
+            search_query=_search_query(room_map, map_builder, search),
+            search=search,
+        )
 
     @download
     def exported(request: Request) -> Response:
-        room_map, say = map_for_request(request, map_builder), texts_in(request)
-        headings, rows = _table(follower, room_map, map_builder.bookings(room_map), say, _search(request))
+        room_map, translate = map_for_request(request, map_builder), texts_in(request)
+        headings, rows = _table(follower, room_map, map_builder.bookings(room_map), translate, _search(request))
         return file_of(room_map.term, request.url.path, headings, rows)
 
     return [
@@ -148,7 +154,7 @@ def _search(request: Request) -> RoomFilter:
 
 
 def _table(
-    follower: LogFollower, room_map: RoomMap, bookings: Mapping[str, Sequence[Booking]], say: Translations,
+    follower: LogFollower, room_map: RoomMap, bookings: Mapping[str, Sequence[Booking]], translate: Translations,
     search: RoomFilter,
 ) -> tuple[Sequence[str], Sequence[Sequence[object]]]:  # fmt: skip
     """Return the header and rows of the table of matching rooms, with one row per room and occupant.
@@ -157,12 +163,12 @@ def _table(
     """
     matching_ids = {
         labeled.cell.room.id
-        for building in map_buildings(room_map, say, search)
+        for building in map_buildings(room_map, translate, search)
         for labeled in building.rooms
         if labeled.is_found
     }
     rows = [
-        _room_cells(cell, say) | (_booking_cells(follower, booking, say) if booking else {})
+        _room_cells(cell, translate) | (_booking_cells(follower, booking, translate) if booking else {})
         for cell in room_map.cells
         for booking in [candidate for candidate in bookings.get(cell.room.id, ()) if candidate.overlaps(room_map.hours)]
         or (None,)
@@ -170,25 +176,25 @@ def _table(
     keys = list(_COLUMNS)
     for columns in _OPTIONAL_COLUMNS:
         keys += columns if any(row.get(columns[-1]) for row in rows) else ()
-    return list(map(say, keys)), [
+    return list(map(translate, keys)), [
         [row.get(key, "") for key in keys] for row in rows if row["rooms.room"] in matching_ids
     ]
 
 
-def _room_cells(cell: RoomCell, say: Translations) -> dict[str, object]:
+def _room_cells(cell: RoomCell, translate: Translations) -> dict[str, object]:
     room = cell.room
     return {
-        "rooms.building": room.building, "rooms.room": room.id, "rooms.kind": say.table("rooms.kinds")[room.kind],
-        "rooms.seats": room.seats, "rooms.state": say.table("rooms.states")[cell.shown_state],
+        "rooms.building": room.building, "rooms.room": room.id, "rooms.kind": translate.table("rooms.kinds")[room.kind],
+        "rooms.seats": room.seats, "rooms.state": translate.table("rooms.states")[cell.shown_state],
         "rooms.kept_for": "; ".join(map(str, room.kept_for)),
-        "placements.closed": closure_in_words(cell.closure, say) if cell.closure else "",
+        "placements.closed": closure_in_words(cell.closure, translate) if cell.closure else "",
     }  # fmt: skip
 
 
-def _booking_cells(follower: LogFollower, booking: Booking, say: Translations) -> dict[str, object]:
+def _booking_cells(follower: LogFollower, booking: Booking, translate: Translations) -> dict[str, object]:
     lifecycle, when = follower.requests.story(booking.request), booking.when
     assert lifecycle is not None, "every booking belongs to a request"
-    hours, dates = _hours_and_dates(when, say)
+    hours, dates = _hours_and_dates(when, translate)
     return {
         "request.program": lifecycle.program, "request.faculty": lifecycle.faculty, "week.group": lifecycle.group,
         "rooms.hours": hours,
@@ -209,25 +215,31 @@ def _room_in(room_map: RoomMap, name: str) -> RoomCell | None:
 def _detail(
     request: Request, follower: LogFollower, map_builder: RoomMapBuilder, room_map: RoomMap, name: str
 ) -> RoomDetail:
-    cell, say = _room_in(room_map, name), texts_in(request)
+    cell, translate = _room_in(room_map, name), texts_in(request)
     if cell is None:
-        raise HTTPException(404, say("rooms.no_room", room=name))
+        raise HTTPException(404, translate("rooms.no_room", room=name))
     lifecycle = None if cell.request is None else follower.requests.story(cell.request)
     reason = (
         _closure_reason(follower, room_map, cell)
         if lifecycle is None
-        else _allocation_reason(follower, lifecycle, cell, say)
+        else _allocation_reason(follower, lifecycle, cell, translate)
     )
     bookings = () if room_map.is_over else map_builder.bookings(room_map, (cell.room.id,)).get(cell.room.id, ())
     by_hour = [booking for booking in bookings if _is_partial(booking.when)]
     groups, minutes = _weekly_use([booking.when for booking in by_hour])
     return RoomDetail(
-        cell, lifecycle, reason,
+        cell,
+        lifecycle,
+        reason,
         history=_occupants(follower, cell.room.id, except_requests={booking.request for booking in by_hour}),
-        sharing=list(_on_searched_days(follower, by_hour, room_map.hours, say)), groups=groups, minutes=minutes,
-        dates=next((limits_in_words(booking.when, say) for booking in bookings if booking.request == cell.request), ""),
-        closed=closure_in_words(cell.closure, say) if cell.closure else "",
-    )  # fmt: skip
+        sharing=list(_on_searched_days(follower, by_hour, room_map.hours, translate)),
+        groups=groups,
+        minutes=minutes,
+        dates=next(
+            (limits_in_words(booking.when, translate) for booking in bookings if booking.request == cell.request), ""
+        ),
+        closed=closure_in_words(cell.closure, translate) if cell.closure else "",
+    )
 
 
 def _weekly_use(times: Sequence[DatedTimes]) -> tuple[int, int]:
@@ -246,21 +258,21 @@ def _occupants(follower: LogFollower, room: str, except_requests: set[int]) -> l
 
 
 def _on_searched_days(
-    follower: LogFollower, bookings: Sequence[Booking], searched: Hours, say: Translations
+    follower: LogFollower, bookings: Sequence[Booking], searched: Hours, translate: Translations
 ) -> Iterator[tuple[RequestLifecycle, str, str]]:
     """Yield the request, hours and dates of each booking on the weekdays of a search, or of all without one."""
     days = {start // SLOTS_A_DAY for start, _ in meetings(searched)}
     for booking in bookings:
         is_on_day = not days or any(start // SLOTS_A_DAY in days for start, _, _ in booking.when.stored.spans)
         if is_on_day and (lifecycle := follower.requests.story(booking.request)):
-            yield lifecycle, *_hours_and_dates(booking.when, say)
+            yield lifecycle, *_hours_and_dates(booking.when, translate)
 
 
-def _hours_and_dates(when: DatedTimes, say: Translations) -> tuple[str, str]:
+def _hours_and_dates(when: DatedTimes, translate: Translations) -> tuple[str, str]:
     """Describe a booking's weekly hours and its dates. In a term without dates, the hours include any weeks."""
     if when.calendar is None:
-        return meetings_in_words(when, say), ""
-    return hours_in_words(weekly_hours(when), say), limits_in_words(when, say)
+        return meetings_in_words(when, translate), ""
+    return hours_in_words(weekly_hours(when), translate), limits_in_words(when, translate)
 
 
 def _is_occasional(when: DatedTimes) -> bool:
@@ -273,15 +285,17 @@ def _is_partial(when: DatedTimes) -> bool:
     return bool(when.hours) or not when.is_whole
 
 
-def _allocation_reason(follower: LogFollower, lifecycle: RequestLifecycle, cell: RoomCell, say: Translations) -> str:
+def _allocation_reason(
+    follower: LogFollower, lifecycle: RequestLifecycle, cell: RoomCell, translate: Translations
+) -> str:
     """Explain why a request has a room: by the latest correction that moved it there, or by the original decision."""
     history = follower.history
     for revision in reversed(revisions_of(history, lifecycle.number)):
         for move in revision.moves:
             if move.to == cell.room.id:
-                return move_with_reason(move, translated_reason(revision.reason, say), say)
+                return move_with_reason(move, translated_reason(revision.reason, translate), translate)
     calendar = history.terms[lifecycle.term].calendar_at(history.seq)
-    return in_words(reason_of(history, lifecycle.number), say.language, calendar=calendar)
+    return in_words(reason_of(history, lifecycle.number), translate.language, calendar=calendar)
 
 
 def _closure_reason(follower: LogFollower, room_map: RoomMap, cell: RoomCell) -> str | None:

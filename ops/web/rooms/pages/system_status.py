@@ -38,29 +38,29 @@ def routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Sequence[
     """Return the route of the system page."""
 
     async def system(request: Request) -> Response:
-        cluster_status, say = await status_cache.observed(), texts_in(request)
-        rows = list(_rows(cluster_status, say))
+        cluster_status, translate = await status_cache.observed(), texts_in(request)
+        rows = list(_rows(cluster_status, translate))
         return page(
             request, "rooms/system.html", rows=rows, silent=[row for row in rows if not row.is_alive],
-            summary=_summary(cluster_status.answers["servers"], follower, say),
+            summary=_summary(cluster_status.answers["servers"], follower, translate),
         )  # fmt: skip
 
     return [Route("/sistema", system)]
 
 
-def _summary(servers: Sequence[Mapping[str, Any]], follower: LogFollower, say: Translations) -> Markup:
+def _summary(servers: Sequence[Mapping[str, Any]], follower: LogFollower, translate: Translations) -> Markup:
     """Return the headline that names the active server and the number of copies of each confirmation."""
     active = [server for server in servers if server["active"]]
     if len(active) != 1:
-        return say.html("system.nobody")
+        return translate.html("system.nobody")
     name, leader = active[0]["name"], follower.log.leader()
-    serves = say.html("system.serves", server=name)
+    serves = translate.html("system.serves", server=name)
     if leader is not None and leader.name == name:
-        serves = say.html("system.serves_since", server=name, when=moment(leader.since_us))
-    return Markup(" ").join((serves, say.html("system.copies", count=len(active[0]["in_sync"]))))
+        serves = translate.html("system.serves_since", server=name, when=moment(leader.since_us))
+    return Markup(" ").join((serves, translate.html("system.copies", count=len(active[0]["in_sync"]))))
 
 
-def _rows(cluster_status: ClusterStatus, say: Translations) -> Iterator[ProcessRow]:
+def _rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[ProcessRow]:
     answers, seen_us = cluster_status
     servers = answers["servers"]
     head_seq = max((server["seq"] or 0 for server in servers if server["active"]), default=None)
@@ -70,19 +70,23 @@ def _rows(cluster_status: ClusterStatus, say: Translations) -> Iterator[ProcessR
         role = role if node["alive"] else "silent"
         lag = None if head_seq is None or node["seq"] is None else max(0, head_seq - node["seq"])
         yield ProcessRow(
-            say("system.server", name=node["name"]), node["alive"], say(f"system.roles.{role}"),
+            translate("system.server", name=node["name"]), node["alive"], translate(f"system.roles.{role}"),
             node["epoch"], node["seq"], lag, seen_us.get(label(node)), has_log=True,
         )  # fmt: skip
     if witness := answers.get("witness"):
-        names = say("system.names", server=witness["primary"]) if witness["alive"] else say("system.roles.silent")
-        yield ProcessRow(
-            say("system.witness"), witness["alive"], names, witness["epoch"], None, None, seen_us.get("witness")
+        names = (
+            translate("system.names", server=witness["primary"])
+            if witness["alive"]
+            else translate("system.roles.silent")
         )
-    yield from _faculties(answers["faculties"], seen_us, say)
+        yield ProcessRow(
+            translate("system.witness"), witness["alive"], names, witness["epoch"], None, None, seen_us.get("witness")
+        )
+    yield from _faculties(answers["faculties"], seen_us, translate)
 
 
 def _faculties(
-    faculties: Sequence[Mapping[str, Any]], seen_us: Mapping[str, int], say: Translations
+    faculties: Sequence[Mapping[str, Any]], seen_us: Mapping[str, int], translate: Translations
 ) -> Iterator[ProcessRow]:
     """Yield one row per group of faculties that follow the same server, and one per unresponsive faculty."""
 
@@ -92,13 +96,13 @@ def _faculties(
     alive = sorted((faculty for faculty in faculties if faculty["alive"]), key=followed_server)
     for (server, epoch), group in groupby(alive, key=followed_server):
         labels = [label(faculty) for faculty in group]
-        role = say("system.follow", server=server) if server else say("system.follow_nobody")
+        role = translate("system.follow", server=server) if server else translate("system.follow_nobody")
         last_seen_us = min(seen_us[name] for name in labels)
         yield ProcessRow(
-            say("system.faculties", count=len(labels)), True, role, epoch or None, None, None, last_seen_us
+            translate("system.faculties", count=len(labels)), True, role, epoch or None, None, None, last_seen_us
         )
     for faculty in faculties:
         if not faculty["alive"]:
             yield ProcessRow(
-                faculty["name"], False, say("system.roles.silent"), None, None, None, seen_us.get(label(faculty))
+                faculty["name"], False, translate("system.roles.silent"), None, None, None, seen_us.get(label(faculty))
             )

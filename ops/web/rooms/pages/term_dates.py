@@ -50,14 +50,14 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSe
         return term
 
     async def show(request: Request, error: str | None = None, form_values: FormData | None = None) -> Response:
-        term, say = term_in(request), texts_in(request)
+        term, translate = term_in(request), texts_in(request)
         calendar = map_builder.calendar(term)
         breaks = [
-            (term_break, range_in_words(term_break.first, term_break.last, say))
+            (term_break, range_in_words(term_break.first, term_break.last, translate))
             for term_break in (calendar.breaks if calendar else ())
         ]
         effects = [
-            (effect.name, list(schedule_changes_in_words(effect, say)))
+            (effect.name, list(schedule_changes_in_words(effect, translate)))
             for effect in _saved_effects(follower.history, request.query_params.get("evento", ""))
         ]
         return page(
@@ -67,21 +67,21 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSe
         )  # fmt: skip
 
     async def save(request: Request) -> Response:
-        term, form, say, person = term_in(request), await form_of(request), texts_in(request), person_of(request)
+        term, form, translate, person = term_in(request), await form_of(request), texts_in(request), person_of(request)
         operator = operator_of(person)
         assert person is not None and operator is not None, "checked by term_in"
         change = _requested_change(term, form)
         try:  # The servers check this too, but explain it only in English.
             changed_calendar(map_builder.calendar(term), SetTermDates(change.transaction_id, term, "", *change[2:]))
         except InvalidDates as error:
-            return await show(request, _problem(error, say), form)
+            return await show(request, _problem(error, translate), form)
         sessions: UserSessions = request.state.people
         answer = await sender.settle(operator, change, partial(sessions.note, person, "set term dates", term=term))
         if answer is None:
-            return await show(request, say("terms.unknown"), form)
+            return await show(request, translate("terms.unknown"), form)
         if isinstance(answer, Res):
-            refusal = in_words(answer.reason, say) or say.table("refused").get(answer.code or "")
-            return await show(request, refusal or say("refused.other", code=answer.code or answer.status), form)
+            refusal = in_words(answer.reason, translate) or translate.table("refused").get(answer.code or "")
+            return await show(request, refusal or translate("refused.other", code=answer.code or answer.status), form)
         event = {"evento": answer.receipt.seq} if answer.receipt else {}
         return RedirectResponse(f"{PATH}?{urlencode({'periodo': term, **event, 'hecho': 1})}", 303)
 
@@ -107,7 +107,7 @@ def _requested_change(term: str, form: FormData) -> DatesRequest:
     return change._replace(first=form_values.get("desde", ""), last=form_values.get("hasta", ""))
 
 
-def _problem(error: InvalidDates, say: Translations) -> str:
+def _problem(error: InvalidDates, translate: Translations) -> str:
     if isinstance(error, InvalidCalendar):
-        return say(f"term_dates.invalid.{error.code}", **error.values)
-    return say("term_dates.invalid.date")
+        return translate(f"term_dates.invalid.{error.code}", **error.values)
+    return translate("term_dates.invalid.date")

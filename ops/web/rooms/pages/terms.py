@@ -85,7 +85,7 @@ def routes(
             "rooms/terms.html",
             status,
             terms=term_rows,
-            date_range=partial(range_in_words, say=texts_in(request)),
+            date_range=partial(range_in_words, translate=texts_in(request)),
             usual=map_builder.default_term,
             is_sample=map_builder.has_sample_rooms(map_builder.default_term),
             is_operator=operator_of(person_of(request)) is not None,
@@ -94,38 +94,38 @@ def routes(
 
     async def upload_list(request: Request) -> Response:
         """Parse an uploaded room list and redirect to its preview."""
-        form, say = await form_of(request), texts_in(request)
+        form, translate = await form_of(request), texts_in(request)
         term, file = composed(str(form.get("periodo", "")).strip()), await chooser.file_in(request, form)
         show_again = partial(terms, request, 400, typed=term, sheets=sheets_in(form), columns=form.get("columnas"))
         if name_fault(term):
-            return await show_again(error=say("terms.wrong_name"))
+            return await show_again(error=translate("terms.wrong_name"))
         if file is None:
-            return await show_again(error=say("lists.no_file"))
+            return await show_again(error=translate("lists.no_file"))
         try:
             room_import = await run_in_threadpool(
                 read_rooms, file.data, columns=file.columns, sheets=file.sheets, faculties=faculties()
             )
         except InvalidImportFile as invalid:
-            error = f"{file.name}: {refused(invalid, say)}"
+            error = f"{file.name}: {refused(invalid, translate)}"
             return await chooser.after_error(request, file, invalid) or await show_again(error=error)
         key = uploads.keep(CatalogUpload(term, file.name, room_import, str(uuid4()), chooser.review(file, room_import)))
         return RedirectResponse(f"{PATH}/lista/{key}", 303)
 
     async def preview(request: Request) -> Response:
-        upload, say = uploads.get(request.path_params["key"]), texts_in(request)
+        upload, translate = uploads.get(request.path_params["key"]), texts_in(request)
         if upload is None:
-            raise HTTPException(404, say("lists.gone"))
+            raise HTTPException(404, translate("lists.gone"))
         history, room_import = follower.history, upload.found
         before = history.terms[upload.term].catalog.offered if upload.term in history.terms else ()
         effects = None if room_import.catalog is None else preview_of(history, upload.term, room_import.catalog)
         losing = () if room_import.catalog is None else losing_requests(history, upload.term, room_import.catalog)
         return page(
-            request, "rooms/room_list.html", upload=upload, columns=held(room_import.columns, say),
+            request, "rooms/room_list.html", upload=upload, columns=held(room_import.columns, translate),
             buildings=_buildings(room_import.rooms), effects=effects, seq=history.seq,
             losing=list(map(follower.requests.story, losing)),
             changes=_changes(before, room_import.rooms, effects.renamed if effects else {}) if before else (),
-            notes=diagnostics_in_words(room_import.notes, say),
-            problems=diagnostics_in_words(room_import.problems, say),
+            notes=diagnostics_in_words(room_import.notes, translate),
+            problems=diagnostics_in_words(room_import.problems, translate),
             is_operator=operator_of(person_of(request)) is not None,
         )  # fmt: skip
 

@@ -43,23 +43,23 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
 
     def select_day(request: Request, now: datetime) -> tuple[Overview, DayAvailability]:
         """Return the overview of the requested term, and the availability on the requested date."""
-        params, say = request.query_params, texts_in(request)
+        params, translate = request.query_params, texts_in(request)
         try:
             day = parse_date(params["fecha"]) if params.get("fecha") else None
         except InvalidDates:
-            raise HTTPException(400, say("today.bad_date", text=params["fecha"][:20])) from None
+            raise HTTPException(400, translate("today.bad_date", text=params["fecha"][:20])) from None
         term = params.get("periodo") or current_term(history, day or now.date(), map_builder.default_term)
         if term not in map_builder.terms():
-            raise HTTPException(404, say("rooms.no_term", term=term))
+            raise HTTPException(404, translate("rooms.no_term", term=term))
         overview = cache.get(term, now.date(), request.app.state.site.hub.place)
         if day is None:
             return overview, overview.day
         if day != nearest_day(overview.calendar, day):
-            raise HTTPException(404, say("today.outside", date=str(day), term=term))
+            raise HTTPException(404, translate("today.outside", date=str(day), term=term))
         return overview, cache.day(overview.availability, day)
 
     async def start(request: Request) -> Response:
-        now, say, person = time_zone.now(), texts_in(request), person_of(request)
+        now, translate, person = time_zone.now(), texts_in(request), person_of(request)
         overview, day = select_day(request, now)
         faculty_ids, params = own_faculties(person), request.query_params
         number = max(_number(params.get("pagina", "")) or 1, 1)
@@ -69,10 +69,10 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
             "rooms/today.html",
             overview=overview,
             grid=day,
-            term_line=term_in_words(overview, say),
-            in_words=partial(_date_title, say),
+            term_line=term_in_words(overview, translate),
+            in_words=partial(_date_title, translate),
             hour=now.hour if is_running else None,
-            groups=list(decision_groups(overview, person, faculty_ids, params.get("ver", ""), number, say)),
+            groups=list(decision_groups(overview, person, faculty_ids, params.get("ver", ""), number, translate)),
             faculty_names=[name for faculty_id, name in history.faculties.items() if faculty_id in faculty_ids],
             page_number=number,
             page_rows=PAGE_ROWS,
@@ -86,7 +86,7 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
         )
 
     async def free(request: Request) -> Response:
-        say, params = texts_in(request), request.query_params
+        translate, params = texts_in(request), request.query_params
         overview, day = select_day(request, time_zone.now())
         hour, name = _number(params.get("hora", "")), params.get("edificio") or None
         row = next((candidate for candidate in (day.total, *day.buildings) if candidate.building == name), None)
@@ -94,15 +94,15 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
             raise HTTPException(404)
         return page(
             request, "rooms/free_rooms.html", overview=overview, building=name, link=partial(_link, request),
-            date=_date_title(say, day.day), hours=times_in_words(60 * hour, 60 * hour + 60),
+            date=_date_title(translate, day.day), hours=times_in_words(60 * hour, 60 * hour + 60),
             rooms=_free_until(row, hour),
         )  # fmt: skip
 
     return [Route(PATH, start), Route(f"{PATH}/libres", free)]
 
 
-def _date_title(say: Translations, day: date) -> str:
-    text = date_in_words(day, say, weekday=True)
+def _date_title(translate: Translations, day: date) -> str:
+    text = date_in_words(day, translate, weekday=True)
     return text[0].upper() + text[1:]
 
 

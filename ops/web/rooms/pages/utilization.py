@@ -42,7 +42,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
 
     @long_page
     def shares(request: Request) -> Response:
-        room_map, say, opening_hours = map_for_request(request, map_builder), texts_in(request), _when(request)
+        room_map, translate, opening_hours = map_for_request(request, map_builder), texts_in(request), _when(request)
         utilization, group_by = utilization_of(room_map, opening_hours), request.query_params.get("por", "")
         group_by = group_by if group_by in BY else next(iter(BY))
         return page(
@@ -50,7 +50,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             "rooms/shares.html",
             room_map=room_map,
             rows=_shares(utilization) if utilization else (),
-            heads=_heads(say),
+            heads=_heads(translate),
             address=address_of(room_map, map_builder),
             by=group_by,
             all_by=BY,
@@ -58,21 +58,21 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             when=urlencode({"cuando": opening_hours.text}),
             whole=figures(utilization.whole()) if utilization else None,
             use=list(_use(utilization, BY[group_by])) if utilization else (),
-            use_heads=_use_heads(say, BY[group_by]),
+            use_heads=_use_heads(translate, BY[group_by]),
         )
 
     @download
     def exported(request: Request) -> Response:
-        room_map, say, opening_hours = map_for_request(request, map_builder), texts_in(request), _when(request)
+        room_map, translate, opening_hours = map_for_request(request, map_builder), texts_in(request), _when(request)
         if opening_hours.problem:
             raise HTTPException(400, opening_hours.problem)
         utilization, group_by = utilization_of(room_map, opening_hours), BY.get(request.query_params.get("por", ""))
         if group_by is None:
-            name = f"{say('shares.title')} {room_map.term}"
-            return file_of(name, request.url.path, _heads(say), _shares(utilization) if utilization else ())
-        name = f"{say('shares.use')} {room_map.term}"
+            name = f"{translate('shares.title')} {room_map.term}"
+            return file_of(name, request.url.path, _heads(translate), _shares(utilization) if utilization else ())
+        name = f"{translate('shares.use')} {room_map.term}"
         return file_of(
-            name, request.url.path, _use_heads(say, group_by), _use(utilization, group_by) if utilization else ()
+            name, request.url.path, _use_heads(translate, group_by), _use(utilization, group_by) if utilization else ()
         )
 
     return [Route(PATH, shares), *(Route(f"{PATH}.{kind}", exported) for kind in EXPORTS)]
@@ -80,12 +80,12 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
 
 def _when(request: Request) -> TimeInput:
     """Parse the opening hours against which utilization is measured, defaulting to working hours."""
-    say = texts_in(request)
-    return hours_typed(request.query_params.get("cuando", "").strip() or say("shares.working"), say)
+    translate = texts_in(request)
+    return hours_typed(request.query_params.get("cuando", "").strip() or translate("shares.working"), translate)
 
 
-def _heads(say: Translations) -> Sequence[str]:
-    return [say("request.faculty"), say("terms.rooms"), *(say(f"shares.{kind}") for kind in KINDS)]
+def _heads(translate: Translations) -> Sequence[str]:
+    return [translate("request.faculty"), translate("terms.rooms"), *(translate(f"shares.{kind}") for kind in KINDS)]
 
 
 def _shares(utilization_of: UtilizationQuery) -> Sequence[Sequence[str | int]]:
@@ -106,12 +106,12 @@ def _kind(usage: RoomUsage) -> str:
     return MOBILE if usage.mobile else usage.room.kind
 
 
-def _use_heads(say: Translations, group_by: str) -> Sequence[str]:
+def _use_heads(translate: Translations, group_by: str) -> Sequence[str]:
     column_keys = ("rooms.building", "rooms.seats") if group_by == ROOM else ("terms.rooms",)
     return [
-        say({ROOM: "rooms.room", BUILDING: "rooms.building", FACULTY: "request.faculty"}[group_by]),
-        *map(say, column_keys),
-        *(say(f"shares.{name}") for name in USED),
+        translate({ROOM: "rooms.room", BUILDING: "rooms.building", FACULTY: "request.faculty"}[group_by]),
+        *map(translate, column_keys),
+        *(translate(f"shares.{name}") for name in USED),
     ]
 
 

@@ -119,7 +119,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         return page(request, "rooms/week_search.html", room_map=room_map, typed=text, near=suggestions[:NEAR])
 
     async def week(request: Request) -> Response:
-        room_map, say, params = map_for_request(request, map_builder), texts_in(request), request.query_params
+        room_map, translate, params = map_for_request(request, map_builder), texts_in(request), request.query_params
         kind = next((name for name in ABOUT if params.get(name)), None)
         if kind is None:
             return search_page(request, room_map, params.get("de", "").strip())
@@ -131,7 +131,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         subjects = rooms if kind == ROOM else (name,)
         meetings = [meeting for subject in subjects for meeting in _meetings(history, room_map, {kind: subject})]
         if not (meetings if kind == PROGRAM else cells):
-            raise HTTPException(404, say("week.none_such", name=name))
+            raise HTTPException(404, translate("week.none_such", name=name))
         extent, today = hours_drawn(map_builder.extent(room_map.term)), now.weekday()
         bookings = (
             map_builder.bookings(room_map, {meeting.room.id for meeting in meetings}) if room_map.calendar else {}
@@ -140,8 +140,8 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             "room_map": room_map, "name": name, "extent": extent, "duration_classes": duration_classes,
             "address": _address(room_map, map_builder, kind, name), "also": partial(further_names, history),
             "title_of": lambda meeting: requirements_of(history, meeting).title,
-            "notes": partial(_notes, history, room_map, say),
-            "footnotes_of": partial(_footnotes, bookings, say),
+            "notes": partial(_notes, history, room_map, translate),
+            "footnotes_of": partial(_footnotes, bookings, translate),
         }  # fmt: skip
         by_room = defaultdict[str, list[Meeting]](list)
         for meeting in meetings:
@@ -150,13 +150,14 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             days = DAYS[: extent.days]
             day = days.index(params["dia"]) if params.get("dia") in days else min(today, extent.days - 1)
             columns = [
-                _room_column(room_map, map_builder, extent, cell, day, by_room[cell.room.id], say) for cell in cells
+                _room_column(room_map, map_builder, extent, cell, day, by_room[cell.room.id], translate)
+                for cell in cells
             ]
             return page(request, "rooms/week_building.html", columns=columns, day=day, days=days, **shared)
         if kind == PROGRAM:
-            sheets = [_sheet(room_map, extent, name, meetings, say)]
+            sheets = [_sheet(room_map, extent, name, meetings, translate)]
         else:
-            sheets = [_sheet(room_map, extent, cell.room.id, by_room[cell.room.id], say, cell) for cell in cells]
+            sheets = [_sheet(room_map, extent, cell.room.id, by_room[cell.room.id], translate, cell) for cell in cells]
         buildings = {
             cell.room.building: _address(room_map, map_builder, BUILDING, cell.room.building) for cell in cells
         }
@@ -181,21 +182,23 @@ def _meetings(history: RequestHistory, room_map: RoomMap, filters: Mapping[str, 
 
 
 def _footnotes(
-    bookings: Mapping[str, Sequence[Booking]], say: Translations, columns: Iterable[GridColumn]
+    bookings: Mapping[str, Sequence[Booking]], translate: Translations, columns: Iterable[GridColumn]
 ) -> tuple[Sequence[str], Mapping[tuple[str, int], int]]:
     """Return the dates that a grid's blocks are too small to show, and each (room, request)'s number in that list."""
-    footnotes = date_footnotes(bookings, (meeting for column in columns for meeting in meetings_in(column.blocks)), say)
+    footnotes = date_footnotes(
+        bookings, (meeting for column in columns for meeting in meetings_in(column.blocks)), translate
+    )
     numbers = {pair: number for number, pairs in enumerate(footnotes.values(), start=1) for pair in pairs}
     return list(footnotes), numbers
 
 
-def _notes(history: RequestHistory, room_map: RoomMap, say: Translations, kind: str, name: str) -> Sequence[str]:
+def _notes(history: RequestHistory, room_map: RoomMap, translate: Translations, kind: str, name: str) -> Sequence[str]:
     """Return the breaks, and the limited closures of a room or building or a program's meetings without a room."""
-    breaks = break_notes(room_map.calendar, say)
+    breaks = break_notes(room_map.calendar, translate)
     if kind == PROGRAM:
-        return breaks + unplaced_notes(history, room_map.term, name, say, room_map.today)
+        return breaks + unplaced_notes(history, room_map.term, name, translate, room_map.today)
     rooms = {cell.room.id for cell in room_map.cells if name == (cell.room.id if kind == ROOM else cell.room.building)}
-    return breaks + closure_notes(history, room_map.term, rooms, say, room_map.today)
+    return breaks + closure_notes(history, room_map.term, rooms, translate, room_map.today)
 
 
 def _address(room_map: RoomMap, map_builder: RoomMapBuilder, kind: str, name: str) -> str:
@@ -208,7 +211,7 @@ def _sheet(
     extent: TimetableExtent,
     name: str,
     meetings: Sequence[Meeting],
-    say: Translations,
+    translate: Translations,
     cell: RoomCell | None = None,
 ) -> WeekTimetable:
     by_hour = [meeting for meeting in meetings if meeting.day is not None]
@@ -216,9 +219,9 @@ def _sheet(
     columns = []
     for day in range(extent.days):
         that_day = blocks_of((meeting for meeting in by_hour if meeting.day == day), *extent[:2])
-        blocks = list(with_closure(that_day, cell.closure if cell else None, day, say))
-        ask = None if cell is None or all_week else _request_url(room_map, cell, day, say)
-        columns.append(GridColumn(say.table("days")[DAYS[day]].capitalize(), blocks, ask))
+        blocks = list(with_closure(that_day, cell.closure if cell else None, day, translate))
+        ask = None if cell is None or all_week else _request_url(room_map, cell, day, translate)
+        columns.append(GridColumn(translate.table("days")[DAYS[day]].capitalize(), blocks, ask))
     all_week_names = [meeting.room.id if cell is None else meeting.program for meeting in all_week]
     groups, minutes = _weekly_use(by_hour)
     return WeekTimetable(
@@ -244,21 +247,21 @@ def _room_column(
     cell: RoomCell,
     day: int,
     meetings: Sequence[Meeting],
-    say: Translations,
+    translate: Translations,
 ) -> GridColumn:
     that_day = [meeting for meeting in meetings if meeting.day in (None, day)]
     link = f"{PATH}?{_address(room_map, map_builder, ROOM, cell.room.id)}"
-    blocks = list(with_closure(blocks_of(that_day, *extent[:2]), cell.closure, day, say))
-    return GridColumn(cell.room.id, blocks, _request_url(room_map, cell, day, say), link)
+    blocks = list(with_closure(blocks_of(that_day, *extent[:2]), cell.closure, day, translate))
+    return GridColumn(cell.room.id, blocks, _request_url(room_map, cell, day, translate), link)
 
 
-def _request_url(room_map: RoomMap, cell: RoomCell, day: int, say: Translations) -> str | None:
+def _request_url(room_map: RoomMap, cell: RoomCell, day: int, translate: Translations) -> str | None:
     """Return the URL of the request form (`ops.web.rooms.pages.new_request`) for a room and day, with the times left
     open.
     """
     if room_map.is_over or cell.state == CLOSED:
         return None
-    kind, when = "laboratorios" if cell.room.kind == LAB else "salones", say.table("short_days")[DAYS[day]]
+    kind, when = "laboratorios" if cell.room.kind == LAB else "salones", translate.table("short_days")[DAYS[day]]
     select_meetings = {"periodo": room_map.term, kind: 1, "necesita": cell.room.id, "cuando": f"{when} "}
     return f"/pedir?{urlencode(select_meetings)}"
 
@@ -281,10 +284,10 @@ def _download_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequ
     @download
     def table(request: Request) -> Response:
         name, meetings = select_meetings(request)
-        say = texts_in(request)
-        rows = [timetable_row(follower.history, meeting, say) for meeting in meetings]
+        translate = texts_in(request)
+        rows = [timetable_row(follower.history, meeting, translate) for meeting in meetings]
         appended = used_columns(rows, APPENDED_COLUMNS)
-        headings = [*map(say, HEADS), *(say(f"placements.{column}") for column in appended)]
+        headings = [*map(translate, HEADS), *(translate(f"placements.{column}") for column in appended)]
         cells = [[row.get(column) for column in (*COLUMNS, *appended)] for row in rows]
         return file_of(name, request.url.path, headings, cells)
 

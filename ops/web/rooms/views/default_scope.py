@@ -21,7 +21,7 @@ def form_scope(fields: Mapping[str, object]) -> CorrectionScope:
 
 
 def scope_context(
-    fields: Mapping[str, object], calendar: TermCalendar | None, say: Translations,
+    fields: Mapping[str, object], calendar: TermCalendar | None, translate: Translations,
     requirements: Requirements | None = None,
 ) -> dict[str, Any]:  # fmt: skip
     """Return the values of `whole_term.html`, which is empty if the term, or the one booking, has no past."""
@@ -29,4 +29,7 @@ def scope_context(
     has_past = calendar is not None and calendar.has_past(day)
     if calendar is not None and requirements is not None:
         has_past = bool(requirements.hours) and has_met(requirements.times, calendar, day)
-    return {"since": date_in_words(day, say) if has_past else "", "is_whole_term": bool(fields.get(WHOLE_TERM_FIELD))}
+    return {
+        "since": date_in_words(day, translate) if has_past else "",
+        "is_whole_term": bool(fields.get(WHOLE_TERM_FIELD)),
+    }

@@ -65,15 +65,15 @@ KINDS: Final = {
 """The event types that each filter of the log page selects."""
 
 
-def in_words(reason: str | None, say: Translations) -> str:
+def in_words(reason: str | None, translate: Translations) -> str:
     """Translate the reason for a refusal. Return "" if it has no translation; pages then explain only its code."""
-    if reason is None or say.language == ENGLISH:
+    if reason is None or translate.language == ENGLISH:
         return reason or ""
     if isinstance(reason, DetailedReason):
-        return _translate(reason.code, reason.values, say)
+        return _translate(reason.code, reason.values, translate)
     for code, pattern in _LEGACY_PATTERNS.items():
         if match := re.fullmatch(pattern, reason):
-            return _translate(code, _legacy_values(match), say)
+            return _translate(code, _legacy_values(match), translate)
     return ""
 
 
@@ -87,65 +87,67 @@ def _legacy_values(match: re.Match[str]) -> ReasonValues:
     return values
 
 
-def _translate(code: str, values: ReasonValues, say: Translations) -> str:
+def _translate(code: str, values: ReasonValues, translate: Translations) -> str:
     """Translate a refusal's reason code. Return "" if the code is unknown or its values are unusable."""
     match code, values:
         case ReasonCode.NO_OTHER_ROOM, {"program": program, "room": room, "hours": []}:
-            return say("details.no_other", program=program, room=room)
+            return translate("details.no_other", program=program, room=room)
         case ReasonCode.NO_OTHER_ROOM, {"program": program, "room": room, "hours": [*hours], "weeks": [*weeks]}:
             with suppress(ValueError):
-                when = hours_in_words(in_weeks(hours_of(hours), weeks_of(weeks)), say)
-                return say("details.no_other_then", program=program, room=room, when=when)
+                when = hours_in_words(in_weeks(hours_of(hours), weeks_of(weeks)), translate)
+                return translate("details.no_other_then", program=program, room=room, when=when)
         case ReasonCode.ROOM_TAKEN, {"room": room, "program": program}:
-            return say("details.not_free", room=room, program=program)
+            return translate("details.not_free", room=room, program=program)
         case ReasonCode.ROOM_IN_OTHER_TERM, {"room": room, "program": program, "term": term, "date": day}:
             key = "details.other_term" if program else "details.other_term_closed"
-            return say(key, room=room, program=program, term=term, date=day)
+            return translate(key, room=room, program=program, term=term, date=day)
         case ReasonCode.DATES_DROPPED, {"sections": [_, *_] as names, "dates": [*days]}:
             bookings = [f"{name} ({day})" for name, day in zip(names, days, strict=False)]
-            return say(
+            return translate(
                 "details.dates_dropped", bookings=", ".join([*bookings, "…"] if values.get("more") else bookings)
             )
         case ReasonCode.ROOM_MUST_STAY, {"room": room, "program": program}:
-            return say("details.must_stay", room=room, program=program)
+            return translate("details.must_stay", room=room, program=program)
         case ReasonCode.UNKNOWN_LABEL, {"label": label, "labels": [*labels]}:
             visible_labels = [*labels, "…"] if values.get("more") else labels
-            return say("details.no_label", label=label, labels=", ".join(visible_labels))
+            return translate("details.no_label", label=label, labels=", ".join(visible_labels))
         case ReasonCode.TOO_FEW_SEATS, {"seats": seats, "largest": largest}:
-            return say("details.too_small", seats=seats, most=largest)
+            return translate("details.too_small", seats=seats, most=largest)
         case ReasonCode.WEEK_ONE_FIXED, {"week_one": week_one, "section": section, "date": day}:
-            return say("details.booking_shifts", week_one=week_one, section=section, date=day)
+            return translate("details.booking_shifts", week_one=week_one, section=section, date=day)
         case ReasonCode.WEEK_ONE_FIXED, {"week_one": week_one}:
-            return say("details.corrections_shift", week_one=week_one)
+            return translate("details.corrections_shift", week_one=week_one)
         case ReasonCode.DATES_CONFLICT, {"room": room, "date": day, "time": time, "sections": [_, *_] as names}:
-            sections = listed(list(map(str, names)), say)
-            return say("details.dates_conflict", count=len(names), room=room, date=day, time=time, sections=sections)
+            sections = listed(list(map(str, names)), translate)
+            return translate(
+                "details.dates_conflict", count=len(names), room=room, date=day, time=time, sections=sections
+            )
     return ""
 
 
-def refused_at(form_url: str, answer: Res | None, say: Translations) -> Response:
+def refused_at(form_url: str, answer: Res | None, translate: Translations) -> Response:
     """Redirect to a form with the refusal in the query string. `answer` is None if no reply has arrived."""
     query = {"rechazo": ""}
     if answer is not None:
-        query = {"rechazo": answer.code or answer.status, "detalle": in_words(answer.reason, say)}
+        query = {"rechazo": answer.code or answer.status, "detalle": in_words(answer.reason, translate)}
     return RedirectResponse(f"{form_url}{'&' if '?' in form_url else '?'}{urlencode(query)}", 303)
 
 
-def diagnostics_in_words(diagnostics: Iterable[Diagnostic], say: Translations) -> Sequence[str]:
+def diagnostics_in_words(diagnostics: Iterable[Diagnostic], translate: Translations) -> Sequence[str]:
     """Return a translated message for each note or error found in an imported file."""
-    return [_translate_diagnostic(diagnostic, say) for diagnostic in diagnostics]
+    return [_translate_diagnostic(diagnostic, translate) for diagnostic in diagnostics]
 
 
-def refused(invalid: InvalidImportFile, say: Translations) -> str:
+def refused(invalid: InvalidImportFile, translate: Translations) -> str:
     """Return the translated reason why a file could not be imported."""
-    return _translate_diagnostic(invalid.diagnostic, say)
+    return _translate_diagnostic(invalid.diagnostic, translate)
 
 
-def held(columns: Iterable[Column], say: Translations) -> Sequence[tuple[str, str]]:
+def held(columns: Iterable[Column], translate: Translations) -> Sequence[tuple[str, str]]:
     """Return the title of each imported column and the translated name of the field that it holds."""
-    field_names = say.table("lists.holds")
+    field_names = translate.table("lists.holds")
     return [
-        (column.title or str(number), column.label or field_names.get(column.field, say("lists.passed")))
+        (column.title or str(number), column.label or field_names.get(column.field, translate("lists.passed")))
         for number, column in enumerate(columns, 1)
         if column.field != IGNORED
     ]
@@ -156,82 +158,82 @@ def sheets_in(form: FormData) -> Sequence[str]:
     return [name.strip() for name in str(form.get("hojas", "")).splitlines() if name.strip()]
 
 
-def why_halted(sending: BulkSubmission, history: RequestHistory, say: Translations) -> Sequence[str]:
+def why_halted(sending: BulkSubmission, history: RequestHistory, translate: Translations) -> Sequence[str]:
     """Return the translated reasons why an import paused before sending its remaining requests."""
     if sending.takes_whole_week:
-        return [say("wishes.whole_week")]
+        return [translate("wishes.whole_week")]
     if sending.moves_refused is not None:
-        return [say("plan.not_moved", reason=in_words(sending.moves_refused, say))]
-    return mismatches_in_words(sending, history, say) or [say("wishes.silent")]
+        return [translate("plan.not_moved", reason=in_words(sending.moves_refused, translate))]
+    return mismatches_in_words(sending, history, translate) or [translate("wishes.silent")]
 
 
-def mismatches_in_words(sending: BulkSubmission, history: RequestHistory, say: Translations) -> Sequence[str]:
+def mismatches_in_words(sending: BulkSubmission, history: RequestHistory, translate: Translations) -> Sequence[str]:
     """Describe each result of an import that differs from the preview, and why."""
     return [
-        say(
+        translate(
             "wishes.other",
             line=mismatch.request.line,
             program=section_name(mismatch.request.program, mismatch.request.fit),
-            got=_rooms(mismatch.actual, say),
-            shown=_rooms(mismatch.previewed, say),
-            why=cause_of(history, mismatch).in_words(say),
+            got=_rooms(mismatch.actual, translate),
+            shown=_rooms(mismatch.previewed, translate),
+            why=cause_of(history, mismatch).in_words(translate),
         )
         for mismatch in sending.mismatches
     ]
 
 
-def _rooms(result: Result | Res, say: Translations) -> str:
-    return shortened(rooms_now(result)) or say("wishes.nothing")
+def _rooms(result: Result | Res, translate: Translations) -> str:
+    return shortened(rooms_now(result)) or translate("wishes.nothing")
 
 
-def _translate_diagnostic(diagnostic: Diagnostic, say: Translations) -> str:
-    field_names = say.table("lists.holds")
+def _translate_diagnostic(diagnostic: Diagnostic, translate: Translations) -> str:
+    field_names = translate.table("lists.holds")
     a, b, c = [*(field_names.get(value, value) for value in diagnostic.about), "", "", ""][:3]
-    sentence = say(f"lists.remarks.{diagnostic.code}", a=a, b=b, c=c)
+    sentence = translate(f"lists.remarks.{diagnostic.code}", a=a, b=b, c=c)
     if diagnostic.lines:
         lines = ", ".join(map(str, diagnostic.lines[:SHOWN_LINES])) + (
             "…" if len(diagnostic.lines) > SHOWN_LINES else ""
         )
-        sentence = say("lists.lines", count=len(diagnostic.lines), lines=lines, sentence=sentence)
-    return sentence if diagnostic.sheet is None else say("lists.sheet", sheet=diagnostic.sheet, sentence=sentence)
+        sentence = translate("lists.lines", count=len(diagnostic.lines), lines=lines, sentence=sentence)
+    return sentence if diagnostic.sheet is None else translate("lists.sheet", sheet=diagnostic.sheet, sentence=sentence)
 
 
-def event_in_words(event: LogEvent, follower: LogFollower, say: Translations) -> str:
+def event_in_words(event: LogEvent, follower: LogFollower, translate: Translations) -> str:
     """Describe an event in one sentence. Events of other applications are described only by their type."""
     lifecycle = None if event.request is None else follower.requests.story(event.request)
     if lifecycle is not None:
-        granted = rooms_in_words(say, len(lifecycle.classrooms) + len(lifecycle.mobile), len(lifecycle.labs))
-        requested = rooms_in_words(say, lifecycle.asked_classrooms, lifecycle.asked_labs)
-        when = meetings_in_words(schedule_of(follower.history, lifecycle.number, event.seq).when, say)
+        granted = rooms_in_words(translate, len(lifecycle.classrooms) + len(lifecycle.mobile), len(lifecycle.labs))
+        requested = rooms_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs)
+        when = meetings_in_words(schedule_of(follower.history, lifecycle.number, event.seq).when, translate)
         program = f"{lifecycle.called} ({when})" if when else lifecycle.called
-        key, day = event.type, release_day(event, follower.history, say)
+        key, day = event.type, release_day(event, follower.history, translate)
         if day:
             key = "released_from"
         elif is_unsatisfiable(event, follower.history):
             key = "unsatisfiable"
         values = {"program": program, "faculty": lifecycle.faculty, "given": granted, "asked": requested, "day": day}
-        return say(f"log.what.{key}", **values)
+        return translate(f"log.what.{key}", **values)
     fields = {name: value for name, value in event.body.items() if value is not None}
     if event.type == "Corrected" and not (fields["moved"] or fields["closed"] or fields["reopened"]):
         for key in ("amended", "dismissed"):
             if key in fields:
-                return say(f"log.what.{key}", count=fields[key], term=fields["term"], reason=fields["reason"])
+                return translate(f"log.what.{key}", count=fields[key], term=fields["term"], reason=fields["reason"])
     if event.type == "EpochStarted":
-        return say(f"log.epochs.{fields['cause']}", server=fields["primary"])
+        return translate(f"log.epochs.{fields['cause']}", server=fields["primary"])
     if event.type == "InSyncChanged":
-        return say("log.what.InSyncChanged", count=len(fields["in_sync"]), servers=", ".join(fields["in_sync"]))
-    if event.type == "AlertRaised" and fields["code"] in say.table("log.alerts"):
-        return say(f"log.alerts.{fields['code']}", term=fields.get("term", ""))
-    if event.type in say.table("log.what"):
-        return say(f"log.what.{event.type}", **fields)
-    return say("log.other", type=event.type)
+        return translate("log.what.InSyncChanged", count=len(fields["in_sync"]), servers=", ".join(fields["in_sync"]))
+    if event.type == "AlertRaised" and fields["code"] in translate.table("log.alerts"):
+        return translate(f"log.alerts.{fields['code']}", term=fields.get("term", ""))
+    if event.type in translate.table("log.what"):
+        return translate(f"log.what.{event.type}", **fields)
+    return translate("log.other", type=event.type)
 
 
-def release_day(event: LogEvent, history: RequestHistory, say: Translations) -> str:
+def release_day(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
     """Return the day from which a release applies, or "" for one of the whole term and for any other event."""
     row = history.row_of(event.request) if event.type == "Released" and event.request is not None else None
     release = None if row is None else history.dated_releases.get(row)
-    return date_in_words(parse_date(release.since), say) if release and release.at is not None else ""
+    return date_in_words(parse_date(release.since), translate) if release and release.at is not None else ""
 
 
 def is_unsatisfiable(event: LogEvent, history: RequestHistory) -> bool:
@@ -239,11 +241,11 @@ def is_unsatisfiable(event: LogEvent, history: RequestHistory) -> bool:
     return event.type == "Denied" and history.row_of(event.seq) in history.unsatisfiable
 
 
-def actor_name(actor: str, follower: LogFollower, say: Translations) -> str:
+def actor_name(actor: str, follower: LogFollower, translate: Translations) -> str:
     """Return the display name of an event's actor: a faculty, an operator or the cluster itself."""
     kind, _, name = actor.partition(":")
     if kind == "faculty":
         return follower.history.faculties[int(name)]
     if kind != "operator":
-        return say("log.cluster")
-    return f"{say('people.operator')} ({name})" if name else say("people.operator")
+        return translate("log.cluster")
+    return f"{translate('people.operator')} ({name})" if name else translate("people.operator")

@@ -320,7 +320,7 @@ class MapBuilding(NamedTuple):
         return sum(cell.state == FREE for cell in self.fitting)
 
 
-def map_buildings(room_map: RoomMap, say: Translations, search: RoomFilter = EVERY_ROOM) -> Sequence[MapBuilding]:
+def map_buildings(room_map: RoomMap, translate: Translations, search: RoomFilter = EVERY_ROOM) -> Sequence[MapBuilding]:
     """Group a room map's rooms by building and apply the search, ready for the template rooms/macros.html.
 
     campus.js applies the same search rules while the user types.
@@ -329,7 +329,7 @@ def map_buildings(room_map: RoomMap, say: Translations, search: RoomFilter = EVE
     for name, cells in groupby(room_map.cells, key=lambda cell: cell.room.building):
         rooms, matching = [], []
         for cell in cells:
-            title, has = _title(cell, say)
+            title, has = _title(cell, translate)
             if fits := search.fits(cell, title):
                 matching.append(cell)
             rooms.append(LabeledRoom(cell, title, fits and search.wants(cell), has))
@@ -338,50 +338,54 @@ def map_buildings(room_map: RoomMap, say: Translations, search: RoomFilter = EVE
 
 
 @lru_cache(maxsize=2 * len(LANGUAGES) * ROOMS_MAX)
-def _title(cell: RoomCell, say: Translations) -> tuple[str, str]:
+def _title(cell: RoomCell, translate: Translations) -> tuple[str, str]:
     """Return a room's tooltip, and the part of it that describes capacity, features and closures."""
-    reservation = [say("rooms.kept", faculties=", ".join(map(str, cell.room.kept_for)))] if cell.room.kept_for else []
-    closed = [say("placements.closed_then", when=closure_in_words(cell.closure, say))] if cell.closure else []
-    has = ", ".join((say("reason.seats", count=cell.room.seats), *cell.room.labels, *reservation, *closed))
-    looks = say.table("rooms.kinds")[cell.room.kind], say.table("rooms.states")[cell.shown_state]
+    reservation = (
+        [translate("rooms.kept", faculties=", ".join(map(str, cell.room.kept_for)))] if cell.room.kept_for else []
+    )
+    closed = (
+        [translate("placements.closed_then", when=closure_in_words(cell.closure, translate))] if cell.closure else []
+    )
+    has = ", ".join((translate("reason.seats", count=cell.room.seats), *cell.room.labels, *reservation, *closed))
+    looks = translate.table("rooms.kinds")[cell.room.kind], translate.table("rooms.states")[cell.shown_state]
     return ", ".join((cell.room.id, *looks, *(cell.owner or ()), has)), has
 
 
-def summary(room_map: RoomMap, say: Translations) -> Markup:
+def summary(room_map: RoomMap, translate: Translations) -> Markup:
     """Return the headline that counts the free rooms, mentioning the searched times if there are any."""
     counts = Counter((cell.state, cell.room.kind) for cell in room_map.cells)
     if not room_map.hours:
-        return _headline(counts, say)
-    free = _headline({key: count for key, count in counts.items() if key[0] != SHARED}, say)
+        return _headline(counts, translate)
+    free = _headline({key: count for key, count in counts.items() if key[0] != SHARED}, translate)
     key = "rooms.in_weeks" if weeks_in(room_map.hours) else "rooms.then"
-    return say.html(key, when=requested_in_words(room_map.hours, room_map.calendar, say), summary=free)
+    return translate.html(key, when=requested_in_words(room_map.hours, room_map.calendar, translate), summary=free)
 
 
-def _headline(counts: Mapping[tuple[str, str], int], say: Translations) -> Markup:
+def _headline(counts: Mapping[tuple[str, str], int], translate: Translations) -> Markup:
     """Build the room map's headline from the room counts by state and room type."""
     classrooms, labs = counts.get((FREE, CLASSROOM), 0), counts.get((FREE, LAB), 0)
     held_count = counts.get((HELD, CLASSROOM), 0) + counts.get((HELD, LAB), 0)
-    rooms = rooms_in_words(say, classrooms, labs, is_whole=classrooms + labs > 1)
-    sentences = [say.html("rooms.summary", count=classrooms + labs, rooms=rooms)]
+    rooms = rooms_in_words(translate, classrooms, labs, is_whole=classrooms + labs > 1)
+    sentences = [translate.html("rooms.summary", count=classrooms + labs, rooms=rooms)]
     if held_count:
-        sentences.append(say.html("rooms.held", count=held_count))
+        sentences.append(translate.html("rooms.held", count=held_count))
     if shared := counts.get((SHARED, CLASSROOM), 0) + counts.get((SHARED, LAB), 0):
         if not classrooms + labs + held_count:
-            return say.html("rooms.only_shared", count=shared)
-        sentences.append(say.html("rooms.shared", count=shared))
+            return translate.html("rooms.only_shared", count=shared)
+        sentences.append(translate.html("rooms.shared", count=shared))
     return Markup(" ").join(sentences)
 
 
 def map_for_request(request: Request, map_builder: RoomMapBuilder) -> RoomMap:
     """Return the room map for the term and meeting times in the query string. An unknown term raises a 404."""
-    params, say = request.query_params, texts_in(request)
+    params, translate = request.query_params, texts_in(request)
     term = params["periodo"] if "periodo" in params else map_builder.term_for(params.get("cuando", ""))
     try:
         return map_builder.plan(
-            term, hours=times_typed(params.get("cuando", ""), map_builder.calendar(term), say).times
+            term, hours=times_typed(params.get("cuando", ""), map_builder.calendar(term), translate).times
         )
     except KeyError:
-        raise HTTPException(404, say("rooms.no_term", term=term)) from None
+        raise HTTPException(404, translate("rooms.no_term", term=term)) from None
 
 
 def address_of(room_map: RoomMap, map_builder: RoomMapBuilder) -> str:

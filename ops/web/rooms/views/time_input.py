@@ -34,7 +34,7 @@ class TimeInput(NamedTuple):
         return Requirements(hours=self.hours, weeks=self.weeks, schedule=self.schedule).times
 
 
-def hours_typed(text: str, say: Translations) -> TimeInput:
+def hours_typed(text: str, translate: Translations) -> TimeInput:
     """Parse free-text meeting times, returning a translated error in `problem` if they are invalid."""
     text = text.strip()
     if not text:
@@ -42,26 +42,26 @@ def hours_typed(text: str, say: Translations) -> TimeInput:
     try:
         return TimeInput(text, MeetingTimeParser([text]).read(text))
     except TimeParseError as error:
-        return _unclear(text, error, say)
+        return _unclear(text, error, translate)
 
 
-def times_typed(text: str, calendar: TermCalendar | None, say: Translations) -> TimeInput:
+def times_typed(text: str, calendar: TermCalendar | None, translate: Translations) -> TimeInput:
     """Like `hours_typed`, but also accept dates of the term, such as `Oct 14 10-12` or `Jan 12-14 9-17`."""
     text = text.strip()
     if not names_date(text):
-        return hours_typed(text, say)
+        return hours_typed(text, translate)
     if calendar is None:
-        return TimeInput(text, problem=say("single_date.undated_term"))
+        return TimeInput(text, problem=translate("single_date.undated_term"))
     try:
         dates = parse_dates(text, calendar)
     except TimeParseError as error:
-        return _unclear(text, error, say)
+        return _unclear(text, error, translate)
     except UnbookableDate as error:
-        return TimeInput(text, problem=say(f"single_date.{error.code}", **error.values))
+        return TimeInput(text, problem=translate(f"single_date.{error.code}", **error.values))
     resolved = resolve_dates(Requirements(dates=dates), calendar)
     return TimeInput(text, resolved.hours, weeks=resolved.weeks, dates=dates, schedule=resolved.schedule)
 
 
-def _unclear(text: str, error: TimeParseError, say: Translations) -> TimeInput:
-    [sentence] = diagnostics_in_words([error.diagnostic], say)
+def _unclear(text: str, error: TimeParseError, translate: Translations) -> TimeInput:
+    [sentence] = diagnostics_in_words([error.diagnostic], translate)
     return TimeInput(text, problem=f"{sentence[:1].upper()}{sentence[1:]}.")

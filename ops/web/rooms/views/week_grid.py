@@ -116,7 +116,7 @@ def meetings_in(blocks: Iterable[GridBlock]) -> Iterator[Meeting]:
 
 
 def with_closure(
-    blocks: Iterable[GridBlock], closure: RoomClosure | None, day: int, say: Translations
+    blocks: Iterable[GridBlock], closure: RoomClosure | None, day: int, translate: Translations
 ) -> Iterator[GridBlock]:
     """Mark the free periods of a room's weekday during which it is closed in any week."""
     midnight = day * SLOTS_A_DAY
@@ -132,7 +132,9 @@ def with_closure(
                 if minute < first:
                     yield GridBlock(minute, first)
                 when = DatedTimes(Times(((start, end, weeks),)), (start, end, ALL_WEEKS), closure.when.calendar)
-                yield GridBlock(first, last, closed=dates_in_words(when, say) or say("placements.whole_term"))
+                yield GridBlock(
+                    first, last, closed=dates_in_words(when, translate) or translate("placements.whole_term")
+                )
                 minute = last
         if minute < block.end:
             yield block._replace(start=minute)

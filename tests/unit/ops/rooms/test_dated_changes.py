@@ -57,7 +57,9 @@ def apply(campus, command):
     campus.do(as_previewed(command, preview) if isinstance(command, CorrectPlacements) else command)
     effects = applied_effects(campus.history, command, campus.batches[-1].last_seq, TODAY)
     assert effects == preview.effects
-    english, spanish = ([text for effect in effects for text in effects_in_words(effect, say)] for say in (EN, ES))
+    english, spanish = (
+        [text for effect in effects for text in effects_in_words(effect, translate)] for translate in (EN, ES)
+    )
     assert len(english) == len(spanish) and not set(english) & set(spanish)
     return english
 

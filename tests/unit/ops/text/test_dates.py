@@ -36,6 +36,6 @@ def test_restricted_times_are_described_by_their_dates(times, hours, calendar, e
 
 
 def test_dates_are_formatted_in_spanish():
-    say = texts_of("es")
-    assert dates_in_words(DatedTimes(TWO_WEEKS, (), FALL), say) == "12 al 23 de octubre"
-    assert date_in_words(date(2026, 10, 12), say, weekday=True).lower() == "lunes 12 de octubre"
+    translate = texts_of("es")
+    assert dates_in_words(DatedTimes(TWO_WEEKS, (), FALL), translate) == "12 al 23 de octubre"
+    assert date_in_words(date(2026, 10, 12), translate, weekday=True).lower() == "lunes 12 de octubre"

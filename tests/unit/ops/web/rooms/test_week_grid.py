@@ -48,10 +48,10 @@ def test_grid_covers_the_default_hours_and_every_meeting() -> None:
 
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_formatted_hours_can_be_parsed_again(language: str) -> None:
-    say = texts_of(language)
+    translate = texts_of(language)
     texts = [f"{day} 08:05-09:50" for day in DAYS]
     for hours in (*(hours_of([text]) for text in texts), hours_of([*texts, "MO 14:00-24:00"]), hours_of(texts[1:4:2])):
-        words = hours_in_words(hours, say)
+        words = hours_in_words(hours, translate)
         for variant in (words, unbroken(words)):
             assert MeetingTimeParser([variant]).read(variant) == hours, words
     assert hours_in_words(hours_of(["MO 08:00-09:50", "WE 08:00-09:50", "FR 14:00-16:00"]), texts_of("es")) == (
