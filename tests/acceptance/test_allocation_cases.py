@@ -136,7 +136,7 @@ def test_denial_prints_requested_and_free_room_counts_and_an_explain_command(
     assert lines[1] in aulario(*arguments).stdout
 
 
-def test_abbreviated_id_changes_and_releases_an_allocation(running: RunningCluster, term: str) -> None:
+def test_change_and_release_commands_accept_an_abbreviated_transaction_id(running: RunningCluster, term: str) -> None:
     where = "--dir", running.directory
     sent = aulario("request", *where, "--faculty", 1, "--term", term, "Álgebra", 1, 0, "--seats", 20, "-o", "json")
     [short_id, *_] = aulario_in_terminal("allocations", *where, "--term", term)[-1].split()

@@ -230,7 +230,7 @@ def test_14_only_users_and_advertisers_renew_lock_leases(chat: RunningChat) -> N
     asyncio.run(scenario())
 
 
-def test_15_storage_is_cp_and_fails_without_a_quorum(chat: RunningChat) -> None:
+def test_15_storage_prefers_consistency_and_fails_without_a_quorum(chat: RunningChat) -> None:
     """Without a quorum, the client gets an error and never a single store's answer."""
 
     async def scenario() -> None:
@@ -252,7 +252,7 @@ def test_15_storage_is_cp_and_fails_without_a_quorum(chat: RunningChat) -> None:
     asyncio.run(scenario())
 
 
-def test_16_storage_is_pc_el_because_read_and_write_quorums_may_not_overlap() -> None:
+def test_16_storage_prefers_latency_because_read_and_write_quorums_may_not_overlap() -> None:
     """W + R = 4 < 5, so storage favors latency over consistency: some read quorums miss the latest write."""
     write_quorum = set(STORES[:QUORUM])
     stale_quorums = [pair for pair in combinations(STORES, QUORUM) if not write_quorum & {*pair}]

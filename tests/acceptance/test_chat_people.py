@@ -283,7 +283,7 @@ def test_people_are_added_from_a_csv_list(chat: RunningChat, campus: Path, tmp_p
     assert show_result.stdout.split() == ["Avisos", "Biología"]
 
 
-def test_namesakes_and_unknown_names_are_reported(chat: RunningChat, campus: Path, tmp_path: Path) -> None:
+def test_person_command_reports_duplicate_and_unknown_names(chat: RunningChat, campus: Path, tmp_path: Path) -> None:
     def person(*arguments: object) -> subprocess.CompletedProcess[str]:
         return aulario("chat", "person", *arguments, "--dir", campus)
 

@@ -85,7 +85,7 @@ def test_a_body_that_never_arrives_is_not_awaited_forever(monkeypatch):
         asyncio.run(asyncio.wait_for(dispatcher._content(request), WITHIN_S))
 
 
-def test_an_unchanged_response_is_not_sent_again(api):
+def test_matching_etag_gets_304_without_a_body(api):
     path = "/meetings?as_of=" + str(api.get("/events", limit=1)["last"])
     tag = api.call("GET", path).headers["ETag"]
     response = api.call("GET", path, headers={"If-None-Match": f'"other", W/{tag}'})

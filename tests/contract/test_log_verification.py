@@ -111,7 +111,7 @@ def test_flipped_bit_in_a_batch_is_reported_with_its_seq(path: Path, index: int)
         verify_in_child(path)
 
 
-def test_a_damaged_batch_is_never_served(path: Path) -> None:
+def test_reading_a_corrupted_batch_raises_log_damaged(path: Path) -> None:
     flip_in(path, BATCHES[20].data[:60], 400)
     with closing(LmdbLog.open(path)) as log:
         assert log.batch_at(80) == BATCHES[19]

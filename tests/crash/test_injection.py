@@ -32,5 +32,5 @@ def test_injected_failure_on_the_file_is_detected(case: str) -> None:
 
 
 @pytest.mark.parametrize("case", NOT_INJECTED)
-def test_trace_without_an_injected_failure_on_the_file_does_not_match(case: str) -> None:
+def test_injection_is_not_detected_if_the_trace_has_no_failure_on_the_file(case: str) -> None:
     assert not was_injected(NOT_INJECTED[case], "data.mdb")

@@ -32,7 +32,7 @@ def fault_kind(path: Path, acknowledged: int, started: int) -> str | None:
     return fault.kind if fault else None
 
 
-def test_history_depends_only_on_its_seed() -> None:
+def test_generated_write_history_depends_only_on_its_seed() -> None:
     history = History(SEED)
     history.step(9)
     assert history.step(4) == History(SEED).step(4)
@@ -48,7 +48,7 @@ def test_missing_acknowledged_write_is_classified_as_lost_and_an_extra_write_as_
     assert fault_kind(write_log(tmp_path / "log", 6), acknowledged, started) == expected
 
 
-def test_log_of_another_history_is_classified_as_altered(tmp_path: Path) -> None:
+def test_log_written_with_another_seed_is_classified_as_altered(tmp_path: Path) -> None:
     assert fault_kind(write_log(tmp_path / "log", 6, seed=SEED + 1), 0, 6) == "altered"
 
 

@@ -50,7 +50,7 @@ def test_cli_has_exactly_the_expected_commands() -> None:
 
 
 @pytest.mark.parametrize("name", sorted(ALL))
-def test_the_help_of_every_verb_starts_with_an_example_of_itself(name: str) -> None:
+def test_help_of_every_subcommand_starts_with_a_usage_example(name: str) -> None:
     _, examples, description, *_ = ALL[name].get_help(click.Context(ALL[name])).split("\n\n")
     assert re.match(rf"  Examples?:\n(.*\n)*\s+.*aulario {re.escape(name)}\b", examples)
     assert len(description) > 20
@@ -91,7 +91,7 @@ def command_in(line: str) -> str | None:
     return max((name for name in ALL if words[: len(name.split())] == name.split()), key=len, default=None)
 
 
-def test_the_page_of_commands_has_an_example_of_every_verb() -> None:
+def test_commands_page_has_an_example_of_every_subcommand() -> None:
     page = (REPOSITORY / "docs/commands.md").read_text(encoding="utf-8")
     page_examples = re.findall(r"^\| `aulario (.+?)` \| \S.+ \|$", page, re.MULTILINE)
     assert {command_in(example) for example in page_examples} == EXPECTED | {"web"}

@@ -23,7 +23,7 @@ def selected_tests(file: str, keyword: str) -> list[str]:
 
 
 @pytest.mark.parametrize(("prefix", "count"), [("CP", 11), ("OP", 6)])
-def test_every_case_and_operation_has_a_command(prefix, count):
+def test_course_page_gives_a_command_for_every_case_and_operation(prefix, count):
     numbers = re.findall(rf"^\| {prefix}(\d+) .+ \| `(?:aulario|python) .+ \|$", PAGE, re.MULTILINE)
     assert list(map(int, numbers)) == list(range(1, count + 1))
 

@@ -23,7 +23,7 @@ DOCS = Path(__file__).parents[2] / "docs"
 PAGE = (DOCS / "deploy.md").read_text(encoding="utf-8")
 
 
-def test_recipe_gives_each_machine_its_own_units_and_keys(tmp_path: Path) -> None:
+def test_documented_deployment_gives_each_machine_its_own_systemd_units_and_keys(tmp_path: Path) -> None:
     """Run the page's commands on the first machine. A fake `ssh` uses a local directory for each machine."""
     first_machine, programs = tmp_path / "10.0.0.11", tmp_path / "bin"
     first_machine.mkdir()

@@ -61,7 +61,7 @@ def headings(page: Path) -> set[str]:
     return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in titles}
 
 
-def test_every_rule_has_tests_with_its_number() -> None:
+def test_every_documented_replication_rule_has_a_test_named_after_it() -> None:
     sources = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "tests/unit/replication").glob("test_*.py"))
     rules = re.findall(r"^### (R\d+b?) ", REPLICATION, re.MULTILINE)
     assert len(rules) == 17

@@ -13,7 +13,7 @@ def test_concurrent_requests_may_be_logged_in_any_order() -> None:
     assert stale([RequestSpan(0, 10, 3), RequestSpan(5, 20, 2), RequestSpan(10, 30, 1)]) == []
 
 
-def test_result_that_precedes_an_already_finished_request_is_stale() -> None:
+def test_result_logged_before_that_of_an_earlier_finished_request_is_stale() -> None:
     stale_span = RequestSpan(30, 40, 2)
     assert stale([RequestSpan(5, 9, 1), RequestSpan(0, 10, 3), stale_span]) == [stale_span]
 

@@ -40,7 +40,7 @@ def test_trial_fails_if_the_cluster_does_not_behave_as_expected() -> None:
     assert any("epochs began" in failure.what for failure in series.failures)
 
 
-def test_topologies_cut_every_link_in_both_directions() -> None:
+def test_fault_topologies_together_cut_every_link_in_both_directions() -> None:
     cut_links = {
         (str(source), str(target))
         for topology in TOPOLOGIES.values()

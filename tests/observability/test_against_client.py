@@ -101,7 +101,7 @@ class Client:
         wait_for(lambda: len(self.results) >= count, f"{count} results")
 
 
-def test_panels_show_what_a_client_measured(tmp_path):
+def test_dashboard_values_match_the_measurements_of_a_client(tmp_path):
     with cluster(tmp_path / "c", *OPTIONS) as running, context() as sockets:
         client = Client(running, sockets)
         for _ in range(3):  # at once after the ready line

@@ -72,7 +72,7 @@ def test_port_in_use_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     assert error.exit_code == UNREACHABLE
 
 
-def test_prometheus_uses_the_last_port_and_scrapes_every_process(tmp_path: Path) -> None:
+def test_prometheus_config_uses_the_clusters_last_port_and_lists_every_process(tmp_path: Path) -> None:
     config = prepare(tmp_path, base_port=30_000, faculties=2, overrides={})
     assert listen_port(config) == 30_199
     written = CliRunner().invoke(cli, ["prometheus", "--dir", str(tmp_path), "--interval-s", "7", "--write-only"])

@@ -139,7 +139,7 @@ def test_new_primary_annotation_uses_the_time_of_the_role_change(board: Path) ->
     assert "rsm_role_changed_timestamp_seconds" in roles["expr"]
 
 
-def test_the_roles_are_a_state_timeline_with_a_name_for_every_state() -> None:
+def test_server_roles_panel_is_a_state_timeline_that_labels_every_state() -> None:
     cluster = next(board for board in BOARDS if board.stem == "cluster")
     timeline = next(panel for panel in panels(cluster) if panel["title"] == "Servers")
     assert timeline["type"] == "state-timeline"

@@ -99,7 +99,7 @@ BACKUPS = {
 
 
 @pytest.mark.parametrize("case", BACKUPS)
-def test_only_backups_that_can_take_over_are_up_to_date(check, case):
+def test_up_to_date_backups_panel_counts_only_backups_that_can_take_over(check, case):
     expected, *servers = BACKUPS[case]
     inputs = [entry for server_series in servers for entry in server_series]
     check("5s", inputs, [shows("cluster: Up-to-date backups", 20, expected)], rules=True)
@@ -200,7 +200,7 @@ def test_lag_rises_while_the_backup_is_down(check):
     ], rules=True)  # fmt: skip
 
 
-def test_lag_rises_while_the_backup_is_cut_off_and_reports_none(check):
+def test_lag_panel_rises_for_a_partitioned_backup_that_reports_no_lag(check):
     inputs = [*replica("a", "primary", "0+10x120"), *replica("b", "backup", "0+10x10 100x109")]
     # After 300 s the primary has 600 events. The estimate uses its oldest sample of the last 20 s.
     check("5s", inputs, [shows("cluster: Lag in events", 301, (460, BACKUP), step_s=2)], rules=True)
@@ -272,7 +272,7 @@ def test_failed_requests_count_refusals_and_timeouts_but_not_denials(check):
     check("1m", inputs, [shows("cluster: Failed requests", 300, *failed)])
 
 
-def test_refused_peers_omit_counters_that_did_not_increase(check):
+def test_refused_peers_panel_omits_counters_that_did_not_increase(check):
     inputs = [
         series("process_start_time_seconds", "server-a", "-100x10"),
         series("rsm_auth_refused_total", "server-a", "0x10", socket="batches", reason="revoked"),
@@ -290,7 +290,7 @@ def test_memory_graph_combines_all_faculties_into_one_series(check):
     )
 
 
-def test_a_faculty_keeps_its_name_when_a_scrape_fails(check):
+def test_throughput_panel_keeps_the_faculty_name_when_a_scrape_fails(check):
     inputs = [
         series("aulario_results_total", "faculty-1", "0+10x19 stale", faculty=1),
         series("aulario_faculty_info", "faculty-1", "1x19 stale", faculty=1, name="Arts"),

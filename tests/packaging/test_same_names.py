@@ -42,7 +42,7 @@ def test_plain_import_gets_the_third_party_package(shared: Environment) -> None:
     assert [Path(file).parents[1] for file in process.stdout.split()] == [shared.site_packages] * 2, process.stderr
 
 
-def test_cluster_runs_beside_same_named_packages(shared: Environment, tmp_path: Path) -> None:
+def test_cluster_runs_when_third_party_packages_have_the_same_names(shared: Environment, tmp_path: Path) -> None:
     """The third-party packages are also in the current directory of every process."""
     create_same_named_packages(tmp_path)
     options = ("--dir", "cluster", "--base-port", str(free_base_port()), "--faculties", "1", "--profile", "slow")

@@ -23,7 +23,7 @@ STEPS = {
 
 
 @pytest.mark.parametrize("scenario", STEPS)
-def test_scenario_narrates_its_steps_in_order_and_cites_real_events(scenario, tmp_path):
+def test_demo_prints_its_steps_in_order_and_cites_events_from_the_log(scenario, tmp_path):
     process = aulario("demo", scenario, "--dir", tmp_path, "--language", "es", "-o", "json", environ=SLOW)
     assert process.returncode == 0, process.stdout + process.stderr
     [narration] = json_lines(process.stdout)

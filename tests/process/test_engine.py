@@ -15,7 +15,7 @@ CLUSTER = ("--faculties", 2, "--engine")
 """Each test leaves a cluster that runs, and in the end both logs must be equal."""
 
 
-def test_result_survives_the_loss_of_its_server(
+def test_accepted_result_survives_losing_the_primary_and_its_data_directory(
     healed: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
     first, request = healed.active(), sol(term, 7, 2)

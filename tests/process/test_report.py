@@ -55,7 +55,7 @@ def percentile_ms(durations_us: list[int], percent: int) -> Decimal:
 
 
 @pytest.mark.prove
-def test_every_leg_summary_matches_the_raw_timings(run: Path) -> None:
+def test_latency_summary_of_every_request_phase_matches_the_raw_timings(run: Path) -> None:
     requests = rows(run / "requests.csv")
     legs = {
         (leg["pattern"], leg["classrooms"], leg["labs"], leg["measured_by"], leg["leg"]): leg
@@ -96,7 +96,7 @@ def test_partial_request_latencies_do_not_exceed_the_enclosing_latencies(run: Pa
 
 
 @pytest.mark.prove
-def test_table3_counts_each_programs_results(run: Path) -> None:
+def test_summary_table_counts_each_programs_results(run: Path) -> None:
     figures = read_figures(run)
     statuses = Counter(row["term"] for row in of_table3(run) if row["told"] == "ACCEPTED")
     for load, (pattern, classrooms, labs) in zip(figures["loads"], LOADS, strict=True):

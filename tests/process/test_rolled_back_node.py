@@ -186,7 +186,7 @@ def _assert_rebuilt_register_works(directory: Path) -> None:
     assert aulario("audit", "check", "--dir", directory).returncode == 0
 
 
-def test_old_log_with_newer_own_checkpoints_is_refused_at_startup(stopped: Path, tmp_path: Path) -> None:
+def test_server_refuses_to_start_if_its_log_is_older_than_its_own_checkpoints(stopped: Path, tmp_path: Path) -> None:
     directory = tmp_path / "c"
     shutil.copytree(stopped, directory, ignore=SOCKETS)
     for file in ("data.mdb", "last_write"):

@@ -21,7 +21,7 @@ def test_it(name): assert name == "good"
 @pytest.mark.parametrize(
     ("keyword", "runs", "repeats"), [("test_it", 2, "::test_it[a bad one]"), ("absent", 0, "absent")]
 )
-def test_a_failure_names_the_command_that_repeats_it(
+def test_failed_proof_reports_the_command_that_reproduces_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], keyword: str, runs: int,
     repeats: str,
 ) -> None:  # fmt: skip

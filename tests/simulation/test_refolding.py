@@ -71,7 +71,7 @@ def test_state_that_lags_behind_the_log_passes_the_check(cluster: SimulatedClust
 
 @pytest.mark.parametrize("name", ["a", "b"])
 @pytest.mark.parametrize("lagging_node", [None, "a", "b"])
-def test_tampered_state_on_either_node_violates_i8(
+def test_tampered_state_on_either_node_violates_the_replay_invariant(
     cluster: SimulatedCluster, name: str, lagging_node: str | None
 ) -> None:
     if lagging_node is not None:

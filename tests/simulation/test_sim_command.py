@@ -46,7 +46,7 @@ def test_passing_run_reports_its_commands_faults_and_coverage() -> None:
     assert details["counts"]["pairs"]
 
 
-def test_a_failure_with_one_round_trip_is_replayed_in_that_mode() -> None:
+def test_replay_command_of_a_failure_keeps_the_one_round_trip_option() -> None:
     result = sim("--one-round-trip", "--seed", "0", "--mutant", "no duplicate table", "-o", "json")
     (failure,) = outcome(result)["failures"]
     assert failure["replay"].startswith("aulario sim --load rooms --seed 0 --one-round-trip ")
@@ -111,7 +111,7 @@ def test_mutants_are_listed_with_the_schedules_that_detect_them() -> None:
     assert "no epoch fence" in row["directed"]
 
 
-def test_a_mutant_that_survives_is_a_failure() -> None:
+def test_sim_exits_with_1_if_a_mutant_is_not_detected() -> None:
     arguments = ("--mutants", "--mutant", "mobile lab counted twice", "--seeds", "0")
     result = sim(*arguments)
     assert result.exit_code == 1

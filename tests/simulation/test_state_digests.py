@@ -25,7 +25,9 @@ SCHEDULES = {
 
 
 @pytest.mark.parametrize("schedule", SCHEDULES.values(), ids=SCHEDULES)
-def test_digests_at_the_same_point_are_equal(schedule: Callable[[], object], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_servers_compute_equal_state_digests_at_the_same_log_position(
+    schedule: Callable[[], object], monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Server b also restarts from a snapshot at every point, while a keeps the state that it decides on."""
     digests: dict[bytes, set[tuple[str, bytes]]] = defaultdict(set)
     initialize = DataNode.__init__

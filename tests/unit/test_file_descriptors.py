@@ -59,7 +59,7 @@ def test_programs_checkpoints_and_keys_are_accessible_when_descriptors_are_exhau
     assert load_secret(tmp_path, principals.WITNESS) == keys
 
 
-def test_with_reserve_retries_emfile_once_and_other_errors_never() -> None:
+def test_descriptor_reserve_retries_once_on_emfile_but_not_on_other_errors() -> None:
     attempts: list[int] = []
 
     def fail(error: int) -> int:

@@ -74,7 +74,7 @@ def test_error_message_for_any_character_fits_in_the_reason_field() -> None:
             assert is_name(text) or len(bad_name_reason("transaction_id", text)) <= TEXT_CHARS_MAX, ascii(text)
 
 
-def test_composed_restores_every_decomposed_character() -> None:
+def test_name_normalization_recomposes_every_decomposed_character() -> None:
     for char in ASSIGNED_CHARACTERS:
         if is_name(char):
             assert composed(normalize("NFD", char)) == char

@@ -236,7 +236,7 @@ def test_typed_messages_keep_their_order_and_drafts_stay_in_their_group(site: Si
     expect(ana.locator("#text")).to_have_value("x" * 2_001)
 
 
-def test_a_group_shows_which_rooms_its_program_has_now(site: Site, window: BrowserContext, visit: Visitor) -> None:
+def test_chat_group_shows_the_current_rooms_of_its_program(site: Site, window: BrowserContext, visit: Visitor) -> None:
     def do(*command: object) -> None:
         process = aulario(*command, "--dir", site.cluster.directory)
         assert process.returncode == 0, process.stderr
@@ -436,7 +436,9 @@ def test_a_censor_can_stop_following(site: Site, window: BrowserContext) -> None
     expect(eva.locator("#messages")).to_be_empty()
 
 
-def test_in_large_groups_people_are_counted_and_not_named(site: Site, window: BrowserContext, tmp_path: Path) -> None:
+def test_presence_in_a_large_group_is_shown_as_a_count_instead_of_names(
+    site: Site, window: BrowserContext, tmp_path: Path
+) -> None:
     directory, group = site.cluster.directory, "Ingeniería Mecatrónica"
     people = [f"estudiante {number}" for number in range(1, 26)]
     (tmp_path / "people.txt").write_text("\n".join(people))

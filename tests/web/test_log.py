@@ -71,7 +71,7 @@ def test_event_is_found_by_filter_and_shows_its_changes(visit: Visitor) -> None:
     assert page.locator(".room.free.changed").count() == 9
 
 
-def test_page_at_the_newest_event_follows_new_events(site: Site, visit: Visitor) -> None:
+def test_log_page_showing_the_newest_event_updates_live(site: Site, visit: Visitor) -> None:
     page = visit("/registro")
     expect(page.locator("#live")).to_have_text("En vivo")
     site.run("request", "--faculty", 2, "Un programa más", 3, 0)

@@ -154,7 +154,7 @@ def greys_of(canvas: Page, picture: bytes) -> list[int]:
     return greys
 
 
-def test_the_time_filter_reacts_while_typing_and_door_sheets_show_times(site: Site, visit: Visitor) -> None:
+def test_time_filter_updates_while_typing_and_printed_door_signs_show_times(site: Site, visit: Visitor) -> None:
     for when in ("Lu 8:00-8:50", "Ma 10:10-11:00", "Sa 21:00-21:50"):
         section = "--when", when, "--group", "Grupo 01", "--seats", 35, "--term", "2031-7", "--need", "B08-C01"
         site.run("request", "Introducción a la programación", 1, 0, "--faculty", 1, *section)

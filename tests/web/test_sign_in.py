@@ -25,7 +25,7 @@ def test_sign_in_link_works_once_and_its_code_is_removed_from_the_url(site: Site
     assert "#" not in second_page.url
 
 
-def test_the_start_page_follows_requests_and_links_each_number_to_its_rooms(site: Site, visit: Visitor) -> None:
+def test_start_page_updates_live_and_links_each_free_room_count_to_its_rooms(site: Site, visit: Visitor) -> None:
     page = visit("/hoy?fecha=2026-10-14", language="en")
     expect(page.locator("#decide")).to_contain_text("Get started")
     expect(page.locator("#live")).to_have_text("Live")
@@ -41,7 +41,7 @@ def test_the_start_page_follows_requests_and_links_each_number_to_its_rooms(site
     assert [page.request.get(f"/hoy?{query}").status for query in ("fecha=x", "periodo=x")] == [400, 404]
 
 
-def test_link_in_an_open_page_and_typed_code_both_sign_in(site: Site, visit: Visitor) -> None:
+def test_user_can_sign_in_with_a_link_in_an_open_page_or_by_typing_the_code(site: Site, visit: Visitor) -> None:
     page = visit("/sistema", signed_in=False)
     page.goto(f"{page.url}#{site.new_link().partition('#')[2]}")
     page.wait_for_url("**/sistema")

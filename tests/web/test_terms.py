@@ -277,7 +277,7 @@ def test_closing_a_term_requires_typing_its_name(site: Site, visit: Visitor) -> 
     expect(page.locator("#programa")).to_have_value("Física")
 
 
-def test_shares_page_and_downloads_match_the_allocations(site: Site, visit: Visitor, tmp_path: Path) -> None:
+def test_faculty_shares_page_and_downloads_match_the_allocations(site: Site, visit: Visitor, tmp_path: Path) -> None:
     request = "request", "Química", "--faculty", 2, "--term", "2032-1"
     site.run(*request, 3, 1)
     page = visit("/reparto?periodo=2032-1")

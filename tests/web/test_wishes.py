@@ -58,7 +58,7 @@ def test_cross_listed_sections_get_one_room_and_keep_it_when_they_grow(site, vis
     expect(page.locator("#placed td").first).to_contain_text("22 estudiantes")
 
 
-def test_a_denied_request_is_repeated_with_its_cross_listed_names(visit):
+def test_retry_form_of_a_denied_request_keeps_its_cross_listed_names(visit):
     page = visit("/pedir?facultad=2&programa=Coro&salones=999&tambien=Canto+A%09Voz+B")
     page.locator("form.fields button.main").click()
     page.locator("#request .acts a").click()

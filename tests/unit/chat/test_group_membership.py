@@ -60,7 +60,7 @@ def two_groups() -> GroupRegistry:
         (Join("ana", "three"), "UNKNOWN_GROUP"),
     ],
 )
-def test_invalid_request_gets_an_error_that_waits_for_the_commit(
+def test_invalid_request_gets_its_error_as_a_read_result(
     two_groups: GroupRegistry, request_: Request, code: str
 ) -> None:
     decision = two_groups.decide(RegistryCommand("operator:local", request_), 0)

@@ -96,7 +96,7 @@ def test_stored_sample_of_format_1_opens(tmp_path: Path) -> None:
         assert database.messages == 1
 
 
-def test_recent_numbers_keeps_the_newest_that_fit_in_a_page(
+def test_recent_message_numbers_are_limited_to_the_newest_that_fit_in_a_page(
     database: MessageDatabase, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     groups = ["Biología", "Física", "Biología", "Química"]

@@ -293,7 +293,7 @@ def test_large_groups_report_user_counts_to_sessions_that_opt_in() -> None:
     assert hub.users_here("luis") is None
 
 
-def test_recent_numbers_keeps_only_the_newest_per_group() -> None:
+def test_only_the_newest_message_numbers_are_kept_per_group() -> None:
     numbers = RecentNumbers()
     for number in range(1, KEPT_MAX + 3):
         numbers.add("one", number)

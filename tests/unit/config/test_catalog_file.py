@@ -24,7 +24,7 @@ def test_byte_order_mark_is_not_part_of_the_first_column(tmp_path: Path, encodin
     assert [room.id for room in load_catalog(path).rooms] == ["B01-C01", "B01-L01"]
 
 
-def test_list_read_with_options_round_trips_through_the_catalog_file(tmp_path: Path) -> None:
+def test_imported_room_list_round_trips_through_the_catalog_file(tmp_path: Path) -> None:
     """Covers combined rooms, one number in several buildings, labels, and a name that looks like a total."""
     rows = (
         "Norte;7;Aula;40;TV, mesas\nNorte;8;Aula;;\nNorte;7+8;Aula;80;\nSur;7;Taller;24;\n=Sur;Total 1;Aula;10;no\n"

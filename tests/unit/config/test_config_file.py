@@ -65,7 +65,7 @@ def test_error_for_unknown_variable_names_the_variable_instead_of_the_file(tmp_p
     assert str(refused.value) == "environment variable AULARIO_TERN: unknown setting; did you mean AULARIO_TERM?"
 
 
-def test_profile_overrides_lower_layers_and_is_refined_by_its_own_layer(tmp_path: Path) -> None:
+def test_timing_profile_overrides_lower_config_layers_but_not_values_in_its_own(tmp_path: Path) -> None:
     file = "[timing]\nbeacon_ms = 40\nretry_ms = 900\n"
     assert read(tmp_path, file).timing == TimingConfig(beacon_ms=40, retry_ms=900)
     assert read(tmp_path, file, overrides={"timing.profile": "slow"}).timing.beacon_ms == 100
@@ -290,7 +290,7 @@ def test_programs_can_be_keyed_by_course_code(tmp_path: Path) -> None:
     assert read(tmp_path, render(config, tmp_path)) == config
 
 
-def test_a_directory_can_be_moved_with_its_configuration(tmp_path: Path) -> None:
+def test_data_paths_follow_a_moved_cluster_directory(tmp_path: Path) -> None:
     config = one_host(tmp_path / "here", cluster_id="c")
     moved = tmp_path / "there"
     moved.mkdir()

@@ -381,7 +381,7 @@ def test_faculty_column_reserves_the_room_for_those_faculties(cell: str, kept_fo
     assert [faculty.faculty_id for faculty in room.kept_for] == kept_for
 
 
-def test_unknown_owners_are_reported_once_and_reserve_nothing() -> None:
+def test_rooms_of_unknown_faculties_are_reported_once_and_stay_unrestricted() -> None:
     result = read("aula;facultad\nA;Física\nB;Rectorado\nC;Física\nD;Ciencias\n", faculties=FACULTIES)
     assert result.catalog is not None
     assert [str(note) for note in result.notes if note.code.startswith("kept")] == [

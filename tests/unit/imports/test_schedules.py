@@ -108,7 +108,7 @@ def test_header_language_resolves_ambiguous_weekday_abbreviations():
     assert days("Mi", "Do", titles="Tag;Zeit") == ["WE", "TH"]
 
 
-def test_one_placeholder_does_not_invalidate_a_column_of_letter_codes():
+def test_one_tba_cell_does_not_invalidate_a_column_of_weekday_letters():
     imported = read("Days;Time", *(f"MWF;{hour}:00-{hour}:50" for hour in range(8, 18)), "TBA;8:00-9:00")
     assert len(imported.requests) == 10
     assert [str(row.why[0]) for row in imported.left_out] == ["line 12: tba is not a day of the week"]

@@ -127,7 +127,7 @@ def test_decimal_point_is_not_parsed_as_a_thousands_separator():
         assert not read_rooms(data).rooms
 
 
-def test_joiners_are_kept_in_words_and_other_invisible_characters_are_dropped():
+def test_zero_width_joiners_are_kept_in_words_and_other_invisible_characters_dropped():
     persian, malayalam = "برنامه\u200cنویسی", "അവന്\u200d"
     text = [persian, malayalam, "Algebra\u200b", "\u200fBio\u00adlogy\u200d"]
     names = [request.program for request in read("Course;Seats\n" + "".join(f"{name};5\n" for name in text)).requests]

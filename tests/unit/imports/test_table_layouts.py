@@ -33,7 +33,7 @@ def test_row_numbers_are_not_part_of_the_course(text):
     assert programs(read(text)) == ["ART"]
 
 
-def test_registration_numbers_decide_which_rows_belong_together():
+def test_rows_are_grouped_into_sections_by_course_registration_number():
     result = read("CRN,Title,Hours\n901,Art,Mo 8-9\n902,Art,Tu 8-9\n901,Art,We 8-9\n")
     assert [hours for *_, hours in sections(result)] == ["MO 08:00-09:00, WE 08:00-09:00", "TU 08:00-09:00"]
     assert len(read("CRN,Course,Sec,Hours\n901,Art,A,Mo 8-9\n902,Art,A,Tu 8-9\n").requests) == 2
@@ -101,7 +101,7 @@ def test_total_rows_are_skipped():
         ("Lecturer;Room", ("Ruiz;TBA", "Okoye;TBA"), 2),
     ],
 )
-def test_a_repeated_lecture_counts_once_and_parallel_classes_do_not(title, cells, requests):
+def test_duplicate_lecture_rows_are_merged_but_parallel_classes_stay_separate(title, cells, requests):
     result = read(f"{title};Course;Hours\n" + "".join(f"{cell};French;Th 8-10\n" for cell in cells))
     assert len(result.requests) == requests
     assert notes(result, "equal" if requests == 1 else "repeated") == [(3,)]
@@ -180,7 +180,7 @@ def test_sheets_with_the_same_columns_are_reported_and_can_be_imported_together(
          "program,hours,days,-"),
     ],
 )  # fmt: skip
-def test_a_refusal_names_the_cause_and_suggests_plausible_columns(text, code, columns):
+def test_import_error_names_the_cause_and_suggests_columns(text, code, columns):
     with pytest.raises(InvalidImportFile) as raised:
         read(text)
     assert (raised.value.diagnostic.code, raised.value.columns) == (code, columns)

@@ -195,7 +195,9 @@ def test_rotation_repairs_a_damaged_secret_as_the_error_suggests(tmp_path: Path,
 
 
 @pytest.mark.parametrize("is_legible", [False, True])
-def test_rotating_a_damaged_secret_revokes_only_a_key_identified_as_its_own(tmp_path: Path, is_legible: bool) -> None:
+def test_rotating_a_damaged_secret_revokes_the_old_key_only_if_it_is_identifiable(
+    tmp_path: Path, is_legible: bool
+) -> None:
     old_key = make_keys(tmp_path, WITNESS, let_in=True)
     remote_key = new_keys(WITNESS, LONG_AGO).public
     save_allowed(tmp_path, remote_key)

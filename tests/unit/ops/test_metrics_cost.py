@@ -18,7 +18,7 @@ def test_disabled_methods_are_exactly_the_measuring_methods() -> None:
         assert set(methods) == measuring_methods, measured_class
 
 
-def test_switch_also_disables_methods_that_were_bound_earlier(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_metrics_switch_also_disables_previously_bound_methods(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(FrontendCore, "on_answers", FrontendCore.on_answers)  # restored afterwards, like the others
     for measured_class, names in WHAT_IS_MEASURED.items():
         for name in names:
@@ -35,7 +35,7 @@ def test_switch_also_disables_methods_that_were_bound_earlier(tmp_path: Path, mo
     assert recorded is not None and [timing.us for timing in recorded.timings] == [1, 3]
 
 
-def test_adjacent_slices_under_load_are_compared() -> None:
+def test_metrics_cost_is_computed_from_adjacent_time_slices_under_load() -> None:
     idle, busy, free = Slice(False, 10, 0, 1), Slice(True, 2_200_000, 2_000, 250), Slice(False, 2_000_000, 2_000, 245)
     slice_pairs = list(pairs([idle, busy, free, busy, idle]))
     assert slice_pairs == [(busy, free), (busy, free)]

@@ -71,7 +71,7 @@ def test_batch_at_returns_the_batch_that_contains_the_seq(chain: BatchChain) -> 
     assert chain.batch_at(13) is None
 
 
-def test_after_reads_from_disk_and_memory_without_a_gap(chain: BatchChain) -> None:
+def test_batches_after_a_seq_are_read_from_disk_and_memory_without_a_gap(chain: BatchChain) -> None:
     for number in range(5):
         assert list(chain.after(3 * number)) == BATCHES[number:]
 

@@ -67,7 +67,7 @@ def test_r11_switchover_is_abandoned_without_a_successor_or_the_witness() -> Non
         assert driver.submit("x", Credit("x", 5)) is None
 
 
-def test_r11_primary_reclaims_an_untaken_role_unless_it_is_shutting_down() -> None:
+def test_r11_primary_resumes_if_no_successor_takes_over_unless_it_is_shutting_down() -> None:
     for is_stopping in (False, True):
         driver = primary_in_sync()
         driver.collect(driver.replica.leave(driver.now, ends=is_stopping))

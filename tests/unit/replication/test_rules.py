@@ -567,7 +567,7 @@ def test_r7_the_lease_runs_from_when_the_beacon_was_sent(primary: Driver) -> Non
     assert primary.answers() == []
 
 
-def test_r7_only_in_sync_node_reads_without_a_lease(solo_primary: Driver) -> None:
+def test_r7_primary_without_in_sync_backups_serves_reads_without_a_lease(solo_primary: Driver) -> None:
     solo_primary.run_for(10 * LEASE_MS)
     solo_primary.submit("read", ReadTotal())
     assert answers_by_waiter(solo_primary) == {"read": 0}

@@ -149,13 +149,13 @@ class WrongLedger(Ledger):
 
 
 @pytest.mark.parametrize("ledger", [StaleLedger, WrongLedger])
-def test_stale_or_wrong_read_violates_i6(ledger: type[Ledger]) -> None:
+def test_stale_or_wrong_read_is_an_invariant_violation(ledger: type[Ledger]) -> None:
     with pytest.raises(InvariantViolation, match="I6"):
         random_schedule.run(SEED, lambda: (ledger(),), LedgerLoad(SEED))
 
 
 @pytest.mark.parametrize(("copies", "needed", "holders"), [(1, 2, 2), (2, 1, 1), (3, 2, 2)])
-def test_wrong_number_of_copies_violates_i5(copies: int, needed: int, holders: int) -> None:
+def test_wrong_replica_count_is_an_invariant_violation(copies: int, needed: int, holders: int) -> None:
     with pytest.raises(InvariantViolation, match="I5"):
         InvariantChecker().on_copies("a", copies, needed, holders)
 

@@ -44,7 +44,7 @@ def test_connection_older_than_a_handshake_no_longer_counts_as_new() -> None:
     assert limiter.accepted(3, NEW_US) == [ExcessConnection(2, None)]
 
 
-def test_newest_connection_of_the_owner_with_the_most_is_evicted() -> None:
+def test_owner_with_the_most_connections_loses_its_newest_connection() -> None:
     limiter = ConnectionLimiter(ConnectionLimits(4, 8))
     for fd, owner in enumerate("abaa"):
         assert not limiter.heard(fd, owner)
@@ -53,7 +53,7 @@ def test_newest_connection_of_the_owner_with_the_most_is_evicted() -> None:
     assert limiter.owner_of(0) == "a"
 
 
-def test_silent_connections_count_as_one_owner() -> None:
+def test_connections_that_send_nothing_share_one_quota() -> None:
     limiter = ConnectionLimiter(ConnectionLimits(2, 8))
     for fd in range(3):
         limiter.accepted(fd, 0)
@@ -79,7 +79,9 @@ ACTION = st.tuples(st.sampled_from(("connect", "send", "close", "wait")), st.int
 
 
 @given(st.lists(ACTION))
-def test_limits_always_hold_and_only_the_owner_with_the_most_is_evicted(actions: list[tuple[str, int, str]]) -> None:
+def test_random_connections_stay_within_limits_and_only_the_largest_owner_is_evicted(
+    actions: list[tuple[str, int, str]],
+) -> None:
     limiter, now_us = ConnectionLimiter(ConnectionLimits(4, 3)), 0
     open_connections: dict[int, str | None] = {}
     for action, fd, key in actions:

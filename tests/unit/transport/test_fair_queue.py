@@ -102,7 +102,7 @@ def test_every_sender_is_served_when_there_are_more_senders_than_a_turn_holds() 
     assert set(Counter(harness.order).values()) == {1}
 
 
-def test_heavy_senders_pause_while_others_are_active() -> None:
+def test_high_volume_senders_are_throttled_while_other_senders_are_active() -> None:
     harness = QueueHarness()
     for sender in ("heavy", "heavy too"):
         harness.enqueue(sender, 1_000, size=HEAVY_BYTES + 1)
@@ -121,7 +121,7 @@ def test_heavy_senders_pause_while_others_are_active() -> None:
     assert harness.turn().total() == TURN_MAX, "the light sender is no longer active"
 
 
-def test_heavy_senders_share_their_allowance_equally() -> None:
+def test_high_volume_senders_share_their_allowance_equally() -> None:
     harness = QueueHarness()
     harness.enqueue("light")
     harness.turn()
@@ -163,7 +163,7 @@ def test_replies_to_refused_messages_are_limited_per_turn() -> None:
     assert harness.queues.may_answer_refused(1)
 
 
-def test_void_messages_are_dropped_even_when_there_is_no_capacity() -> None:
+def test_messages_of_a_revoked_sender_are_dropped_even_without_capacity() -> None:
     harness = QueueHarness()
     harness.enqueue("revoked", messages=3)
     harness.enqueue("other", messages=3)

@@ -314,7 +314,7 @@ def test_a_refused_key_that_leaves_early_is_counted_once(
     harness.turn_until(lambda: harness.refusal_counts().get(rejection_log.LEFT))
 
 
-def test_a_silent_authenticated_peer_is_not_blamed_for_a_later_unfinished_handshake(harness: ListenerHarness) -> None:
+def test_idle_authenticated_peer_is_not_counted_as_refused_during_another_handshake(harness: ListenerHarness) -> None:
     peer = harness.connect(FACULTY)
     harness.turn_until(lambda: peer.poll(1, zmq.POLLOUT) and not harness.listener._monitor._handshakes)
     host, port = harness.endpoint.removeprefix("tcp://").split(":")

@@ -28,7 +28,7 @@ print(gc.get_freeze_count() - before, sum(len(gc.get_objects(generation)) for ge
 """
 
 
-def test_surviving_objects_are_frozen_and_new_cycles_are_collected() -> None:
+def test_gc_freezes_long_lived_objects_and_still_collects_new_cycles() -> None:
     process = subprocess.run(
         [sys.executable, "-c", PROGRAM], capture_output=True, text=True, check=True, timeout=WITHIN_S
     )

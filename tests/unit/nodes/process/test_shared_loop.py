@@ -70,7 +70,7 @@ def test_deadline_of_one_member_is_met_while_another_is_busy(
     assert first.turns[-1].boot_us >= due_us
 
 
-def test_a_message_is_read_although_its_signal_was_consumed_by_another_call(members):
+def test_message_is_read_even_if_another_call_reset_the_sockets_readiness(members):
     loop, (first, _), shared_participant = members
     received = []
     with zmq.Context() as context, context.socket(zmq.DEALER) as member_socket, context.socket(zmq.DEALER) as peer:

@@ -86,7 +86,7 @@ def member_of(config: ClusterConfig, server: str) -> Member:
     return Member(log.identity.node, log.identity.incarnation)
 
 
-def test_rebuild_keeps_a_register_that_is_up_to_date(cluster: StoppedCluster) -> None:
+def test_witness_rebuild_keeps_an_up_to_date_register(cluster: StoppedCluster) -> None:
     assert rebuild_witness(cluster.config) == (False, ())
     newer_register = cluster.new_register._replace(epoch=9)
     witness_state_file.save(cluster.path, newer_register.pack())
@@ -94,7 +94,7 @@ def test_rebuild_keeps_a_register_that_is_up_to_date(cluster: StoppedCluster) ->
     assert cluster.stored_register() == newer_register, "the witness may know more than any server"
 
 
-def test_saved_copy_of_a_servers_register_is_used_only_once(cluster: StoppedCluster) -> None:
+def test_witness_rebuild_uses_a_saved_server_register_only_once(cluster: StoppedCluster) -> None:
     save_known(cluster.config.server("a"), cluster.config.witness.data)
     assert rebuild_witness(cluster.config) == (False, ())
     newer_register = cluster.new_register._replace(epoch=9)
@@ -134,7 +134,7 @@ def test_rebuild_is_refused_while_a_server_or_the_witness_runs(cluster: StoppedC
     assert cluster.stored_register() is None
 
 
-def test_rebuild_does_not_need_a_server_that_is_out_of_sync(cluster: StoppedCluster) -> None:
+def test_witness_rebuild_succeeds_without_an_out_of_sync_server(cluster: StoppedCluster) -> None:
     """A server that is out of sync cannot have changed the register."""
     cluster.path.unlink()
     cluster.lose_data("b")
@@ -143,7 +143,7 @@ def test_rebuild_does_not_need_a_server_that_is_out_of_sync(cluster: StoppedClus
     assert rebuild_witness(cluster.config) == (False, ("b",)), "b is still reported as missing"
 
 
-def test_rebuild_needs_a_server_that_was_proposed_as_in_sync(cluster: StoppedCluster) -> None:
+def test_witness_rebuild_requires_a_server_that_was_proposed_as_in_sync(cluster: StoppedCluster) -> None:
     """The witness may have accepted the proposal, and that server may have taken over before the proposer learned of
     it. R10 therefore needs both servers.
     """
@@ -158,7 +158,7 @@ def test_rebuild_needs_a_server_that_was_proposed_as_in_sync(cluster: StoppedClu
     assert cluster.stored_register() == Register("c", 10, cluster.b, (cluster.b,), 2, "")
 
 
-def test_rebuild_does_not_need_a_server_proposed_before_the_current_register(cluster: StoppedCluster) -> None:
+def test_witness_rebuild_ignores_a_lost_server_named_only_in_an_outdated_proposal(cluster: StoppedCluster) -> None:
     cluster.path.unlink()
     cluster.propose("a", cluster.old_register)
     cluster.lose_data("b")
@@ -178,7 +178,7 @@ def test_rebuild_succeeds_if_one_server_has_never_stored_a_register(tmp_path: Pa
 
 
 @pytest.mark.parametrize("is_reinitialized", [False, True])
-def test_rebuild_needs_the_server_that_may_have_been_primary_last(
+def test_witness_rebuild_fails_without_the_data_of_the_last_possible_primary(
     cluster: StoppedCluster, is_reinitialized: bool
 ) -> None:
     cluster.path.unlink()

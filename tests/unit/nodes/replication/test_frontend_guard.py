@@ -93,7 +93,7 @@ def answers(*values):
     return SendAnswers(None, 2, [ClientAnswer(None, value, None) for value in values])
 
 
-def test_a_failed_message_is_logged_with_the_applications_line(front, receive):
+def test_frontend_exception_is_logged_with_the_line_of_application_code(front, receive):
     with capture_logs() as lines:
         receive(b"bad")
         receive(b"good")

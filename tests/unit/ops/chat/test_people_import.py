@@ -67,7 +67,7 @@ def test_unknown_column_next_to_a_partial_name_column_is_refused(header: str) ->
 @pytest.mark.parametrize(
     ("title", "first_id", "second_id"), [("E-mail", "a@x.org", "b@x.org"), ("ID number", "17", "18")]
 )
-def test_an_identifier_separates_namesakes_and_joins_the_rows_of_one_person(
+def test_id_column_separates_people_with_the_same_name_and_merges_one_persons_rows(
     title: str, first_id: str, second_id: str
 ) -> None:
     rows = [

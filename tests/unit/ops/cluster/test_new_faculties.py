@@ -64,7 +64,7 @@ def test_adding_a_faculty_preserves_config_comments_encoding_and_other_faculties
     assert edited.count("\r\n") == (edited.count("\n") if "\r" in text else 0)
 
 
-def test_an_inline_array_is_refused(tmp_path):
+def test_faculty_cannot_be_added_to_an_inline_toml_array(tmp_path):
     added = new_cluster(tmp_path).faculties[1:]
     with pytest.raises(ConfigError, match="inline array"):
         with_faculties(b"faculties = [{id = 1}]\n", (), added, tmp_path)
@@ -90,7 +90,7 @@ def test_no_faculty_is_added_if_the_new_ones_would_exceed_a_limit(tmp_path, exis
         plan_faculties([f"College {number}" for number in range(new)], config, config, tmp_path)
 
 
-def test_a_taken_port_and_a_low_open_file_limit_are_refused(tmp_path, monkeypatch):
+def test_adding_a_faculty_fails_if_its_port_is_taken_or_the_open_file_limit_is_low(tmp_path, monkeypatch):
     faculties = new_cluster(tmp_path, base_port=free_base_port()).faculties
     check_host(faculties)
     address = http_address(faculties[1].http)

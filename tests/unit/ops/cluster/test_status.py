@@ -22,7 +22,9 @@ from tests.unit.ops.command import aulario
         ({"role": None, "active": None}, None),
     ],
 )
-def test_csv_role_names_the_primary_of_a_witness_or_faculty(status: dict[str, object], expected: str | None) -> None:
+def test_csv_role_column_of_a_witness_or_faculty_names_the_primary(
+    status: dict[str, object], expected: str | None
+) -> None:
     assert _role(status) == expected
 
 

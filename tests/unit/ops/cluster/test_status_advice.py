@@ -36,7 +36,7 @@ def test_status_warns_about_a_single_data_copy_and_suggests_a_fix_per_server(war
     assert "server-b is running but not in sync" in wait
 
 
-def test_two_copies_and_a_small_skew_need_no_warning(warnings):
+def test_status_has_no_warning_with_two_replicas_and_a_small_clock_skew(warnings):
     assert warnings(a={"active": True, "in_sync": ["a", "b"], "clock_skew_s": 0.2}, b={"in_sync": ["a", "b"]}) == []
 
 

@@ -95,7 +95,7 @@ def test_engine_cluster_has_no_witness_and_uses_each_servers_ready_flag(
         ("witness", {"kind": None, "cluster_id": ["c"]}, "witness's port is in use by no process of Aulario"),
     ],
 )
-def test_unreadiness_names_the_reason(
+def test_cluster_that_is_not_ready_reports_the_reason(
     config: ClusterConfig, answers: Answers, process: str, changed_fields: dict[str, Any], reason: str
 ) -> None:
     answers[process] = {**(answers[process] or {}), **changed_fields}

@@ -44,7 +44,7 @@ def test_valid_replies_to_each_request_are_accepted(journal: FacultyJournal) -> 
         ((FIRST, CONFLICT), (FIRST, ACCEPTED)),
     ],
 )
-def test_result_of_another_request_violates_a10(
+def test_returning_another_requests_result_is_an_invariant_violation(
     journal: FacultyJournal, first: tuple[ProgramRequest, Res], second: tuple[ProgramRequest, Res]
 ) -> None:
     journal.told(3, *first)
@@ -52,7 +52,7 @@ def test_result_of_another_request_violates_a10(
         journal.told(3, *second)
 
 
-def test_conflict_without_a_conflicting_request_violates_i5(journal: FacultyJournal) -> None:
+def test_conflict_reply_without_a_conflicting_request_is_an_invariant_violation(journal: FacultyJournal) -> None:
     journal.requested((3, "t2"), FIRST._replace(transaction_id="t2"))
     with pytest.raises(InvariantViolation, match="I5"):
         journal.told(3, FIRST._replace(transaction_id="t2"), CONFLICT._replace(transaction_id="t2"))

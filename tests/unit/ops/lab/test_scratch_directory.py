@@ -54,7 +54,7 @@ def test_scratch_directory_is_kept_after_an_unexpected_error(
         scratch.path.rmdir()
 
 
-def test_a_reserved_block_is_neither_probed_nor_included_in_a_longer_range(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_port_search_skips_a_port_block_reserved_by_another_process(monkeypatch: pytest.MonkeyPatch) -> None:
     own_base_port, other_base_port = free_base_port(2 * BASE_PORTS), 40_000 + os.getpid() % 20_000
     probed = []
     monkeypatch.setattr(scratch_directory_module, "_is_free", lambda port: probed.append(port) or True)

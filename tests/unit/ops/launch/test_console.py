@@ -11,7 +11,7 @@ from ops.cluster.prometheus.command import grafana_command
 from ops.launch.console import print_event, wrap_command, wrap_list
 
 
-def test_ready_line_is_broken_between_addresses_and_only_in_a_terminal():
+def test_ready_message_is_wrapped_between_addresses_only_in_a_terminal():
     text = "ready: servers a tcp://a (primary), b tcp://b (backup); witness tcp://w"
     assert wrap_list(text, None) == wrap_list(text, len(text)) == text
     assert wrap_list(text, 65) == "ready: servers a tcp://a (primary), b tcp://b (backup);\n  witness tcp://w"

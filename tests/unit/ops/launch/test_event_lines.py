@@ -87,7 +87,7 @@ def test_console_reports_each_lost_and_restored_replica_of_three_servers():
     ]
 
 
-def test_start_without_the_backup_reports_the_missing_copy():
+def test_console_reports_lost_redundancy_when_starting_without_the_backup():
     assert Console(in_sync="a").poll("a", seconds=10) == ["second copy lost: only server a stores new events"]
 
 

@@ -378,7 +378,7 @@ def test_refusal_of_a_confirmed_transaction_is_a_violation(history: Path, status
     assert f"a client saw transaction t1 of faculty 1 {status}; it is confirmed" in violation
 
 
-def test_released_result_of_a_confirmed_transaction_is_valid(history: Path) -> None:
+def test_audit_accepts_a_released_status_for_a_transaction_that_was_released(history: Path) -> None:
     with opened(history / "server-a") as log:
         entries = [entry for batch in log.batches() for entry in batch.entries]
     confirmed = next(entry for entry in entries if entry.type == "Confirmed")

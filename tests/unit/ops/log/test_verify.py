@@ -114,7 +114,7 @@ def test_forged_log_is_unproven_if_keys_or_configuration_are_removed(history: Pa
     assert any(str(allowed) in note for note in report["notes"]) == (removed == "every key"), "a note gives the reason"
 
 
-def test_an_older_checkpoint_does_not_replace_one_with_a_removed_key(history: Path) -> None:
+def test_log_is_unproven_if_the_key_of_its_newest_checkpoint_was_removed(history: Path) -> None:
     batches = batches_of(history / "server-a")
     lines = save(history, signed(history, batches[0], "b"), signed(history, batches[-1]))
     store(history / "server-a", [*batches[:1], *chain(6, head_of(batches[0]))])
@@ -148,7 +148,7 @@ def test_valid_log_reports_the_signed_seq_and_the_signers(history: Path) -> None
     assert f"signed up to seq {last.last_seq}, 0 events after it; 3 checkpoints" in output
 
 
-def test_rehashed_history_is_located_between_two_checkpoints(history: Path) -> None:
+def test_verify_locates_rewritten_events_between_two_checkpoints(history: Path) -> None:
     batches = batches_of(history / "server-a")
     own_history(history, signed(history, batches[0]))
     keep(history / "witness", signed(history, batches[2]))
@@ -250,7 +250,7 @@ def test_verify_reports_a_swapped_server_directory(history: Path) -> None:
     assert (code, report["findings"]) == (4, ["this is the directory of server a, but the log is of server b"])
 
 
-def test_a_signature_of_an_unknown_key_is_reported_but_proves_nothing(history: Path) -> None:
+def test_checkpoint_signed_by_an_unknown_key_is_reported_and_not_trusted(history: Path) -> None:
     forged = chain(1)[0]
     checkpoint = signed(history, forged)
     keys = new_keys(principals.server("a"), "2026-01-31T12:00:00Z")
@@ -266,7 +266,7 @@ def test_a_signature_of_an_unknown_key_is_reported_but_proves_nothing(history: P
     assert verify(history, "--key", public)[0] == 4, "unless its key is named"
 
 
-def test_a_torn_record_at_the_end_is_reported_but_proves_nothing(history: Path) -> None:
+def test_truncated_last_checkpoint_record_is_noted_without_failing_verification(history: Path) -> None:
     own_history(history, signed(history, batches_of(history / "server-a")[0]))
     with history_path(history / "server-a").open("ab") as file:
         file.write(b"\0\x10torn")

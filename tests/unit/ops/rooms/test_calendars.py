@@ -88,7 +88,7 @@ def room_on(day):
     return "A-2" if day in ("10-12", "10-19") else "A-1"
 
 
-def test_each_date_is_an_event_in_utc_with_that_dates_room():
+def test_calendar_has_one_utc_event_per_meeting_with_the_room_of_that_date():
     events = dated(painted(), program="Algebra")
     assert displayed_meetings(events) == [(f"{day} {16 if day < '11' else 17}", room_on(day)) for day in MONDAYS]
     [moved] = (event for uid, event in events.items() if re.fullmatch(r"Algebra-\d+-20261012-1", uid))

@@ -138,7 +138,7 @@ def test_changing_only_the_end_date_shortens_or_extends_a_recurring_booking(camp
     assert apply(campus, end_on(october(14))) == ["now meets October 14, 8:00–10:00, in A-1"]
 
 
-def test_details_are_set_and_removed_without_dates(campus):
+def test_details_can_be_set_and_removed_but_not_for_single_dates(campus):
     assert apply(campus, amend(campus, details=(("title", "Rings"),)))[0] == "title is now “Rings”"
     assert apply(campus, amend(campus, details=(("title", ""),)))[0] == "title was removed"
     with pytest.raises(InvalidCorrection, match="dated_details"):
@@ -179,7 +179,7 @@ def test_displaced_section_returns_from_today_unless_it_has_outgrown_the_room(ca
     assert campus.days_in("Algebra", "A-2")[-1] == last_day_away
 
 
-def test_reused_correction_id_is_recognized_on_a_later_day_but_not_with_another_change(campus):
+def test_retry_of_a_correction_is_recognized_on_a_later_day_unless_its_changes_differ(campus):
     campus.book("Biology", *MO_WE)
     changes = Change(*ALGEBRA, "A-1", None), Change(1, "Biology", "A-2", None)
     command = FROM_TODAY.limit(campus.command(changes=changes[:1]), FALL)

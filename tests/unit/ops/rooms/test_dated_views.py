@@ -150,7 +150,7 @@ def test_the_chat_announces_a_move_with_its_dates(campus, tmp_path):
     assert unplaced.endswith("October 14 and October 21")
 
 
-def test_the_grid_does_not_offer_closed_hours(campus):
+def test_week_grid_marks_the_hours_in_which_a_room_is_closed(campus):
     closure = limited_closures(campus.history, TERM)["A-2"]
     blocks = with_closure(blocks_of((), 480, 720), closure, 1, texts_of("en"))
     assert [(block.start, block.end, block.closed) for block in blocks] == [

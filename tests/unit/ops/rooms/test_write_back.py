@@ -78,7 +78,7 @@ def test_every_row_gets_its_room_or_the_reason_why_it_has_none():
     ]
 
 
-def test_notes_follow_closures_and_amendments():
+def test_note_column_reflects_closures_and_amendments():
     campus = Campus(40, 50)
     imported(campus, HEADER + ALGEBRA)
     campus.close("A-1", TWO_WEEKS)
@@ -236,7 +236,7 @@ def test_reimporting_an_annotated_file_is_idempotent_and_prefers_its_listed_room
     assert [room for room, _ in results(following, copy)] == ["A-2", "A-2", "A-2", ""]
 
 
-def test_only_the_latest_files_are_stored(tmp_path, monkeypatch):
+def test_import_archive_keeps_only_the_newest_files(tmp_path, monkeypatch):
     monkeypatch.setattr(import_archive, "FILES_PER_TERM_MAX", 2)
     monkeypatch.setattr(import_archive, "FILES_MAX", 3)
     store, options = FileStore(tmp_path), ReadOptions(1, "program,hours", ["Fall"], FALL.first, True)

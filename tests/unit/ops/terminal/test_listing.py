@@ -46,7 +46,7 @@ def test_least_important_column_is_hidden_and_reported():
     assert note.startswith("(not shown: by;")
 
 
-def test_long_cell_uses_the_padding_of_its_row():
+def test_long_cell_is_not_truncated_if_its_row_has_spare_width():
     rows = [{"course": "c" * 30, "room": "A-1"}, {"course": "Art", "room": "r" * 30}]
     assert [line.split() for line in listing(rows, 40)[1:]] == [list(row.values()) for row in rows]
 
@@ -60,7 +60,7 @@ def test_optional_column_is_truncated_before_a_required_one_and_is_reported():
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_every_row_takes_one_line_and_no_loss_is_silent(seed):
+def test_every_row_takes_one_line_and_any_truncation_is_reported(seed):
     rng = random.Random(seed)
     width, names = rng.randint(60, 120), ("course", "hours", "room", "by")
     rows = [

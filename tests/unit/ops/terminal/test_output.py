@@ -104,7 +104,7 @@ def test_table_too_wide_for_the_terminal_is_printed_vertically(columns: tuple[st
 
 
 @pytest.mark.parametrize("output", ["table", "csv", "json"])
-def test_an_ascii_stdout_is_given_escapes(tmp_path: Path, history: Path, output: str) -> None:
+def test_non_ascii_text_is_escaped_if_stdout_is_ascii(tmp_path: Path, history: Path, output: str) -> None:
     ascii_only = {"PYTHONIOENCODING": "ascii"}
     process = aulario("log", "tail", history / "server-a", "-n", 100, "-o", output, environ=ascii_only)
     assert (process.returncode, process.stderr) == (0, "")

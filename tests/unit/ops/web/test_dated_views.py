@@ -137,7 +137,7 @@ def test_day_view_shows_the_original_room_and_enrollment_of_past_meetings(campus
     assert site.classes("A2", "2027-03-15") == []
 
 
-def test_lists_describe_today_onward_unless_asked_for_the_past(campus, site):
+def test_api_lists_omit_past_meetings_unless_requested(campus, site):
     def rows(query=""):
         return [(row["room"], row["seats"], row["weeks"]) for row in site.api(f"/meetings?{query}")["meetings"]]
 

@@ -23,7 +23,7 @@ def wait_for_file(path):
         time.sleep(0.01)
 
 
-def test_the_server_continues_while_a_response_is_rendered_from_the_earlier_state(tmp_path):
+def test_forked_worker_renders_from_its_own_copy_without_blocking_the_server(tmp_path):
     state = {"text": "a" * 3_000_000}
 
     def render():

@@ -63,7 +63,7 @@ def test_live_update_deduplicates_changes_and_summarizes_many_requests_as_a_rang
     assert (frame["changes"], calls) == ([many, {"about": "campus/A"}], [1])
 
 
-def test_connections_send_without_delay():
+def test_accepted_connections_have_tcp_nodelay_set():
     with (
         listening("web", None, 0) as [listener],
         socket.create_connection(listener.getsockname()),

@@ -83,14 +83,14 @@ DOUBLE_GRANT = ["double-grant: room A1 is granted to transaction second of facul
         ("2027-04-05", []),
     ],
 )
-def test_series_occupies_its_room_between_its_days_except_in_breaks(campus, day, violations):
+def test_audit_treats_a_room_as_occupied_between_booking_dates_except_in_breaks(campus, day, violations):
     campus.book("first", first="2027-03-03", last="2027-03-30")
     campus.book("second", seats=30, **on(day))
     assert forge(campus, "Reserved", lambda event: in_first_room(with_fields(seats=0)(event))) == violations
 
 
 @pytest.mark.parametrize(("skips_breaks", "violations"), [(True, []), (False, DOUBLE_GRANT)])
-def test_break_flag_decides_whether_named_weeks_meet_in_a_break(campus, skips_breaks, violations):
+def test_skips_breaks_flag_decides_whether_listed_weeks_include_a_term_break(campus, skips_breaks, violations):
     campus.book("first", weeks=weeks_of(["4-6"]), skips_breaks=skips_breaks)
     campus.book("second", **on(BREAK_MONDAY))
     assert forge(campus, "Reserved", in_first_room) == violations
@@ -117,7 +117,7 @@ def test_released_booking_keeps_only_its_past_meetings(campus, day, violations):
         ({"last": "2027-03-15"}, {"schedule": ((96, 10**12, 1),)}, "has an invalid meeting in its schedule"),
     ],
 )
-def test_schedule_must_agree_with_the_stated_days(campus, fields, forged, problem):
+def test_audit_reports_a_schedule_that_contradicts_the_requested_dates(campus, fields, forged, problem):
     campus.book("first", **fields)
     [violation] = forge(campus, "Reserved", with_fields(**forged))
     assert violation.startswith(f"calendar: transaction first of faculty 1 {problem}")
@@ -126,7 +126,7 @@ def test_schedule_must_agree_with_the_stated_days(campus, fields, forged, proble
 @pytest.mark.parametrize(
     "forged", [{"at": CALENDAR.days(date(2027, 3, 8)).periods()}, {"at": None}, {"since": "2027-05-03"}]
 )
-def test_release_must_free_exactly_the_days_from_its_own(campus, forged):
+def test_audit_reports_a_release_that_does_not_match_its_effective_date(campus, forged):
     campus.book("first")
     campus.do(Release("first", 1, OPERATOR, "cancelled", since=TODAY))
     [violation] = forge(campus, "Released", lambda event: event._replace(**forged))
@@ -173,7 +173,7 @@ def test_term_dates_must_not_shift_or_drop_specific_dates(campus, fields, forged
 
 
 @pytest.mark.parametrize(("details", "count"), [((), 0), ((("title", "Exam"),), 1)])
-def test_dropped_dates_are_allowed_until_the_log_has_a_newer_event(campus, details, count):
+def test_audit_tolerates_dropped_dates_only_in_logs_without_newer_event_versions(campus, details, count):
     campus.book("exam", weeks=weeks_of(["7"]))
     campus.book("other", details=details)
     campus.set_dates(TERM, None, "2027-04-16")

@@ -259,7 +259,7 @@ def test_list_row_that_no_room_can_hold_is_recorded_once_and_can_be_dismissed(ca
     assert (history.unsatisfiable, history.dismissed) == ({0}, {0: history.seq})
 
 
-def test_meetings_that_overlap_on_different_dates_are_moved_once_each():
+def test_move_of_meetings_with_overlapping_hours_on_different_dates_can_be_undone():
     campus = Campus()
     campus.book("talks", hours=(), dates=(("2027-03-15", 480, 600), ("2027-03-29", 540, 660), ("2027-04-05", 480, 600)))
     before = campus.meetings("talks")
@@ -296,7 +296,7 @@ def test_amending_hours_adds_no_past_meetings_to_a_section_that_has_not_met(camp
     assert campus.meetings("seminar") == ["03-15 08:00 A1"]
 
 
-def test_meeting_outside_the_weekly_hours_is_not_left_without_a_room_silently(running):
+def test_rescheduling_a_meeting_to_a_time_without_a_free_room_is_refused(running):
     for name in ("first", "second", "third"):
         running.book(name, dates=(("2027-03-16", 600, 720),))
     running.move("algebra", "A1", "A2", FROM_TODAY)
@@ -319,7 +319,7 @@ def test_shorter_term_is_refused_for_an_exam_that_has_lost_its_room(campus):
     assert campus.set_dates(TERM, None, "2027-04-02").reason.code == "DATES_DROPPED"
 
 
-def test_room_that_another_term_has_closed_can_be_closed_but_not_used(running):
+def test_room_closed_in_an_overlapping_term_cannot_be_booked_but_can_be_closed(running):
     running.set_dates("short", "2027-04-04", "2027-05-01")
     running.correct("short", closes=("A2",))
     assert "it is closed in term short" in running.move("algebra", "A1", "A2", FROM_TODAY).reason
@@ -337,12 +337,12 @@ def test_amendment_of_an_unknown_transaction_is_refused(campus):
     assert campus.amend("unknown", FROM_TODAY, seats=10).code == "UNKNOWN_TRANSACTION"
 
 
-def test_move_without_another_room_is_refused_if_one_weekday_falls_in_a_break(campus):
+def test_move_without_a_free_room_is_refused_even_if_the_dates_include_a_break(campus):
     campus.book("choir", hours=hours_of(["MO 08:00-10:00", "SA 08:00-10:00"]), seats=50)
     assert campus.move("choir", "A3", None, {"first": "2027-03-22", "last": "2027-03-27"}).code == "NOT_FREE"
 
 
-def test_new_weeks_can_skip_breaks(running):
+def test_amendment_of_weeks_can_skip_term_breaks(running):
     running.amend("algebra", {}, weeks=weeks_of(["4-6"]), skips_breaks=True)
     assert running.meetings("algebra") == ["03-15 08:00 A1", "03-29 08:00 A1"]
 

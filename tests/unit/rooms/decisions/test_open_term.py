@@ -252,7 +252,7 @@ def test_open_terms_quota_applies_to_operators() -> None:
     assert driver.do(OPEN._replace(transaction_id="o2", term="2026-1")).code == "LIMIT_REACHED"
 
 
-def test_retries_get_the_room_names_of_their_first_reply(driver: Driver) -> None:
+def test_retry_returns_the_original_room_names_after_rooms_are_renamed(driver: Driver) -> None:
     def relist(number: int, names: str, *renamed: tuple[str, str], owner: str = "Artes") -> None:
         rooms = [Room(name, "classroom", "B", 40) for name in names]
         rooms.append(Room("R", "classroom", "B", 40, kept_for=(OwningFaculty(9, owner),)))

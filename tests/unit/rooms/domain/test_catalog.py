@@ -141,7 +141,7 @@ def test_2048_rooms_with_five_labels_fit_one_event() -> None:
     assert set(Catalog.from_rows(Catalog.of(rooms).rows).rooms) == set(rooms)
 
 
-def test_a_new_list_keeps_the_positions_of_known_rooms() -> None:
+def test_updated_catalog_keeps_the_indexes_of_existing_rooms() -> None:
     remaining_rooms = [room for room in LABELLED.rooms if room.id in ("A2", "A3", "B2")]
     relisted_catalog = LABELLED.relisted(Catalog.of([*remaining_rooms, Room("A0", "classroom", "A", 9)]))
     assert relisted_catalog.ids == (*LABELLED.ids, "A0")
@@ -156,7 +156,7 @@ def test_a_new_list_keeps_the_positions_of_known_rooms() -> None:
     )
 
 
-def test_policy_finds_a_buildings_room_that_a_later_list_appended() -> None:
+def test_policy_groups_a_room_added_by_a_later_import_with_its_building() -> None:
     first_catalog = Catalog.of(
         [Room("A1", "classroom", "A", 1), Room("B1", "classroom", "B", 1), Room("B2", "classroom", "B", 1)]
     )

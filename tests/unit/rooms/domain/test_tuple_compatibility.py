@@ -14,7 +14,7 @@ def test_unset_newer_fields_are_omitted_from_the_tuple_but_readable_as_attribute
     assert (record.at, record.amendments, record._asdict()["closures"]) == (None, (), ())
 
 
-def test_replace_adds_and_removes_newer_fields():
+def test_namedtuple_replace_adds_and_removes_optional_trailing_fields():
     extended_record = Corrected(*RELEASED)._replace(at=(((), 3),))
     assert extended_record == (*RELEASED, (((), 3),), (), ())
     assert extended_record._replace(reason="paint").at == (((), 3),)

@@ -100,7 +100,7 @@ def test_other_applications_events_are_exported_with_raw_bodies() -> None:
     assert line["body"] == [1, "ff", ["a", None]]
 
 
-def test_rows_and_an_export_that_starts_midway_agree_with_the_full_export() -> None:
+def test_row_export_and_partial_export_match_the_full_export() -> None:
     full_exporter, row_exporter, late_exporter = EventExporter(), EventExporter(), EventExporter()
     batches = full_history().batches
     for batch in batches[: len(batches) // 2]:

@@ -168,7 +168,7 @@ def test_samples_that_were_already_read_are_skipped() -> None:
     assert len(model.requests) == 3, "a new file restarts the numbering"
 
 
-def test_the_oldest_request_is_forgotten_and_counted() -> None:
+def test_oldest_request_is_evicted_and_counted_when_the_limit_is_reached() -> None:
     model = LatencyReadModel(requests_max=1)
     for batch in history().batches:
         model.feed(batch)

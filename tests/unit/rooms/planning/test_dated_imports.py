@@ -78,7 +78,7 @@ def test_import_records_the_assumed_start_date_of_a_term_without_dates():
 
 
 @pytest.mark.parametrize("options", [{"replaces": None}, {"replaces": False}, {"by_faculty": True}])
-def test_list_that_was_rounded_to_weeks_only_gets_a_note_when_sent_again(registrar, options):
+def test_reimporting_a_list_once_rounded_to_whole_weeks_adds_a_note_and_no_events(registrar, options):
     rows = "Art,A,60,Mo We 8-10,2026-12-02,2026-12-18"
     send_rounded(registrar, rows)
     events = registrar.driver.batches[-1].last_seq
@@ -87,7 +87,7 @@ def test_list_that_was_rounded_to_weeks_only_gets_a_note_when_sent_again(registr
     assert [note.code for note in import_notes(registrar.read(DATED + rows), preview.rows)] == ["rounded_dates"]
 
 
-def test_replace_corrects_a_course_that_was_rounded_to_weeks(registrar):
+def test_replace_option_gives_exact_dates_to_a_course_rounded_to_whole_weeks(registrar):
     rows = "Art,A,60,Mo We 8-10,2026-12-02,2026-12-18"
     send_rounded(registrar, rows)
     assert days(registrar, "Art") == ["11-30", "12-02", "12-07", "12-09", "12-14", "12-16"]
@@ -96,7 +96,7 @@ def test_replace_corrects_a_course_that_was_rounded_to_weeks(registrar):
     assert not registrar.preview(rows, DATED).changed
 
 
-def test_last_day_that_changes_within_its_week_amends_the_request(registrar):
+def test_end_date_change_within_the_same_week_amends_the_request(registrar):
     registrar.send("Art,A,60,Mo We 8-10,2026-09-07,2026-09-16", DATED)
     assert registrar.preview("Art,A,60,Mo We 8-10,2026-09-07,2026-09-14", DATED, replaces=None).changed
     registrar.send("Art,A,60,Mo We 8-10,2026-09-07,2026-09-14", DATED)
@@ -141,7 +141,7 @@ def test_meeting_that_was_changed_by_hand_does_not_make_its_row_a_changed_row(re
     assert preview_row.is_known and not preview_row.former and not preview_row.has_other_times
 
 
-def test_moves_apply_from_today_and_can_be_repeated(registrar):
+def test_successive_imports_move_a_section_only_from_each_imports_date(registrar):
     registrar.send("Art,A,30,Mo 8-10,")
     registrar.send("Code,A,30,Mo 8-10,pc", since=TODAY, move=True)
     registrar.send("Big,A,60,Mo 10-12,\nTalk,A,35,Mo 9-11,", since="2026-11-04", move=True)

@@ -61,7 +61,7 @@ def test_contested_room_goes_to_the_earlier_row_or_the_larger_section(ignore_ord
     assert (cause, other_times[0]) == (Cause.FULL_SLOT, (hours_of(["TU 08:00-10:00"]), "A1"))
 
 
-def test_preferences_outrank_one_building_which_outranks_empty_seats():
+def test_planner_ranks_by_preferences_then_same_building_then_fewest_empty_seats():
     rooms = [room("A1", 20), room("B1", 90), room("B2", 200), room("C1", 50, "window")]
     assert plan_for(rooms, [section(20, EARLY), section(90, LATE, course=2)]).rooms == ["A1", "B1"]
     assert plan_for(rooms, [section(20, EARLY), section(90, LATE)]).rooms == ["B1", "B1"]

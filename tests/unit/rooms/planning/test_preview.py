@@ -47,7 +47,7 @@ def test_preview_decides_rows_in_order_like_the_servers() -> None:
     assert preview_rows[0].result == driver.allocate(IDS[0], 4, 1)
 
 
-def test_sent_row_keeps_its_result_unless_the_again_option_is_set() -> None:
+def test_already_imported_row_keeps_its_result_unless_the_again_option_is_set() -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     driver.allocate("t1", 380, 0)
@@ -68,7 +68,7 @@ def test_sent_row_keeps_its_result_unless_the_again_option_is_set() -> None:
     assert (retried_rows[0].wish.transaction_id != IDS[0], retried_rows[1]) == (True, stored_rows[1]._replace(had=2))
 
 
-def test_sent_row_shows_its_current_room_after_a_correction() -> None:
+def test_already_imported_row_shows_its_current_room_after_a_correction() -> None:
     driver = Driver(RoomsMachine(default_catalog()))
     driver.begin_epoch()
     [room] = driver.allocate(IDS[0], 1, 0, program="Sistemas").classrooms

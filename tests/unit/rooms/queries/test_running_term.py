@@ -63,7 +63,7 @@ def test_unsatisfiable_row_is_pending_until_it_is_dismissed(campus):
     assert pending(campus) == []
 
 
-def test_collision_from_an_older_release_is_pending_until_it_is_over(campus, monkeypatch):
+def test_double_booking_from_an_older_release_is_listed_as_pending_until_it_ends(campus, monkeypatch):
     campus.book("algebra", seats=60)
     campus.set_dates("summer", "2027-03-29", "2027-05-07")
     monkeypatch.setattr(Term, "taken_by_neighbors", lambda *_: 0)  # older releases decided like this

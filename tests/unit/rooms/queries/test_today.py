@@ -85,7 +85,7 @@ def test_free_room_grid_reflects_a_temporary_move():
     assert [[room.id for room in rooms] for rooms in free] == [["A-2", "A-3"], ["A-2", "A-3"], ["A-3"]]
 
 
-def test_without_dates_a_room_must_be_free_in_every_week():
+def test_room_in_a_term_without_dates_counts_as_free_only_if_free_every_week():
     campus = Driver(RoomsMachine(Catalog.listed([Room("A-1", "classroom", "A", 40)])))
     grant(campus, "talk", "Talk", "WE 08:00-09:00", weeks=["3"])
     free = overview_of(RequestHistory.of(campus.batches), TERM, october(14)).day.total.free

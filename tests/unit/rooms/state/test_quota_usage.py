@@ -95,7 +95,7 @@ def test_closing_a_term_frees_its_term_and_transaction_quota() -> None:
     assert isinstance(driver.reserve("t2", 1, 0, term="a new one"), Proposal)
 
 
-def test_term_counts_only_against_the_program_that_opened_it() -> None:
+def test_open_term_counts_only_toward_the_quota_of_the_program_that_opened_it() -> None:
     driver = driver_with_quotas()
     driver.reserve("t1", 1, 0)
     driver.reserve("t1", 1, 0, faculty_id=2, program_id=7)
@@ -123,7 +123,7 @@ def test_refused_request_of_an_unknown_program_stores_no_quota_entry() -> None:
     assert driver.machine.inventory.shares.to_plain() == shares_before
 
 
-def test_open_terms_limit_is_limit_reached_and_refers_to_the_registrar() -> None:
+def test_exceeding_the_open_terms_quota_gives_limit_reached_and_names_the_registrar() -> None:
     driver = driver_with_quotas(open_terms_max=1)
     driver.reserve("t1", 1, 0)
     refusal = driver.reserve("t2", 1, 0, term="2026-1")

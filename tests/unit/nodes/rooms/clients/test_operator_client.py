@@ -93,7 +93,7 @@ def test_request_is_retried_until_the_primary_answers(context: Context, leader: 
     assert reply.answer == RELEASED
 
 
-def test_silent_server_is_ignored_once_another_answers(context: Context) -> None:
+def test_unresponsive_server_is_ignored_once_another_server_replies(context: Context) -> None:
     with servers(a=[None], b=[BACKUP._replace(transaction_id="q1"), CLOSED]) as endpoints:
         reply = ask(context, endpoints, CLOSE, LONG_US)
     assert isinstance(reply, ServerReply)

@@ -36,7 +36,7 @@ def test_requests_that_do_not_overlap_go_to_several_faculties_at_once():
     assert rounds([request(1, EARLY), request(2, LATE), request(3, TUESDAY)]) == [[0, 1, 2]]
 
 
-def test_a_request_waits_for_overlapping_ones_in_flight_and_in_the_queue():
+def test_request_waits_for_earlier_requests_with_overlapping_hours():
     assert rounds([request(1, EARLY), request(2, MIDDLE), request(3, LATE), request(4, TUESDAY)]) == [[0, 3], [1], [2]]
 
 
@@ -56,12 +56,12 @@ def test_request_with_a_concurrency_limit_of_one_is_sent_alone_and_in_order():
     assert rounds(requests, lambda pending: 1 if pending.faculty.id == 2 else 50) == [[0], [1], [2]]
 
 
-def test_the_lookahead_is_bounded():
+def test_send_queue_looks_ahead_only_a_limited_number_of_requests():
     requests = [request(1, EARLY), *(request(2, EARLY) for _ in range(LOOKAHEAD)), request(3, TUESDAY)]
     assert rounds(requests)[0] == [0]
     assert rounds(requests[:1] + requests[2:])[0] == [0, LOOKAHEAD]
 
 
-def test_listed_dates_overlap_the_meetings_of_their_weekday():
+def test_dated_request_waits_for_a_weekly_request_on_the_same_weekday_and_hours():
     monday_exam = request(2, fit=Requirements(dates=(("2027-03-15", 9 * 60, 10 * 60),)))
     assert rounds([request(1, EARLY), monday_exam, request(3, TUESDAY), request(4, LATE)]) == [[0, 2, 3], [1]]

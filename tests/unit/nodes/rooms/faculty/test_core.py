@@ -240,7 +240,7 @@ def test_a06_in_flight_transactions_move_to_the_new_server_at_once(faculty: Facu
     ]
 
 
-def test_a06_returning_server_gets_all_requests_again_and_is_not_a_server_change(faculty: Faculty) -> None:
+def test_a06_requests_are_resent_to_a_recovered_server_without_counting_a_failover(faculty: Faculty) -> None:
     faculty.ask()
     assert only(faculty.advance(600, heartbeats_from=None), SubmitToServer) == []
     assert faculty.follows() is None
@@ -347,7 +347,7 @@ BUSY = Res("t1", "UNAVAILABLE", "BUSY", "full")
 NOT_ACTIVE = Res("t1", "UNAVAILABLE", "NOT_ACTIVE", "not me")
 
 
-def test_busy_is_returned_to_the_program_if_every_attempt_was_busy(faculty: Faculty) -> None:
+def test_busy_reply_is_forwarded_to_the_program_if_every_attempt_was_busy(faculty: Faculty) -> None:
     faculty.ask()
     effects = faculty.receive(BUSY)
     assert answers(effects) == [("r1", "UNAVAILABLE", "BUSY")]
@@ -370,7 +370,7 @@ def test_busy_reply_after_a_proposal_is_not_forwarded_to_the_program(faculty: Fa
     assert only(faculty.advance(RETRY_MS), SubmitToServer) == [SubmitToServer("t1", "a", Answer("t1", 3, True))]
 
 
-def test_not_active_with_a_hint_redirects_at_once_but_only_once_per_retry(faculty: Faculty) -> None:
+def test_not_active_reply_redirects_to_the_named_server_once_per_retry(faculty: Faculty) -> None:
     faculty.ask()
     assert faculty.receive(NOT_ACTIVE._replace(active=ENDPOINTS["b"])) == [SubmitToServer("t1", "b", RESERVE)]
     assert faculty.receive(NOT_ACTIVE._replace(active=ENDPOINTS["a"]), "b") == []
@@ -378,14 +378,14 @@ def test_not_active_with_a_hint_redirects_at_once_but_only_once_per_retry(facult
     assert faculty.receive(NOT_ACTIVE._replace(active=ENDPOINTS["b"])) == [SubmitToServer("t1", "b", RESERVE)]
 
 
-def test_not_active_from_a_previous_server_is_ignored(faculty: Faculty) -> None:
+def test_not_active_reply_from_a_previous_server_is_ignored(faculty: Faculty) -> None:
     faculty.ask()
     faculty.heartbeat("b", epoch=2)
     assert faculty.receive(NOT_ACTIVE._replace(active=ENDPOINTS["b"]), "a") == []
 
 
 @pytest.mark.parametrize("active", [None, ENDPOINTS["a"], "tcp://elsewhere:1"])
-def test_not_active_without_a_usable_hint_waits_for_the_retry(faculty: Faculty, active: str | None) -> None:
+def test_not_active_reply_without_a_usable_address_waits_for_the_retry(faculty: Faculty, active: str | None) -> None:
     faculty.ask()
     assert faculty.receive(NOT_ACTIVE._replace(active=active)) == []
     assert only(faculty.advance(RETRY_MS), SubmitToServer) == [SubmitToServer("t1", "a", RESERVE)]
@@ -522,7 +522,7 @@ def test_a10_late_result_is_not_returned_to_a_different_request_with_the_same_id
     assert faculty.core.ignored["unknown_transaction"] == 1
 
 
-def test_a10_possible_late_result_turns_term_closed_into_unknown_only_once(faculty: Faculty) -> None:
+def test_a10_reused_id_gets_unknown_once_if_a_term_closed_reply_may_be_stale(faculty: Faculty) -> None:
     faculty.ask()
     faculty.advance(RETRY_MS)
     faculty.receive(ACCEPTED)
@@ -587,7 +587,7 @@ def test_a10_different_request_waits_for_the_result_of_an_unknown_one(faculty: F
     assert faculty.core.results["ACCEPTED"] == 0, "no program asked for that"
 
 
-def test_a10_conflicting_request_is_unknown_if_the_first_stays_unknown(faculty: Faculty) -> None:
+def test_a10_both_conflicting_requests_get_status_unknown_if_the_first_times_out(faculty: Faculty) -> None:
     faculty.ask()
     faculty.ask(OTHER_REQUEST, "r2")
     assert answers(faculty.advance(ANSWER_MS)) == [("r1", "UNKNOWN", None), ("r2", "UNKNOWN", None)]
@@ -610,7 +610,7 @@ def test_a10_original_request_can_be_retried_after_a_conflicting_one_is_refused(
     assert answers(faculty.receive(ACCEPTED)) == [("r1", "ACCEPTED", None)]
 
 
-def test_a10_request_is_unknown_not_unavailable_after_a_conflict_on_its_id(faculty: Faculty) -> None:
+def test_a10_timeout_after_a_conflict_on_the_same_id_gives_status_unknown(faculty: Faculty) -> None:
     faculty.ask(OTHER_REQUEST, "r2")
     faculty.receive(CONFLICT)
     faculty.ask()
@@ -705,7 +705,7 @@ def test_a21_new_program_is_saved_before_its_request_is_submitted(faculty: Facul
     assert only(faculty.ask(REQUEST._replace(program="Civil", transaction_id="t2")), SavePrograms) == []
 
 
-def test_a21_programs_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a21_new_program_is_refused_when_the_program_limit_is_reached(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("nodes.rooms.faculty.core.PROGRAMS_MAX", 20)
     faculty = Faculty(programs=ProgramRegistry({f"p{n}": n for n in range(20)}))
     faculty.heartbeat()
@@ -715,7 +715,7 @@ def test_a21_programs_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     assert faculty.core.bounds_used() == {"programs": 1.0, "in_flight": 0.01}
 
 
-def test_the_deadline_is_the_earliest_of_retry_silence_and_answer(faculty: Faculty) -> None:
+def test_next_deadline_is_the_earliest_of_the_retry_heartbeat_and_answer_timeouts(faculty: Faculty) -> None:
     faculty.ask()
     assert faculty.core.deadline() == SILENCE_MS * MS
     faculty.advance(SILENCE_MS, heartbeats_from=None)

@@ -305,7 +305,7 @@ def test_a_req_faculty_opens_no_more_connections_than_its_bound(
         harness.close()
 
 
-def test_a_result_for_a_program_that_left_is_counted(harness: FacultyHarness) -> None:
+def test_result_for_a_disconnected_program_is_counted_as_ignored(harness: FacultyHarness) -> None:
     harness.a.is_active = True
     ignored = harness.shell.metrics.ignored
     request_count = 0

@@ -149,12 +149,12 @@ def test_the_stored_sample_of_format_2_opens_even_after_an_interrupted_write(
 
 
 @pytest.mark.parametrize("line", [b"junk\n", b'[7, "a second name"]\n', b"7\n"])
-def test_a_damaged_appended_line_is_refused(tmp_path: Path, line: bytes) -> None:
+def test_damaged_line_appended_to_the_program_registry_is_refused(tmp_path: Path, line: bytes) -> None:
     (tmp_path / FILE_NAME).write_bytes(gzip.decompress(FORMAT_2.read_bytes()) + line)
     with pytest.raises(RegistryDamaged):
         program_registry.load(tmp_path)
 
 
-def test_ids_stay_in_the_wire_range_if_an_older_release_chose_the_last_block() -> None:
+def test_program_ids_wrap_around_at_the_maximum_wire_value() -> None:
     programs = ProgramRegistry(next_id=ID_MAX - 1)
     assert [programs.register(name) for name in "abcd"] == [ID_MAX - 1, ID_MAX, PROGRAMS_MAX + 1, PROGRAMS_MAX + 2]

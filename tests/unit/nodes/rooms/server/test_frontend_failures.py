@@ -53,7 +53,7 @@ def test_a_bug_in_the_front_end_drops_only_that_request_of_an_array(monkeypatch,
     assert frontend.core.queues.bytes == 0
 
 
-def test_a_payload_that_breaks_the_parser_does_not_block_the_queue(monkeypatch):
+def test_payload_that_crashes_the_parser_does_not_block_the_queue(monkeypatch):
     parse = wire.parse
     monkeypatch.setattr(wire, "parse", lambda payload, *more: 1 / 0 if payload == b"bad" else parse(payload, *more))
     errors = []

@@ -39,7 +39,7 @@ def test_duplicate_keys_are_found_at_every_level():
     assert type(parse(b"\x81\xa1b" + duplicate_key_map).items[0]["b"]) is MapWithDuplicateKeys
 
 
-def test_limits_apply_to_messages_of_the_usual_shape():
+def test_size_limits_also_apply_to_well_formed_messages():
     large_message = {str(number): [0] * 100 for number in range(32)}
     assert parse(msgpack.packb([large_message] * 9)).items == [large_message] * 9
     with pytest.raises(UnreadablePayload, match="too many values"):

@@ -11,7 +11,7 @@ from projections.rooms.history.latency import LatencyReadModel, LatencySample, L
 from tests.unit.ops.lab.report.sample_run import ASYNC, ROUNDS, a_report, all_replies, config, final_reply
 
 
-def test_load_aggregates_exactly_its_own_rounds(tmp_path: Path) -> None:
+def test_each_load_is_aggregated_only_from_its_own_rounds(tmp_path: Path) -> None:
     first, second = a_report(tmp_path)["loads"]
     assert (first["pattern"], first["classrooms"], first["labs"]) == ("async", 7, 2)
     assert (second["pattern"], second["classrooms"], second["labs"]) == ("lbb", 10, 4)
@@ -58,7 +58,7 @@ def test_each_program_has_satisfied_and_unsatisfied_counts(tmp_path: Path) -> No
     }  # fmt: skip
 
 
-def test_only_measured_legs_are_reported(tmp_path: Path) -> None:
+def test_only_measured_request_phases_are_reported(tmp_path: Path) -> None:
     legs = [(leg["pattern"], leg["measured_by"], leg["leg"], leg["measured"]) for leg in a_report(tmp_path)["legs"]]
     assert legs == [
         ("async", "server", "sol_res", 20), ("async", "program", "program", 20),

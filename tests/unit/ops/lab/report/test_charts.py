@@ -39,7 +39,7 @@ def test_stacked_bar_heights_are_proportional() -> None:
     assert re.findall("([a-z]+)</span>", svg) == ["a", "b"], "an all-zero series has no legend entry"
 
 
-def test_a_gap_breaks_a_line_and_a_point_alone_is_a_dot() -> None:
+def test_missing_value_splits_a_chart_line_and_an_isolated_point_is_a_dot() -> None:
     flat_points = [(float(x), 1.0) for x in range(20)]
     svg = lines([Series("a", [*flat_points, (20, None), (21, 3.0), (22, None), (23, 2.0), (24, 2.0)])], "x", "y")
     assert [len(points.split()) for points in re.findall(r'points="([^"]*)"', svg)] == [20, 1, 2]
@@ -47,7 +47,7 @@ def test_a_gap_breaks_a_line_and_a_point_alone_is_a_dot() -> None:
     assert lines([Series("a", [(0, None)])], "x", "y") == ""
 
 
-def test_few_points_are_marked_and_one_line_alone_has_no_legend() -> None:
+def test_short_series_has_point_markers_and_a_single_series_has_no_legend() -> None:
     svg = lines([Series("a", [(10, 1), (500, 2)])], "x", "y", log_x=True)
     assert (svg.count("<circle"), "legend" in svg) == (2, False)
     assert "legend" in lines([Series("a", [(1, 1)]), Series("b", [(1, 2)])], "x", "y")

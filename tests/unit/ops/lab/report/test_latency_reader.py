@@ -30,7 +30,7 @@ def test_longest_log_skips_servers_whose_data_is_not_local(tmp_path: Path) -> No
 
 
 @pytest.mark.parametrize(("status", "is_met"), [("ACCEPTED", True), ("DENIED", True), ("UNKNOWN", False)])
-def test_cp7_is_not_met_if_a_request_is_unanswered(status: str, is_met: bool) -> None:
+def test_cp7_report_case_fails_if_a_request_is_unanswered(status: str, is_met: bool) -> None:
     programs = workloads.FACULTIES * workloads.FACULTIES
     replies = [SimpleNamespace(term="t", status="ACCEPTED") for _ in range(programs - 1)]
     stage = SimpleNamespace(told=[*replies, SimpleNamespace(term="t", status=status)])

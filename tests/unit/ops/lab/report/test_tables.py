@@ -12,7 +12,7 @@ from tests.unit.ops.lab.report.sample_run import a_report
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
-def test_table3_has_the_five_measures_first_and_a_column_for_each_load(tmp_path: Path, language: str) -> None:
+def test_summary_table_starts_with_five_measures_and_has_a_column_per_load(tmp_path: Path, language: str) -> None:
     words = words_of(language)
     table = tables.table3(a_report(tmp_path), words)
     measures = ("server_mean", "server_range", "program_mean", "satisfied", "unsatisfied")
@@ -21,7 +21,7 @@ def test_table3_has_the_five_measures_first_and_a_column_for_each_load(tmp_path:
     assert all(len(row) == len(table.columns) == 3 for row in table.rows)
 
 
-def test_table3_shows_the_expected_figures(tmp_path: Path) -> None:
+def test_summary_table_shows_the_expected_figures(tmp_path: Path) -> None:
     rows = [row[1:] for row in tables.table3(a_report(tmp_path), words_of("en")).rows]
     assert rows == [
         ["7.25", "12.25"], ["0.00 … 14.50", "5.00 … 19.50"], ["14.50", "24.50"],
@@ -31,7 +31,7 @@ def test_table3_shows_the_expected_figures(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
-def test_table3_names_every_outcome_that_it_counts(language: str) -> None:
+def test_summary_table_labels_every_outcome_that_it_counts(language: str) -> None:
     assert len(words_of(language)["outcomes"].split(" / ")) == len(tables.OUTCOMES)
 
 

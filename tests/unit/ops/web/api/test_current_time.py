@@ -64,5 +64,5 @@ def test_door_sign_updates_as_time_passes_and_bookings_are_added(campus, call_at
     ("2026-09-07 08:00", 60, True),
     ("2026-12-21 08:00", 60, True),
 ])  # fmt: skip
-def test_free_for_counts_from_now(call_at, moment, minutes, is_free):
+def test_free_for_filter_is_measured_from_the_current_time(call_at, moment, minutes, is_free):
     assert bool(call_at(moment, list_rooms, RoomQuery(term=TERM, free_for=minutes)).rooms) == is_free

@@ -19,7 +19,7 @@ def config(tmp_path):
     return one_host(tmp_path, cluster_id="campus", faculties=1)
 
 
-def test_old_events_come_from_a_log_that_has_them_and_new_ones_from_memory(config, monkeypatch):
+def test_event_feed_reads_old_events_from_disk_and_recent_ones_from_memory(config, monkeypatch):
     for name, value in {"RECENT_EVENTS": 6, "LOAD_EVENTS": 20, "WINDOW_EVENTS": 30}.items():
         monkeypatch.setattr(event_feed, name, value)
     driver = a_history(*(f"tx{number}" for number in range(25)))
@@ -50,7 +50,7 @@ def test_old_events_come_from_a_log_that_has_them_and_new_ones_from_memory(confi
     assert list(map(json.loads, tail)) == exported[last - 3 : last]
 
 
-def test_calls_are_refused_until_every_log_is_read_and_when_none_can_be(config, tmp_path, monkeypatch):
+def test_api_returns_503_until_all_logs_are_read_and_when_its_data_is_stale(config, tmp_path, monkeypatch):
     driver = a_history("first", "second")
     store(config, "a", driver.batches[:3])
     store(config, "b", driver.batches)

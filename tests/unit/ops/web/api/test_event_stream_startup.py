@@ -34,14 +34,14 @@ def get(tmp_path_factory):
     return get
 
 
-def test_a_stream_request_gets_status_200_and_a_retry_field(get):
+def test_stream_request_during_startup_gets_status_200_and_a_retry_field(get):
     status, content_type, content = get("/api/events", STREAM)
     assert (status, content_type.partition(";")[0]) == (200, STREAM)
     assert content == ": the web server is still reading the log; send the same request again\nretry: 1000\n\n"
 
 
 @pytest.mark.parametrize(("path", "accept"), [("/api/events", "application/json"), ("/api/rooms", STREAM)])
-def test_other_requests_get_status_503(get, path, accept):
+def test_non_stream_requests_get_status_503_during_startup(get, path, accept):
     assert get(path, accept)[:2] == (503, "application/problem+json")
 
 

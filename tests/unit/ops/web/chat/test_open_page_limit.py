@@ -11,7 +11,9 @@ from ops.web.chat.open_page_limit import PAGES_MAX, OpenPageLimiter
 ANA, EVA, LUIS = (Principal("user", name) for name in ("ana", "eva", "luis"))
 
 
-def test_limit_refuses_new_users_but_not_connected_or_reloading_ones(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_open_page_limit_refuses_new_users_but_not_connected_or_reloading_users(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     assert PAGES_MAX == 1_000
     monkeypatch.setattr(open_page_limit, "PAGES_MAX", 2)
     pages = OpenPageLimiter()

@@ -191,7 +191,7 @@ def test_a_refusal_is_translated_although_its_english_text_is_truncated():
     assert in_words(res.reason, SPANISH) == f"No queda otra aula adecuada para {program} en lugar de A1."
 
 
-def test_many_labels_are_cut_to_what_a_client_accepts_in_unknown_fields():
+def test_long_label_list_in_a_refusal_is_truncated_to_the_client_limit():
     labels = [f"label-{number:04}" for number in range(300)]
     rooms = [Room(f"R{number}", "classroom", "A", 30, (label,)) for number, label in enumerate(labels)]
     res = reply(allocated(rooms=rooms), REFUSALS[0][0])

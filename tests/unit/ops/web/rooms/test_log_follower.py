@@ -182,7 +182,7 @@ def test_damaged_log_stops_only_its_own_reader(config: ClusterConfig) -> None:
     asyncio.run(test())
 
 
-def test_logs_that_differ_are_not_mixed(config: ClusterConfig) -> None:
+def test_follower_reports_diverged_logs_and_keeps_the_events_of_the_first(config: ClusterConfig) -> None:
     driver, other = a_history("first", "second"), a_history("first", "another", "third")
     store(config, "a", driver.batches)
 

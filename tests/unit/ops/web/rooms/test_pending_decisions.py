@@ -41,7 +41,7 @@ def test_each_role_sees_its_own_sections_and_actions(who, actions):
         assert rows[2].url.endswith("accion=reabrir&aula=A-2&desde=2026-10-13&hasta=2026-10-15")
 
 
-def test_an_overview_is_computed_again_only_after_new_events_and_once_per_frame(tmp_path):
+def test_overview_is_recomputed_only_after_new_events_and_once_per_live_update(tmp_path):
     campus = Campus(30, 30, 30)
     campus.book("Algebra", *MO_WE)
     history = campus.history
