@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from pathlib import Path
 
@@ -82,7 +83,12 @@ def test_term_dates_a_break_and_a_single_date_booking_can_be_entered_in_the_brow
     page.locator("button.main").click()
     expect(page.locator("#summary")).to_contain_text("Hecho.")
     changed = aulario("request", "--change", transaction, "--when", "Nov 5 8-9", "--dir", site.cluster.directory)
-    assert "Charla (November 5, 8:00–9:00, 50 students)" in changed.stdout, changed.stderr
+    assert [line for line in changed.stdout.splitlines() if line.startswith("section")] == [
+        "section      Charla: no longer meets October 21, 10:00–12:00, in 102",
+        "section      Charla: now meets November 5, 8:00–9:00, in 102",
+    ], changed.stderr
+    meeting = aulario("room", "week", "102", "--term", "2031-2", "-o", "json", "--dir", site.cluster.directory)
+    assert json.loads(meeting.stdout)["seats"] == 50
     site.run("term", "close", "2031-2", "--yes")
 
 
