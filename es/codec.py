@@ -133,10 +133,10 @@ class BatchBuilder:
     def add(self, application: str, event: Sequence[Any]) -> LogEntry:
         """Append an event, given as (type, version, actor, request_id, body), and return its entry."""
         entry = LogEntry(len(self.entries), application, *event)
-        packed: bytes = _pack(entry)
+        packed_bytes: bytes = _pack(entry)
         self.entries.append(entry)
-        self._packed.append(packed)
-        self.bytes += len(packed)
+        self._packed.append(packed_bytes)
+        self.bytes += len(packed_bytes)
         return entry
 
     def add_all(self, application: str, events: Sequence[Sequence[Any]]) -> list[StoredEvent]:
@@ -151,10 +151,10 @@ class BatchBuilder:
             for event in events:
                 fields = _as_stored(event)
                 entry = new_tuple(LogEntry, (len(entries), application) + fields)  # noqa: RUF005 - faster
-                packed: bytes = _pack(entry)
+                packed_bytes: bytes = _pack(entry)
                 entries.append(entry)
-                self._packed.append(packed)
-                self.bytes += len(packed)
+                self._packed.append(packed_bytes)
+                self.bytes += len(packed_bytes)
                 stored_events.append(fields)
         except Exception as error:  # noqa: BLE001 - application code can raise anything
             self.truncate(count)
@@ -312,8 +312,8 @@ def is_canonical(batch: Batch) -> bool:
     """
     if not all(_is_plain(entry) for entry in batch.entries):
         return False
-    encoded: bytes = _pack((FORMAT, batch.epoch, batch.first_seq, batch.prev_hash, batch.ts_us, batch.entries))
-    return encoded == batch.data
+    encoded_bytes: bytes = _pack((FORMAT, batch.epoch, batch.first_seq, batch.prev_hash, batch.ts_us, batch.entries))
+    return encoded_bytes == batch.data
 
 
 def _is_plain(entry: LogEntry) -> bool:

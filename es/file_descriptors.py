@@ -31,9 +31,9 @@ def keep_reserve() -> int:
     reserve.
     """
     _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
-    available = available_descriptors()
-    resource.setrlimit(resource.RLIMIT_NOFILE, (max(available, 1), hard_limit))
-    return available
+    available_count = available_descriptors()
+    resource.setrlimit(resource.RLIMIT_NOFILE, (max(available_count, 1), hard_limit))
+    return available_count
 
 
 def available_descriptors() -> int:

@@ -118,16 +118,16 @@ class ExternalLogReplica(Replica):
     def waits_for(self, now: ClockReading) -> str | None:
         """Return a sentence that explains why this server cannot make progress, or None if it can."""
         grace_us, backup_role = self.node.timing.grace_us, self.following
-        trouble = self.trouble or "cause unknown"
+        cause = self.trouble or "cause unknown"
         if backup_role is None:
             is_blocked = self.speaks(now) and self.uncommitted_us(now) >= grace_us
             if is_blocked:
-                return UNCONFIRMED.format(trouble=trouble)
-            return None if self.has_engine else UNAVAILABLE.format(trouble=trouble)
+                return UNCONFIRMED.format(trouble=cause)
+            return None if self.has_engine else UNAVAILABLE.format(trouble=cause)
         if backup_role.silent_us(now.boot_us) < grace_us:
             return None
         if backup_role.unanswered_us(now.boot_us) >= grace_us:
-            return UNANSWERED.format(trouble=trouble)
+            return UNANSWERED.format(trouble=cause)
         if self.node.commit_seq == 0:
             return EMPTY
         if self.node.commit_seq < self._confirmed_seq:

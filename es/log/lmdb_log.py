@@ -395,14 +395,14 @@ class LmdbLog(EventLog):
     def _decode_and_verify(self, read: Callable[[bytes], _Read], key: bytes, value: bytes) -> _Read:
         """Decode a stored batch with `read` and verify its hash and key. Raise `LogDamaged` on a mismatch."""
         try:
-            decoded = read(value[HASH_BYTES:])
+            decoded_value = read(value[HASH_BYTES:])
         except RemoteProtocolError as error:
             raise self._damage_error(f"at seq {_first_seq(key)}: {error}") from error
-        if decoded.hash != value[:HASH_BYTES]:
+        if decoded_value.hash != value[:HASH_BYTES]:
             raise self._damage_error(f"the batch at seq {_first_seq(key)} does not match its hash")
-        if decoded.first_seq != _first_seq(key):
-            raise self._damage_error(f"the batch of seq {decoded.first_seq} is stored at seq {_first_seq(key)}")
-        return decoded
+        if decoded_value.first_seq != _first_seq(key):
+            raise self._damage_error(f"the batch of seq {decoded_value.first_seq} is stored at seq {_first_seq(key)}")
+        return decoded_value
 
     def _meta_value(self, txn: lmdb.Transaction[bytes], name: bytes) -> bytes:
         stored_value = txn.get(name, db=self._meta)

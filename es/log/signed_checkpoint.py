@@ -88,8 +88,8 @@ def is_signed_by(signed: SignedCheckpoint, public_keys: Iterable[bytes]) -> bool
 
 def encode(signed: SignedCheckpoint) -> bytes:
     """Encode a signed checkpoint for sending or storage, in at most `CHECKPOINT_BYTES_MAX` bytes."""
-    packed: bytes = msgpack.packb((_signed_data(signed.checkpoint), signed.signature))
-    return packed
+    packed_bytes: bytes = msgpack.packb((_signed_data(signed.checkpoint), signed.signature))
+    return packed_bytes
 
 
 def decode(encoded: bytes) -> SignedCheckpoint:
@@ -148,8 +148,8 @@ def contradiction(log: EventLog, checkpoint: Checkpoint) -> str | None:
 
 
 def _signed_data(checkpoint: Checkpoint) -> bytes:
-    packed: bytes = msgpack.packb((FORMAT, *checkpoint))
-    return packed
+    packed_bytes: bytes = msgpack.packb((FORMAT, *checkpoint))
+    return packed_bytes
 
 
 def _unpack(data: Any) -> Any:

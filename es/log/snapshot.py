@@ -130,8 +130,8 @@ def encode(projection: Projection, log: EventLog, seed: bytes | None, fresh: Pro
         from es.log.signature import signature_of  # imported late: commands that only read do not need it
 
         signature = signature_of(header, _DOMAIN, seed)
-    encoded: bytes = msgpack.packb((header, signature, body))
-    return encoded
+    encoded_bytes: bytes = msgpack.packb((header, signature, body))
+    return encoded_bytes
 
 
 def decode(encoded: bytes, layout: str, public_keys: Collection[bytes]) -> Snapshot:

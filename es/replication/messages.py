@@ -65,8 +65,8 @@ class Register(NamedTuple):
 
     def pack(self) -> bytes:
         """Serialize this membership record for storage and hashing."""
-        packed: bytes = _pack(self)
-        return packed
+        packed_bytes: bytes = _pack(self)
+        return packed_bytes
 
 
 class Frame(NamedTuple):
@@ -391,8 +391,8 @@ _KIND = {message: kind for kind, (message, _) in _SCHEMA.items()}
 
 def pack(message: Message) -> bytes:
     """Encode a message."""
-    packed: bytes = _pack((_KIND[type(message)], *message))
-    return packed
+    packed_bytes: bytes = _pack((_KIND[type(message)], *message))
+    return packed_bytes
 
 
 def unpack(data: bytes) -> Message:

@@ -246,10 +246,10 @@ class PrimaryRole:
     def required(self) -> set[Member]:
         """The members that must store a batch before it commits: those in sync, and the one joining them, if any."""
         assert self.node.register is not None
-        required = set(self.node.register.in_sync)
+        required_members = set(self.node.register.in_sync)
         if self.pending is not None:
-            required.add(self.pending)
-        return required
+            required_members.add(self.pending)
+        return required_members
 
     def _acked_seqs(self) -> dict[Member, int]:
         """Return each member's acknowledged sequence number, omitting members whose disk was replaced."""
@@ -266,9 +266,9 @@ class PrimaryRole:
         cannot tell which disk is the current one. It therefore counts the node as holding a copy of an event only after
         all of its disks have acknowledged the event.
         """
-        required = self.required
-        nodes = {member.node for member in required}
-        return required | {member for member in self.peers if member.node in nodes}
+        required_members = self.required
+        nodes = {member.node for member in required_members}
+        return required_members | {member for member in self.peers if member.node in nodes}
 
     def _advance(self, now: ClockReading) -> None:
         """Advance the commit point and release the replies that were waiting for it (R1).

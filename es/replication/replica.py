@@ -610,11 +610,9 @@ class Replica:
             self._prevote_sent_us = now_us
             self.node.tell_witness(Prevote(self.node.cluster_id, self.node.epoch, self.node.me))
 
-    def _on_granted(self, granted: Granted, now: ClockReading) -> None:
+    def _on_granted(self, grant: Granted, now: ClockReading) -> None:
         node, backup_role = self.node, self.following
-        is_for_this_claim = (
-            granted.member == node.me and granted.epoch == node.epoch and node.witness_said_us is not None
-        )
+        is_for_this_claim = grant.member == node.me and grant.epoch == node.epoch and node.witness_said_us is not None
         if self.role is not Role.FOLLOWING or backup_role is None or not is_for_this_claim:
             node.ignore("grant not asked for")
             return

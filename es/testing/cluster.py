@@ -224,10 +224,10 @@ class SimulatedCluster(SimulatedWorld):
         """
         if self.seed % PACKED_EVERY:
             return message
-        decoded = unpack(pack(message))
-        if decoded != message:
-            raise InvariantViolation("wire", f"{message} was decoded as {decoded}")
-        return decoded
+        decoded_message = unpack(pack(message))
+        if decoded_message != message:
+            raise InvariantViolation("wire", f"{message} was decoded as {decoded_message}")
+        return decoded_message
 
     def _postpone(self, node: SimulatedNode, call: Callable[..., None], *arguments: Any) -> None:
         """Schedule `call` for when a paused process resumes. Drop it if the process is down."""

@@ -151,9 +151,9 @@ class MessageSender:
         await self._storage.close()
 
 
-def _send_error(message: NumberedMessage, failed: RequestFailed) -> RequestFailed:
+def _send_error(message: NumberedMessage, failure: RequestFailed) -> RequestFailed:
     """Convert a transient failure to DeliveryUnknown, because the message may have been sent anyway."""
-    return DeliveryUnknown(message, failed) if failed.may_pass else failed
+    return DeliveryUnknown(message, failure) if failure.may_pass else failure
 
 
 class SubscriberClient:

@@ -80,63 +80,72 @@ class ManagerFrontend(ApplicationFrontend):
     # -- requests
 
     def on_ready(self, now: ClockReading) -> None:
-        for incoming in self._validator.requests(now):
+        for incoming_request in self._validator.requests(now):
             if not self._replica.active:
-                self._validator.answer(incoming, NOT_ACTIVE)
+                self._validator.answer(incoming_request, NOT_ACTIVE)
                 continue
             self._check_role(now)
-            self._handle(incoming, now)
+            self._handle(incoming_request, now)
 
-    def _handle(self, incoming: IncomingRequest, now: ClockReading) -> None:
-        hub, answer, (session, principal, _, encoding, request) = self._hub, self._validator.answer, incoming
+    def _handle(self, incoming_request: IncomingRequest, now: ClockReading) -> None:
+        hub, answer, (session, principal, _, encoding, request) = self._hub, self._validator.answer, incoming_request
         match request:
             case Login(again, shown, counts):
                 code = hub.login(principal, session, encoding, now.boot_us, again=again, shown=shown, counts=counts)
-                self._reply_subscribed(incoming, code)
+                self._reply_subscribed(incoming_request, code)
             case Follow(group, shown):
-                self._reply_subscribed(incoming, hub.track(principal, session, encoding, group, now.boot_us, shown))
+                self._reply_subscribed(
+                    incoming_request, hub.track(principal, session, encoding, group, now.boot_us, shown)
+                )
             case Renew(read):
                 code, sent_count = hub.renew(principal, session, read, now.boot_us)
                 present_users = hub.users_here(session)
-                answer(incoming, code, sent=sent_count, **({} if present_users is None else {"here": present_users}))
+                answer(
+                    incoming_request,
+                    code,
+                    sent=sent_count,
+                    **({} if present_users is None else {"here": present_users}),
+                )
             case Logout() | Unfollow():
                 hub.logout(principal, session)
-                answer(incoming, OK)
+                answer(incoming_request, OK)
             case Publish() if hub.is_full or hub.holds(request):
-                answer(incoming, BUSY)
+                answer(incoming_request, BUSY)
             case Publish():
                 screens = hub.publish(principal, request, now)
-                answer(incoming, UNKNOWN_GROUP if screens is None else OK, screens=screens)
+                answer(incoming_request, UNKNOWN_GROUP if screens is None else OK, screens=screens)
             case ShowGroup(group):
-                self._show_group(incoming, group)
+                self._show_group(incoming_request, group)
             case ShowUser(user):
                 groups = hub.registry.users.get(user)
-                answer(incoming, OK if groups else UNKNOWN_USER, groups=sorted(groups or ()))
+                answer(incoming_request, OK if groups else UNKNOWN_USER, groups=sorted(groups or ()))
             case _:
-                refusal = self._replica.submit(incoming, NAME, RegistryCommand(str(principal), request), now)
+                refusal = self._replica.submit(incoming_request, NAME, RegistryCommand(str(principal), request), now)
                 if refusal is FAILED:
                     answer(
-                        incoming, FAILED.code, reason="internal error; nothing was changed; see the chat server's log"
+                        incoming_request,
+                        FAILED.code,
+                        reason="internal error; nothing was changed; see the chat server's log",
                     )
                 elif isinstance(refusal, Refusal):
-                    answer(incoming, refusal.code)
+                    answer(incoming_request, refusal.code)
                 elif refusal is not None:
-                    self._reply(incoming, refusal)
+                    self._reply(incoming_request, refusal)
 
-    def _reply_subscribed(self, incoming: IncomingRequest, code: str) -> None:
+    def _reply_subscribed(self, incoming_request: IncomingRequest, code: str) -> None:
         """Reply to a Login or Follow request with the groups that the client is subscribed to."""
-        groups = sorted(self._hub.screens[incoming.session].topics) if code == OK else ()
-        self._validator.answer(incoming, code, groups=groups)
+        groups = sorted(self._hub.screens[incoming_request.session].topics) if code == OK else ()
+        self._validator.answer(incoming_request, code, groups=groups)
 
-    def _show_group(self, incoming: IncomingRequest, group: str) -> None:
+    def _show_group(self, incoming_request: IncomingRequest, group: str) -> None:
         """Reply with a group's members and online users. Users can only see groups that they belong to."""
         members = self._hub.registry.groups.get(group)
-        if members is None or (incoming.who.kind == "user" and incoming.who.name not in members):
-            self._validator.answer(incoming, UNKNOWN_GROUP)
+        if members is None or (incoming_request.who.kind == "user" and incoming_request.who.name not in members):
+            self._validator.answer(incoming_request, UNKNOWN_GROUP)
             return
         present_users = [principal.name for principal in self._hub.topics[group] if principal.kind == "user"]
         self._validator.answer(
-            incoming,
+            incoming_request,
             OK,
             count=len(members),
             members=sorted(members)[:SHOWN_MAX],
@@ -144,12 +153,12 @@ class ManagerFrontend(ApplicationFrontend):
         )
 
     def on_answers(self, effect: SendAnswers, now: ClockReading) -> None:
-        for incoming, outcome, _ in effect.answers:
-            self._reply(incoming, outcome)
+        for incoming_request, outcome, _ in effect.answers:
+            self._reply(incoming_request, outcome)
 
-    def _reply(self, incoming: IncomingRequest, outcome: RegistryAnswer) -> None:
+    def _reply(self, incoming_request: IncomingRequest, outcome: RegistryAnswer) -> None:
         reason_field = {"reason": outcome.reason} if outcome.reason else {}
-        self._validator.answer(incoming, outcome.code, **reason_field, epoch=outcome.epoch)
+        self._validator.answer(incoming_request, outcome.code, **reason_field, epoch=outcome.epoch)
 
     def on_committed(self, batches: Sequence[Batch]) -> None:
         self._hub.follow(batches)

@@ -127,10 +127,10 @@ class MessageDatabase:
         if added.rowcount:
             self.messages += 1
             return OK
-        [existing] = self._sql.execute(
+        [existing_row] = self._sql.execute(
             'SELECT text, sent_us FROM message WHERE "group" = ? AND number = ? AND author = ?', record[:3]
         )
-        return OK if existing == record[3:] else CONFLICT
+        return OK if existing_row == record[3:] else CONFLICT
 
     def of_group(self, group: str, after: int) -> MessagePage:
         """Return a page of a group's messages with numbers greater than `after`."""

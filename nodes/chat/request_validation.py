@@ -50,26 +50,30 @@ class RequestValidator:
     def requests(self, now: ClockReading) -> Iterator[IncomingRequest]:
         """Yield the valid, authorized requests within the rate limit, and refuse all others."""
         listener = self._listener()
-        for received in listener.messages():
-            session = received.session
+        for received_message in listener.messages():
+            session = received_message.session
             assert session.peer is not None, "chat connections must be authenticated"
             principal = session.peer.principal
-            frames = received.frames
+            frames = received_message.frames
             transaction_id, encoding, request, fault = hear(frames[-1] if len(frames) == 2 and not frames[0] else b"")
             if transaction_id is None:
                 self.refused[INVALID] += 1
                 continue
-            incoming = IncomingRequest(session, principal, transaction_id, encoding, request)
+            incoming_request = IncomingRequest(session, principal, transaction_id, encoding, request)
             if request is None:
-                self.answer(incoming, INVALID, reason=fault)
+                self.answer(incoming_request, INVALID, reason=fault)
             elif not ROLES.may_ask(listener.name, principal, request):
                 verb = verb_of(type(request))
                 listener.refuse(session, IDENTITY, verb)
-                self.answer(incoming, FORBIDDEN, reason=f"{principal.kind}s may not send {verb} to this service")
+                self.answer(
+                    incoming_request, FORBIDDEN, reason=f"{principal.kind}s may not send {verb} to this service"
+                )
             elif self._is_rate_limited(principal, now.boot_us):
-                self.answer(incoming, BUSY, reason=f"more than {REQUESTS_PER_S} requests a second; try again later")
+                self.answer(
+                    incoming_request, BUSY, reason=f"more than {REQUESTS_PER_S} requests a second; try again later"
+                )
             else:
-                yield incoming
+                yield incoming_request
 
     def answer(self, asked: IncomingRequest, code: str, **fields: Any) -> None:
         """Send a reply with `code` and any additional fields."""

@@ -121,7 +121,7 @@ class RpcClient:
     async def ask(self, service: str, request: Any, within_s: float = 2.0) -> Said:
         """Send a request, retrying for up to `within_s`, and return the OK reply. Raises RequestFailed otherwise."""
         transaction_id = f"{self._run_id}.{next(self._numbers)}"
-        failed = RequestFailed(
+        failure = RequestFailed(
             UNREACHABLE, f"no response from chat service {service!r}; check that the chat is running"
         )
         with suppress(TimeoutError):
@@ -132,15 +132,15 @@ class RpcClient:
                     if code == wire.OK:
                         return answer
                     if code is not None:
-                        failed = RequestFailed(code, answer.get("reason", ""))
+                        failure = RequestFailed(code, answer.get("reason", ""))
                     if code not in (None, BUSY, NOT_ACTIVE):
-                        raise failed
+                        raise failure
                     # Retry only if the full wait fits: a lock must not be granted after the caller has given up.
                     left_s = (limit.when() or 0) - asyncio.get_running_loop().time()
                     if code == BUSY and isinstance(request, wire.Lock) and left_s < WAIT_US / 1e6 + PAUSE_S:
-                        raise failed
+                        raise failure
                     await asyncio.sleep(PAUSE_S)
-        raise failed
+        raise failure
 
     async def groups(self) -> Sequence[str]:
         """Return the names of all groups. Raises RequestFailed."""

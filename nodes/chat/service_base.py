@@ -114,8 +114,8 @@ class ServiceRunner(Collector):
 
     def _on_ready(self, now: ClockReading) -> None:
         try:
-            for incoming in self._env.reception.requests(now):
-                self._service.on_request(incoming, now)
+            for incoming_request in self._env.reception.requests(now):
+                self._service.on_request(incoming_request, now)
         except EsError:
             raise  # the service's own reason to stop, such as a failed store
         except Exception as error:  # noqa: BLE001 - clients send a request to every store, so it could stop them all

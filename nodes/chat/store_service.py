@@ -69,10 +69,10 @@ class StoreService(ChatService):
             case Store(group, number, text, sent_us):
                 record = MessageRecord(group, number, str(asked.who), text, sent_us)
                 self._worker.submit(lambda file: file.add(record), partial(self._on_stored, asked, now.boot_us))
-            case Read(group, after):
-                self._worker.submit(lambda file: file.of_group(group, after), partial(self._send_page, asked))
-            case Copy(after, store):
-                from_place = after if store == self._file.file else 0
+            case Read(group, after_number):
+                self._worker.submit(lambda file: file.of_group(group, after_number), partial(self._send_page, asked))
+            case Copy(after_number, store):
+                from_place = after_number if store == self._file.file else 0
                 self._worker.submit(lambda file: file.arrived(from_place), partial(self._send_page, asked))
             case Recent():
                 send_reply = partial(self._answer, asked, OK)
@@ -117,13 +117,13 @@ class StoreService(ChatService):
     def _on_done(self, now: ClockReading) -> None:
         self._worker.deliver()
 
-    def _on_stored(self, incoming: IncomingRequest, asked_us: int, code: str) -> None:
+    def _on_stored(self, incoming_request: IncomingRequest, asked_us: int, code: str) -> None:
         self._writing.observe(self._env.loop.clock().boot_us - asked_us)
-        self._answer(incoming, code)
+        self._answer(incoming_request, code)
 
-    def _send_page(self, incoming: IncomingRequest, page: MessagePage) -> None:
+    def _send_page(self, incoming_request: IncomingRequest, page: MessagePage) -> None:
         records = [list(record) for record in page.records]
-        self._answer(incoming, OK, store=self._file.file, records=records, last=page.last, is_all=page.is_all)
+        self._answer(incoming_request, OK, store=self._file.file, records=records, last=page.last, is_all=page.is_all)
 
     def _on_copied(self, peer: Principal, reply: Mapping[str, Any], now: ClockReading) -> None:
         """Save a page of messages from another store, and request the next page if there is one."""

@@ -31,9 +31,9 @@ class JetStreamConfig:
 
 
 def _redact(url: str) -> str:
-    scheme, _, rest = url.partition("://")
-    credentials, at, address = rest.rpartition("@")
-    if not at:
+    scheme, _, remainder = url.partition("://")
+    credentials, separator, address = remainder.rpartition("@")
+    if not separator:
         return url
     user, colon, password = credentials.partition(":")
     return f"{scheme}://{user + colon if password else ''}***@{address}"  # a name without a password is a token

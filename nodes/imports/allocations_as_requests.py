@@ -24,11 +24,11 @@ def with_counted_rooms(table: DetectedTable) -> DetectedTable:
         cells = [cell_at(row, indexes[title]) for title in _TITLES[1:]]
         if "ended" in indexes and cell_at(row, indexes["ended"]):
             cells = ["", "", ""]
-        classrooms, labs, mobile = counts = list(map(_count_rooms, cells))
+        classrooms, labs, mobile_count = counts = list(map(_count_rooms, cells))
         if any(count == 1 and " " in cell for count, cell in zip(counts, cells, strict=True)):
             notes.add("one_room", rows=[row])
         row = with_cell(row, indexes["classrooms"], str(classrooms))
-        row = with_cell(row, indexes["labs"], str(labs + mobile))
+        row = with_cell(row, indexes["labs"], str(labs + mobile_count))
         if "weeks" in indexes:
             row = with_cell(row, indexes["weeks"], re.sub(r"(?<=\d) (?=\d)", ",", cell_at(row, indexes["weeks"])))
         rows.append(row)

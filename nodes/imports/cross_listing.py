@@ -51,8 +51,8 @@ def section_groups(
             for start in range(0, len(linked), FURTHER_NAMES_MAX + 1):
                 members = linked[start : start + FURTHER_NAMES_MAX + 1]
                 if len({_name(sections[index]) for index in members}) > 1:
-                    shared = set.intersection(*(clues.rooms[index] for index in members))
-                    capacity = max((capacities.get(room, 0) for room in shared), default=0)
+                    common_rooms = set.intersection(*(clues.rooms[index] for index in members))
+                    capacity = max((capacities.get(room, 0) for room in common_rooms), default=0)
                     groups.append(SectionGroup(members, _combined([sections[index] for index in members], capacity)))
     return sorted(groups, key=lambda group: min(group.members))
 

@@ -51,22 +51,22 @@ class FacultyResolver:
         return sorted(faculty_ids), [part for part in parts if self.number(part) is None]
 
     def split_unknown(
-        self, unknown: Mapping[str, int], confirmed: Collection[str] = ()
+        self, unknown_names: Mapping[str, int], confirmed_names: Collection[str] = ()
     ) -> tuple[list[str], dict[str, str]]:
         """Split unknown names into new faculties, in alphabetical order, and likely typos with their corrections.
 
-        `unknown` counts the rows of each name. A typo resembles an existing faculty or a more frequent new one, and is
-        not in `confirmed`. Numbers, cells without letters and invalid names are in neither result.
+        `unknown_names` counts the rows of each name. A typo resembles an existing faculty or a more frequent new one,
+        and is not in `confirmed_names`. Numbers, cells without letters and invalid names are in neither result.
         """
-        confirmed_keys = set(map(_normalize, confirmed))
-        existing = {_normalize(name): name for name in self.names.values()}
+        confirmed_keys = set(map(_normalize, confirmed_names))
+        existing_names = {_normalize(name): name for name in self.names.values()}
         new: dict[str, str] = {}
         typos: dict[str, str] = {}
-        for text in sorted(unknown, key=lambda text: -unknown[text]):
+        for text in sorted(unknown_names, key=lambda text: -unknown_names[text]):
             name, key = " ".join(composed(text).split()), _normalize(text)
-            if key in existing or key in new or not is_name(name) or not any(map(str.isalpha, name)):
+            if key in existing_names or key in new or not is_name(name) or not any(map(str.isalpha, name)):
                 continue
-            known_names = {} if key in confirmed_keys or len(new) > _TYPO_CHECKS_MAX else existing | new
+            known_names = {} if key in confirmed_keys or len(new) > _TYPO_CHECKS_MAX else existing_names | new
             closest = max(known_names, key=lambda other: _similarity(key, other), default=None)
             if closest is not None and _similarity(key, closest) >= _TYPO_SIMILARITY:
                 typos[name] = known_names[closest]
@@ -78,11 +78,11 @@ class FacultyResolver:
 def _similarity(name: str, other: str) -> float:
     """Return how alike two normalized names are, from 0 to 1. Shared words such as *College of* do not count."""
     words, other_words = name.split(), other.split()
-    rest = "".join(word for word in words if word not in other_words)
+    remainder = "".join(word for word in words if word not in other_words)
     other_rest = "".join(word for word in other_words if word not in words)
     if max(len(name), len(other)) < _TYPO_CHARS_MIN or re.findall(r"\d+", name) != re.findall(r"\d+", other):
         return 0.0
-    return SequenceMatcher(None, rest, other_rest).ratio()
+    return SequenceMatcher(None, remainder, other_rest).ratio()
 
 
 def _normalize(faculty: str) -> str:

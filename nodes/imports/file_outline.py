@@ -43,5 +43,7 @@ def outline_of(data: bytes, vocabularies: Sequence[ColumnVocabulary], sheets: Se
     for index in range(min(max(len(row.cells) for row in (titles, *rows)), COLUMNS_MAX)):
         cells = dict.fromkeys(shortened(cell) for row in rows if (cell := cell_at(row, index)))
         columns.append(ColumnSample(shortened(cell_at(titles, index)), list(islice(cells, _EXAMPLES))))
-    names, selected = ([table.sheet for table in group if table.sheet is not None] for group in (source.tables, tables))
-    return FileOutline(names, selected, columns)
+    names, selected_sheets = (
+        [table.sheet for table in group if table.sheet is not None] for group in (source.tables, tables)
+    )
+    return FileOutline(names, selected_sheets, columns)

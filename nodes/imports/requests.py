@@ -150,7 +150,9 @@ def read_requests(
             row_parser.notes.add("previous_rooms", TITLES[0])
         records = [_Record(section.rows, section.parsed, section.typed) for section in sections]
     else:
-        records = [_Record([row], parsed, "") for row in table.rows if (parsed := row_parser.parse(row, problems))]
+        records = [
+            _Record([row], parsed_row, "") for row in table.rows if (parsed_row := row_parser.parse(row, problems))
+        ]
     if not records and not left_out and not problems.all():
         raise InvalidImportFile(Diagnostic("nothing", ("request",)))
     _note_repeated(records, row_parser.notes)
@@ -203,8 +205,8 @@ def _with_faculties(
 
 def _refuse_ignored_times(table: DetectedTable) -> None:
     """Raise `InvalidImportFile` if an ignored column has times, because each row would get rooms for the whole week."""
-    if ignored := find_ignored_time_column(table):
-        title, cell, fields = ignored
+    if ignored_column := find_ignored_time_column(table):
+        title, cell, fields = ignored_column
         raise InvalidImportFile(Diagnostic("passed_times", (title, cell)), ",".join(fields))
 
 
@@ -251,11 +253,11 @@ def _row_schedule(row: Row, times_parser: RowTimesParser, weeks_parser: RowWeeks
 
 
 def _note_repeated(records: Sequence[_Record], notes: Diagnostics) -> None:
-    seen = set[ParsedRequestRow]()
+    seen_rows = set[ParsedRequestRow]()
     for record in records:
-        if record.parsed in seen:
+        if record.parsed in seen_rows:
             notes.add("repeated", rows=record.rows[:1])
-        seen.add(record.parsed)
+        seen_rows.add(record.parsed)
 
 
 def _with_cross_listings(

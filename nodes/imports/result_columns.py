@@ -42,21 +42,23 @@ def with_result_columns(
     `source` is the decoded file. The last three arguments are those with which its table was found.
     """
     original, _ = split_result_columns(source)
-    selected, _ = select_tables(original, vocabulary, sheets)
-    if selected[0].sheet is None:
-        index = original.tables.index(selected[0])
+    selected_tables, _ = select_tables(original, vocabulary, sheets)
+    if selected_tables[0].sheet is None:
+        index = original.tables.index(selected_tables[0])
         cells = _cells(source.tables[index], values, vocabulary, columns)
         edited, is_same_encoding = edit_csv(data, SEPARATORS[index], cells)
         return FileCopy(edited, None if is_same_encoding else "utf-8")
-    names = {table.sheet for table in selected}
+    names = {table.sheet for table in selected_tables}
     edits = {
         table.sheet or "": _cells(table, values, vocabulary, columns) for table in source.tables if table.sheet in names
     }
     if is_xlsx(data):
         return FileCopy(edit_xlsx(data, edits))
     converted, new_names = values_as_xlsx(source.tables)
-    renamed = {new: edits[old.sheet] for old, new in zip(source.tables, new_names, strict=True) if old.sheet in edits}
-    return FileCopy(edit_xlsx(converted, renamed), "xlsx")
+    renamed_edits = {
+        new: edits[old.sheet] for old, new in zip(source.tables, new_names, strict=True) if old.sheet in edits
+    }
+    return FileCopy(edit_xlsx(converted, renamed_edits), "xlsx")
 
 
 def _cells(

@@ -200,11 +200,11 @@ class _RoomRowParser:
         names = self._faculties.names
         if not names or is_placeholder(text):
             return ()
-        numbers, unknown = self._faculties.numbers(text)
+        numbers, unknown_names = self._faculties.numbers(text)
         if numbers:
             self.notes.add("kept", ", ".join(names[number] for number in numbers), rows=[row])
         else:
-            self._unknown_faculties.setdefault(", ".join(unknown), []).append(row)
+            self._unknown_faculties.setdefault(", ".join(unknown_names), []).append(row)
         return tuple(OwningFaculty(number, names[number]) for number in numbers)
 
     def note_unknown_faculties(self) -> None:

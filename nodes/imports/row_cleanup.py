@@ -119,9 +119,11 @@ def join_merged_rows(
         yield current
 
 
-def _is_merged_with(row: Row, above: Row) -> bool:
-    """Return whether `above` has the row's merged cells. It may not if the rows between them are hidden."""
-    return row.sheet == above.sheet and all(cell_at(row, index) == cell_at(above, index) for index in row.merged)
+def _is_merged_with(row: Row, previous_row: Row) -> bool:
+    """Return whether `previous_row` has the row's merged cells. It may not if the rows between them are hidden."""
+    return row.sheet == previous_row.sheet and all(
+        cell_at(row, index) == cell_at(previous_row, index) for index in row.merged
+    )
 
 
 def is_total(name: str, *, strict: bool = False) -> bool:

@@ -46,9 +46,9 @@ def with_known_spellings(
     """
     if term not in inventory.terms:
         return requests
-    confirmed = dict(inventory.confirmed(inventory.terms[term]))
+    confirmed_requests = dict(inventory.confirmed(inventory.terms[term]))
     allocated, listed = defaultdict[_Key, set[_Name]](set), defaultdict[_Key, set[_Name]](set)
-    for (faculty_id, _), outcome in confirmed.items():
+    for (faculty_id, _), outcome in confirmed_requests.items():
         name = inventory.programs[faculty_id, outcome.program_id], outcome.fit.group
         allocated[_key(faculty_id, *name)].add(name)
     keys = []
@@ -59,10 +59,10 @@ def with_known_spellings(
     ids, respelled = TransactionIds(term), []
     for request, key in zip(requests, keys, strict=True):
         is_respelled = len(listed[key]) == len(allocated[key]) == 1 and listed[key] != allocated[key]
-        if is_respelled and (request.faculty_id, request_id_of(request.transaction_id)) not in confirmed:
+        if is_respelled and (request.faculty_id, request_id_of(request.transaction_id)) not in confirmed_requests:
             [(program, group)] = allocated[key]
             requirements = request.fit and request.fit._replace(group=group)
-            parsed = ParsedRequestRow(request.faculty_id, program, request.classrooms, request.labs, requirements)
-            request = request._replace(transaction_id=ids.id_of(parsed), program=program, fit=requirements)
+            parsed_row = ParsedRequestRow(request.faculty_id, program, request.classrooms, request.labs, requirements)
+            request = request._replace(transaction_id=ids.id_of(parsed_row), program=program, fit=requirements)
         respelled.append(request)
     return respelled

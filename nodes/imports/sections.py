@@ -94,7 +94,7 @@ def read_sections(
             continue
         cell_errors = table.damaged_cells(row) if not table.is_blank(row, PROGRAM) else ()
         schedule = ((), 0) if cell_errors or not times_text else _parse_schedule(times_parser, weeks, row, problems)
-        parsed = row_parser.parse(row, problems)
+        parsed_row = row_parser.parse(row, problems)
         if errors := problems.all():
             for duplicate in rows:
                 reasons = [error._replace(lines=(duplicate.line,)) for error in errors]
@@ -108,9 +108,11 @@ def read_sections(
                         reasons,
                     )
                 )
-        elif parsed is not None:
-            requirements = (parsed.fit or ANY)._replace(hours=schedule[0], group=group, weeks=schedule[1])
-            sections.append(ImportedSection(rows, parsed._replace(fit=requirements), times_text, table.cell(row, CRN)))
+        elif parsed_row is not None:
+            requirements = (parsed_row.fit or ANY)._replace(hours=schedule[0], group=group, weeks=schedule[1])
+            sections.append(
+                ImportedSection(rows, parsed_row._replace(fit=requirements), times_text, table.cell(row, CRN))
+            )
             # A section such as `1-2` that became a date would request a second room. It may also be a real name.
             row_parser.notes.extend(table.damaged_cells(row, GROUP))
             if duplicates := rows[1:]:
@@ -118,7 +120,7 @@ def read_sections(
     sections = _merge_weeks(sections)
     if not apart:
         sections = _merge_meetings(_exclude_incomplete(table, sections, left_out), row_parser.notes)
-        left_out.sort(key=lambda excluded: excluded.row.line)
+        left_out.sort(key=lambda excluded_row: excluded_row.row.line)
     _warn_of_merged_courses(table, sections, row_parser.notes)
     return sections, left_out
 
@@ -128,12 +130,12 @@ def _group_duplicates(table: DetectedTable, times_parser: RowTimesParser) -> Ite
 
     Rows without a section may be parallel classes, so they must also name the same room, or agree in all cells.
     """
-    used = [index for index, column in enumerate(table.columns) if column.field != IGNORED]
+    used_indexes = [index for index, column in enumerate(table.columns) if column.field != IGNORED]
     times = table.column_indexes(HOURS, DAYS, FROM, UNTIL, *WEEKDAYS)
     rooms, buildings, other_columns = room_columns(table), building_columns(table), descriptive_columns(table)
     groups: dict[tuple[object, ...], list[Row]] = {}
     for row in table.rows:
-        key: list[object] = [cell_at(row, index) for index in used if index not in times]
+        key: list[object] = [cell_at(row, index) for index in used_indexes if index not in times]
         try:  # the same times may be spelled differently
             key += [times_parser.hours(row), *times_parser.dates(row)]
         except TimeParseError:
@@ -165,7 +167,7 @@ def _exclude_incomplete(
         name = group or table.cell(row, CRN)
         return tuple(map(spelling, (row.sheet or "", table.cell(row, FACULTY), program, name)))
 
-    incomplete = {key for excluded in left_out if (key := section_of(*excluded[:3]))[-1]}
+    incomplete = {key for excluded_row in left_out if (key := section_of(*excluded_row[:3]))[-1]}
     for section in sections:
         row, program, group = section.row, section.parsed.program, (section.parsed.fit or ANY).group
         if incomplete and section_of(row, program, group) in incomplete:
@@ -205,25 +207,25 @@ def _parse_schedule(
 
 def _merge_weeks(sections: Iterable[ImportedSection]) -> list[ImportedSection]:
     """Merge rows that differ only in their weeks into the first such row: some files have one row per date."""
-    merged: dict[object, ImportedSection] = {}
+    merged_sections: dict[object, ImportedSection] = {}
     for section in sections:
         requirements = section.parsed.fit or ANY
         if not requirements.weeks:
-            merged[id(section)] = section
+            merged_sections[id(section)] = section
             continue
         for variant in count():
             key = section.parsed._replace(fit=requirements._replace(weeks=0)), section.crn, variant
-            first = merged.setdefault(key, section)
-            before = (first.parsed.fit or ANY).weeks
+            first = merged_sections.setdefault(key, section)
+            previous_weeks = (first.parsed.fit or ANY).weeks
             if first is section:
                 break
-            if (requirements.group or section.crn or not before & requirements.weeks) and are_weeks(
-                before | requirements.weeks
+            if (requirements.group or section.crn or not previous_weeks & requirements.weeks) and are_weeks(
+                previous_weeks | requirements.weeks
             ):
-                parsed = first.parsed._replace(fit=requirements._replace(weeks=before | requirements.weeks))
-                merged[key] = first._replace(rows=first.rows + section.rows, parsed=parsed)
+                parsed_row = first.parsed._replace(fit=requirements._replace(weeks=previous_weeks | requirements.weeks))
+                merged_sections[key] = first._replace(rows=first.rows + section.rows, parsed=parsed_row)
                 break
-    return list(merged.values())
+    return list(merged_sections.values())
 
 
 def _merge_meetings(sections: Iterable[ImportedSection], notes: Diagnostics) -> list[ImportedSection]:
@@ -231,32 +233,32 @@ def _merge_meetings(sections: Iterable[ImportedSection], notes: Diagnostics) -> 
 
     Duplicate times count once. Rows with overlapping times or substantially different weeks remain separate requests.
     """
-    merged: dict[object, ImportedSection] = {}
+    merged_sections: dict[object, ImportedSection] = {}
     for section in sections:
         requirements = section.parsed.fit or ANY
         if not requirements.group and not section.crn:
-            merged[id(section)] = section
+            merged_sections[id(section)] = section
             continue
         for variant in count():
             key = section.parsed._replace(fit=requirements._replace(hours=(), weeks=0)), section.crn, variant
-            first = merged.get(key)
+            first = merged_sections.get(key)
             if first is None:
-                merged[key] = section
+                merged_sections[key] = section
                 break
-            before = first.parsed.fit or ANY
-            hours = sorted_hours(chain(meetings(before.hours), meetings(requirements.hours)))
-            if (hours, requirements.weeks) == (before.hours, before.weeks):
+            previous_requirements = first.parsed.fit or ANY
+            hours = sorted_hours(chain(meetings(previous_requirements.hours), meetings(requirements.hours)))
+            if (hours, requirements.weeks) == (previous_requirements.hours, previous_requirements.weeks):
                 notes.add("equal", rows=[section.row])
-                merged[key] = first._replace(rows=first.rows + section.rows)
+                merged_sections[key] = first._replace(rows=first.rows + section.rows)
                 break
-            if are_hours(hours) and _are_similar(before.weeks, requirements.weeks):
-                parsed = first.parsed._replace(
-                    fit=requirements._replace(hours=hours, weeks=before.weeks | requirements.weeks)
+            if are_hours(hours) and _are_similar(previous_requirements.weeks, requirements.weeks):
+                parsed_row = first.parsed._replace(
+                    fit=requirements._replace(hours=hours, weeks=previous_requirements.weeks | requirements.weeks)
                 )
                 times_text = f"{first.typed}; {section.typed}"
-                merged[key] = ImportedSection(first.rows + section.rows, parsed, times_text, first.crn)
+                merged_sections[key] = ImportedSection(first.rows + section.rows, parsed_row, times_text, first.crn)
                 break
-    return list(merged.values())
+    return list(merged_sections.values())
 
 
 def _are_similar(weeks: Weeks, other: Weeks) -> bool:

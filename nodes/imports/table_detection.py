@@ -60,11 +60,11 @@ def title_row(rows: Sequence[Row], columns: Sequence[Column], vocabulary: Column
     number = first_full_row(rows)
     key = next((index for index, column in enumerate(columns) if column.field == vocabulary.key), 0)
     titles = {index: cell for index in range(len(rows[number].cells)) if (cell := cell_at(rows[number], index))}
-    below = {index: _filled_cells(rows[number + 1 :], index) for index in titles}
-    if _has_digit(titles.get(key, "")) or any(_is_data(title, below[index]) for index, title in titles.items()):
+    cells_below = {index: _filled_cells(rows[number + 1 :], index) for index in titles}
+    if _has_digit(titles.get(key, "")) or any(_is_data(title, cells_below[index]) for index, title in titles.items()):
         return None
     is_header = (
-        field_for_title(title, vocabulary) or _differs_from_cells(title, below[index])
+        field_for_title(title, vocabulary) or _differs_from_cells(title, cells_below[index])
         for index, title in titles.items()
     )
     return number if any(is_header) else None
@@ -83,21 +83,21 @@ def _has_digit(text: str) -> bool:
     return any(map(str.isdigit, text))
 
 
-def _is_data(title: str, below: Sequence[str]) -> bool:
-    return whole_number(title) is not None or spelling(title) in map(spelling, below)
+def _is_data(title: str, cells_below: Sequence[str]) -> bool:
+    return whole_number(title) is not None or spelling(title) in map(spelling, cells_below)
 
 
-def _differs_from_cells(title: str, below: Sequence[str]) -> bool:
+def _differs_from_cells(title: str, cells_below: Sequence[str]) -> bool:
     """Return whether a title has no digits, while the cells below mostly have digits or repeat a few values."""
     return not _has_digit(title) and (
-        2 * sum(map(_has_digit, below)) > len(below) or 2 * len(set(below)) <= len(below) > 0
+        2 * sum(map(_has_digit, cells_below)) > len(cells_below) or 2 * len(set(cells_below)) <= len(cells_below) > 0
     )
 
 
 def proposed_columns(rows: Sequence[Row], vocabulary: ColumnVocabulary) -> Sequence[str]:
     """Guess the field of each column, in file order. The guess is only shown to the user as a suggestion."""
     width = max(len(row.cells) for row in rows[:HEADER_ROWS_MAX])
-    below = rows[1:] or rows
+    rows_below = rows[1:] or rows
     fields = [IGNORED] * width
     unassigned = [field for field in vocabulary.usual_fields if field != vocabulary.key]
 
@@ -109,15 +109,15 @@ def proposed_columns(rows: Sequence[Row], vocabulary: ColumnVocabulary) -> Seque
         is_number = all(whole_number(cell) is not None for cell in cells)
         has_times = HOURS in unassigned and (mostly_times(cells) or are_days(cells))
         lacks_digits = HOURS not in unassigned and not any(map(_has_digit, cells))
-        return has_times, 10 * len(set(cells)) < 9 * len(below), is_number, lacks_digits
+        return has_times, 10 * len(set(cells)) < 9 * len(rows_below), is_number, lacks_digits
 
-    columns = [_filled_cells(below, index) for index in range(width)]
+    columns = [_filled_cells(rows_below, index) for index in range(width)]
     key = min(range(width), key=lambda index: key_penalties(columns[index]))
     for index, cells in enumerate(columns):
         if index == key:
             fields[index] = vocabulary.key
         elif (field := _guess_field(cells, unassigned)) is not None and not has_row_numbers(
-            below, index, instead=(key,)
+            rows_below, index, instead=(key,)
         ):
             fields[index] = field
             unassigned.remove(field)
@@ -315,9 +315,14 @@ def _have_same_columns(first_table: Table, second_table: Table, vocabulary: Colu
         - {""}
         for header in headers
     ]
-    fewer, more = sorted(header_fields, key=len)
-    has_same_times = bool(fewer & {HOURS, FROM, DAYS}) == bool(more & {HOURS, FROM, DAYS})
-    return fewer <= more and (vocabulary.key in fewer or fewer == more) and has_same_times and unknown[0] == unknown[1]
+    smaller_set, larger_set = sorted(header_fields, key=len)
+    has_same_times = bool(smaller_set & {HOURS, FROM, DAYS}) == bool(larger_set & {HOURS, FROM, DAYS})
+    return (
+        smaller_set <= larger_set
+        and (vocabulary.key in smaller_set or smaller_set == larger_set)
+        and has_same_times
+        and unknown[0] == unknown[1]
+    )
 
 
 def _sheet_named(name: str, source: DecodedFile) -> Table:
@@ -325,8 +330,8 @@ def _sheet_named(name: str, source: DecodedFile) -> Table:
     for table in source.tables:
         if table.sheet is not None and spelling(table.sheet) == spelling(name):
             return table
-    available = ", ".join(table.sheet for table in source.tables if table.sheet is not None)
-    raise InvalidImportFile(Diagnostic("no_sheet", (repr(name), available or "none")))
+    sheet_names = ", ".join(table.sheet for table in source.tables if table.sheet is not None)
+    raise InvalidImportFile(Diagnostic("no_sheet", (repr(name), sheet_names or "none")))
 
 
 def _join_sheets(tables: Sequence[Table], detected_tables: Sequence[DetectedTable]) -> DetectedTable:
@@ -352,9 +357,9 @@ def _join_sheets(tables: Sequence[Table], detected_tables: Sequence[DetectedTabl
 
 def _find_or_add_column(columns: list[Column], column: Column, used_indexes: Container[int]) -> int:
     """Return the index of the entry in `columns` that matches `column`, appending it if there is none."""
-    for index, existing in enumerate(columns):
-        is_same = existing.title == column.title if column.field in (LABELS, IGNORED) else True
-        if index not in used_indexes and is_same and existing[1:] == column[1:]:
+    for index, existing_column in enumerate(columns):
+        is_same = existing_column.title == column.title if column.field in (LABELS, IGNORED) else True
+        if index not in used_indexes and is_same and existing_column[1:] == column[1:]:
             return index
     columns.append(column)
     return len(columns) - 1

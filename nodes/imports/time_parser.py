@@ -111,9 +111,9 @@ class MeetingTimeParser:
         text, position = _normalize(cell), 0
         meetings = set[tuple[int, int]]()
         for match in _RANGE.finditer(text):
-            before = text[position : match.start()]
-            days = self._weekdays.read(before) or days
-            if not days or re.search(r"\d", before):
+            preceding_text = text[position : match.start()]
+            days = self._weekdays.read(preceding_text) or days
+            if not days or re.search(r"\d", preceding_text):
                 raise TimeParseError("no_hours_there")
             start, end = _start_and_end(match)
             if not is_exported:

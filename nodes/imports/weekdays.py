@@ -184,8 +184,8 @@ class WeekdayParser:
             best = _best_readings(language_matches)
             if not best:
                 return
-            preferred = self._preferred_reading(best) or _only_exact_reading(best)
-            best = best if preferred is None else [preferred]
+            preferred_reading = self._preferred_reading(best) or _only_exact_reading(best)
+            best = best if preferred_reading is None else [preferred_reading]
             is_majority = 2 * len(best[0].meanings) > len(self._counts)
             remaining -= self._accept_meanings(best, is_majority=is_majority, may_mix=may_mix)
             codes = {language_match.language for language_match in best}
@@ -200,11 +200,11 @@ class WeekdayParser:
         knows_column = len(language_matches[0].meanings) == len(self._counts) >= _DAYS_MIN
         words = {word for language_match in language_matches for word in language_match.meanings}
         for word in words:
-            matching = [reading for reading in language_matches if word in reading.meanings]
-            is_common = may_mix and any(reading.language in BUILT_IN for reading in matching)
+            matching_readings = [reading for reading in language_matches if word in reading.meanings]
+            is_common = may_mix and any(reading.language in BUILT_IN for reading in matching_readings)
             is_initial = len(word) == 1 and word.isascii()
             if is_common or len(word) > _SHORT_WORD or (knows_column if is_initial else is_majority):
-                self._meanings[word] = {days for reading in matching for days in reading.meanings[word]}
+                self._meanings[word] = {days for reading in matching_readings for days in reading.meanings[word]}
         return words
 
     def _add_conjunctions(self, languages: Sequence[Language]) -> None:

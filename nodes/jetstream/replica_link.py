@@ -147,9 +147,9 @@ class JetStreamLink:
         self._was_connected = True
         jobs = self._serve_requests(), self._stay_connected(), self._watch_stream()
         self._jobs = [asyncio.create_task(job) for job in jobs]
-        failed, _ = await asyncio.wait(self._jobs, return_when=asyncio.FIRST_COMPLETED)
+        failed_tasks, _ = await asyncio.wait(self._jobs, return_when=asyncio.FIRST_COMPLETED)
         try:
-            await asyncio.gather(*failed)
+            await asyncio.gather(*failed_tasks)
         except RemoteProtocolError as error:
             reason = f"the stream {self._engine.stream!r} contains a message that is not a batch of events: {error}"
             raise ConfigError("engine.stream", reason) from None
@@ -189,11 +189,11 @@ class JetStreamLink:
 
     async def _on_peer_message(self, message: Msg) -> None:
         try:
-            decoded = unpack(message.data)
+            decoded_message = unpack(message.data)
         except RemoteProtocolError:
             self.ignored["malformed"] += 1
         else:
-            self._post((decoded, sender_of(decoded) or ""))
+            self._post((decoded_message, sender_of(decoded_message) or ""))
 
     async def _send(self, subject: str, data: bytes) -> None:
         """Publish a message, or drop it while disconnected: the NATS client would buffer it and deliver it stale."""
@@ -250,7 +250,7 @@ class JetStreamLink:
         if position.hash != fetch.hash or not self._is_position_verified:
             self._is_position_verified = True
             position = await self._retry(self._stream.find, fetch.after_seq)
-        batches, remaining = await self._retry(self._stream.read, position.position)
+        batches, remaining_count = await self._retry(self._stream.read, position.position)
         self._position = position
         if batches:
             batch_stamp = stamp_of(batches[-1])
@@ -262,7 +262,7 @@ class JetStreamLink:
             commit_seq=last_seq,
             after_seq=position.seq,
             hash=position.hash,
-            head_seq=last_seq + remaining,
+            head_seq=last_seq + remaining_count,
             batches=tuple(batches),
         )
 
@@ -285,6 +285,6 @@ class JetStreamLink:
 
 async def _cancel(tasks: Collection[asyncio.Task[Any]]) -> None:
     """Cancel tasks and wait for them. This takes several tries if the NATS client swallows a cancellation."""
-    while running := [task for task in tasks if task.cancel()]:
-        await asyncio.wait(running, timeout=REFUSED_PAUSE_S)
+    while running_tasks := [task for task in tasks if task.cancel()]:
+        await asyncio.wait(running_tasks, timeout=REFUSED_PAUSE_S)
     await asyncio.gather(*tasks, return_exceptions=True)

@@ -149,10 +149,10 @@ class LogStream:
         except APIError as error:
             if error.err_code not in WRONG_LAST_SEQUENCE:
                 raise
-        stored = await self._at(after + 1)
-        if stored is None and await self.length() >= after:
+        stored_message = await self._at(after + 1)
+        if stored_message is None and await self.length() >= after:
             raise NatsError("the previous batch is still being stored")
-        return stored == data
+        return stored_message == data
 
     async def _at(self, position: int) -> bytes | None:
         """Return the message at `position`, read from the stream's leader, or None if there is none."""

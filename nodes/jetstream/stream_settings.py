@@ -36,12 +36,12 @@ def check_stream(info: Mapping[str, Any]) -> None:
 
 def _wrong_settings(config: Mapping[str, Any]) -> Iterator[str]:
     settings = {**_DEFAULTS, **config, "max_age": config["max_age"] / 1e9}  # NATS reports nanoseconds
-    expected: dict[str, object] = {**REQUIRED, **_DEFAULTS, "subjects": [f"{config['name']}.log"]}
+    expected_settings: dict[str, object] = {**REQUIRED, **_DEFAULTS, "subjects": [f"{config['name']}.log"]}
     if not config.get("discard_new_per_subject") and config["max_msgs_per_subject"] > 0:
-        expected["max_msgs_per_subject"] = -1  # this limit removes old messages even with discard = new
+        expected_settings["max_msgs_per_subject"] = -1  # this limit removes old messages even with discard = new
     if 0 < config.get("max_msg_size", -1) < MESSAGE_BYTES_MAX:
-        expected["max_msg_size"] = -1
-    for key, value in expected.items():
+        expected_settings["max_msg_size"] = -1
+    for key, value in expected_settings.items():
         if settings.get(key) != value:
             yield f"{key} = {value}, not {settings.get(key)}"
     for key in ("sources", "subject_transform"):

@@ -124,9 +124,9 @@ class AllowList:
 
     def _entry(self, name: str, version: _FileVersion, owners: Collection[int]) -> _AllowListEntry:
         """Return an allow-list file's keys or error, rereading it only if it changed or was invalid before."""
-        cached = self._entries.get(name)
-        if cached is not None and cached.version == version and isinstance(cached.result, PublicKeys):
-            return cached
+        cached_entry = self._entries.get(name)
+        if cached_entry is not None and cached_entry.version == version and isinstance(cached_entry.result, PublicKeys):
+            return cached_entry
         return _AllowListEntry(version, _load_or_error(self._directory / name, owners))
 
     def _replace_keys(self, keys: Iterable[PublicKeys], problems: list[str]) -> bool:
@@ -165,8 +165,8 @@ def _file_version(entry: os.DirEntry[str]) -> _FileVersion:
 
 def _load_or_error(path: Path, owners: Collection[int]) -> PublicKeys | str:
     try:
-        public = load_allowed(path, owners)
+        public_keys = load_allowed(path, owners)
     except KeysError as error:
         return str(error)
-    name = public_name(public)
-    return public if path.name == name else f"{path} must be named {name}"
+    name = public_name(public_keys)
+    return public_keys if path.name == name else f"{path} must be named {name}"

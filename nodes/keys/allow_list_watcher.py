@@ -45,9 +45,9 @@ class AllowListWatcher:
 
     def refresh(self) -> None:
         """Reload the allow-list if it has changed on disk."""
-        now_s, before = time.monotonic(), self._directory_state
+        now_s, previous_state = time.monotonic(), self._directory_state
         self._directory_state = _state_of(self._allowed)
-        is_unchanged = self._directory_state == before
+        is_unchanged = self._directory_state == previous_state
         if is_unchanged and not self._problems and now_s < self._next_check_s:
             return
         if self.allow_list.refresh():

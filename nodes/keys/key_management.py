@@ -83,15 +83,15 @@ def make_missing(directory: Path, owners: Collection[Principal]) -> None:
     if not _without_keys(directory, owners):
         return
     with changing(directory):
-        allowed = AllowList(directory)
+        allow_list = AllowList(directory)
         for owner in _without_keys(directory, owners):
-            _create_keys(directory, owner, allowed)
+            _create_keys(directory, owner, allow_list)
 
 
 def not_let_in(directory: Path, owners: Iterable[Principal]) -> tuple[Principal, ...]:
     """Return the principals that have no allowed key on this host. Processes that depend on them wait."""
-    allowed = AllowList(directory)
-    return tuple(owner for owner in owners if allowed.newest(owner) is None)
+    allow_list = AllowList(directory)
+    return tuple(owner for owner in owners if allow_list.newest(owner) is None)
 
 
 def make_keys(directory: Path, owner: Principal, *, let_in: bool) -> PublicKeys:
@@ -113,26 +113,31 @@ def rotate_keys(directory: Path, owner: Principal, *, keep_old: bool) -> KeyRota
     The old key is revoked unless `keep_old` is set, in which case copies of it on other hosts keep working.
     """
     with changing(directory):
-        former = _current_fingerprint(directory, owner)
-        public = _create_keys(directory, owner, AllowList(directory))
-        revoked_keys = () if keep_old or former is None else remove_allowed(directory, owner, former)
-        other_fingerprints = tuple(key for key in _allowed_fingerprints(directory, owner) if key != public.fingerprint)
-        return KeyRotation(public, former, revoked_keys, other_fingerprints)
+        old_fingerprint = _current_fingerprint(directory, owner)
+        public_keys = _create_keys(directory, owner, AllowList(directory))
+        revoked_keys = () if keep_old or old_fingerprint is None else remove_allowed(directory, owner, old_fingerprint)
+        other_fingerprints = tuple(
+            key for key in _allowed_fingerprints(directory, owner) if key != public_keys.fingerprint
+        )
+        return KeyRotation(public_keys, old_fingerprint, revoked_keys, other_fingerprints)
 
 
-def allow_key(directory: Path, public: PublicKeys) -> tuple[str, ...]:
+def allow_key(directory: Path, public_keys: PublicKeys) -> tuple[str, ...]:
     """Allow a key created on another host, and return the fingerprints of the principal's other allowed keys.
 
     Raises OSError or KeysError, the latter also if the key already belongs to another principal.
     """
     with changing(directory):
-        holder = AllowList(directory).principal_of(public.curve)
-        if holder not in (None, public.principal):
+        holder = AllowList(directory).principal_of(public_keys.curve)
+        if holder not in (None, public_keys.principal):
             raise KeysError(
-                f"cannot allow key {public.fingerprint} for {public.principal}: it already belongs to {holder}"
+                f"cannot allow key {public_keys.fingerprint} for {public_keys.principal}: "
+                f"it already belongs to {holder}"
             )
-        save_allowed(directory, public)
-        return tuple(key for key in _allowed_fingerprints(directory, public.principal) if key != public.fingerprint)
+        save_allowed(directory, public_keys)
+        return tuple(
+            key for key in _allowed_fingerprints(directory, public_keys.principal) if key != public_keys.fingerprint
+        )
 
 
 def revoke_keys(directory: Path, owner: Principal, fingerprint: str | None = None) -> tuple[str, ...]:
@@ -150,8 +155,10 @@ def revoke_keys(directory: Path, owner: Principal, fingerprint: str | None = Non
 def _without_keys(directory: Path, owners: Iterable[Principal]) -> list[Principal]:
     allowed_names = {name for name, _ in allowed_files(directory)}
     unique = dict.fromkeys(owners)
-    missing = [owner for owner in unique if file_name(owner) not in allowed_names and not has_secret(directory, owner)]
-    return [owner for owner in missing if not has_revoked(directory, owner)]
+    missing_owners = [
+        owner for owner in unique if file_name(owner) not in allowed_names and not has_secret(directory, owner)
+    ]
+    return [owner for owner in missing_owners if not has_revoked(directory, owner)]
 
 
 def _allowed_fingerprints(directory: Path, owner: Principal) -> tuple[str, ...]:
@@ -170,8 +177,8 @@ def _current_fingerprint(directory: Path, owner: Principal) -> str | None:
         return legible_fingerprint(directory, owner) or (candidates[0] if len(candidates) == 1 else None)
 
 
-def _create_keys(directory: Path, owner: Principal, allowed: AllowList, *, let_in: bool = True) -> PublicKeys:
-    keys = new_keys(owner, _created_after(allowed.newest(owner)))
+def _create_keys(directory: Path, owner: Principal, allow_list: AllowList, *, let_in: bool = True) -> PublicKeys:
+    keys = new_keys(owner, _created_after(allow_list.newest(owner)))
     if not let_in:
         save_public(directory, keys.public)
         save_secret(directory, keys)

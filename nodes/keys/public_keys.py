@@ -122,17 +122,17 @@ def file_name(principal: Principal) -> str:
 
 def owner_of(name: str, kinds: Kinds) -> Principal | None:
     """Return the principal whose key files have this name prefix, or None if it is not of one of `kinds`."""
-    kind, _, rest = name.partition("-")
-    parts = "/".join("*" if part == "all" else part for part in rest.split("-"))
-    for candidate in (rest, parts):
+    kind, _, remainder = name.partition("-")
+    parts = "/".join("*" if part == "all" else part for part in remainder.split("-"))
+    for candidate in (remainder, parts):
         with suppress(ValueError):
             return principal(f"{kind}:{candidate}" if candidate else kind, kinds)
     return None
 
 
-def public_name(public: PublicKeys) -> str:
+def public_name(public_keys: PublicKeys) -> str:
     """Return the file name that a public key must have in the allow-list."""
-    return f"{file_name(public.principal)}.{public.fingerprint}.toml"
+    return f"{file_name(public_keys.principal)}.{public_keys.fingerprint}.toml"
 
 
 def allowed_directory(directory: Path) -> Path:
@@ -199,9 +199,9 @@ def check_names(path: Path, fields: Mapping[str, str], *keys: str) -> None:
     The last of `keys` is expected only for servers.
     """
     has_signing_key = fields.get("principal", "").startswith(f"{SIGNING_KIND}:")
-    expected = {"principal", "created", *(keys if has_signing_key else keys[:-1])}
-    if fields.keys() != expected:
-        raise malformed(path, f"it must have {', '.join(sorted(expected))} and nothing else")
+    expected_keys = {"principal", "created", *(keys if has_signing_key else keys[:-1])}
+    if fields.keys() != expected_keys:
+        raise malformed(path, f"it must have {', '.join(sorted(expected_keys))} and nothing else")
 
 
 def principal_in(path: Path, fields: Mapping[str, str], kinds: Kinds | None = None) -> Principal:
@@ -225,20 +225,22 @@ def _signing_public_key(seed: bytes) -> bytes:
 # --- writing
 
 
-def save_allowed(directory: Path, public: PublicKeys) -> None:
+def save_allowed(directory: Path, public_keys: PublicKeys) -> None:
     """Add a key to the allow-list. Raises KeysError if the list is full, or OSError."""
-    allowed, name = allowed_directory(directory), public_name(public)
+    allowed_dir, name = allowed_directory(directory), public_name(public_keys)
     with suppress(FileNotFoundError):
-        names = os.listdir(allowed)
+        names = os.listdir(allowed_dir)
         if len(names) >= ALLOWED_FILES_MAX and name not in names:
-            raise KeysError(f"{allowed} is full ({len(names)} files, limit {ALLOWED_FILES_MAX}); revoke unused keys")
-    _store_public(allowed / name, public)
-    (revoked_directory(directory) / file_name(public.principal)).unlink(missing_ok=True)
+            raise KeysError(
+                f"{allowed_dir} is full ({len(names)} files, limit {ALLOWED_FILES_MAX}); revoke unused keys"
+            )
+    _store_public(allowed_dir / name, public_keys)
+    (revoked_directory(directory) / file_name(public_keys.principal)).unlink(missing_ok=True)
 
 
-def save_public(directory: Path, public: PublicKeys) -> None:
+def save_public(directory: Path, public_keys: PublicKeys) -> None:
     """Store a public key for copying to other hosts, without allowing it on this one. Raises OSError."""
-    _store_public(public_directory(directory) / public_name(public), public)
+    _store_public(public_directory(directory) / public_name(public_keys), public_keys)
 
 
 def remove_allowed(directory: Path, principal: Principal, fingerprint: str | None = None) -> tuple[str, ...]:
@@ -246,15 +248,15 @@ def remove_allowed(directory: Path, principal: Principal, fingerprint: str | Non
 
     Return the removed fingerprints. Files are matched by name, so damaged ones are removed too. Raises OSError.
     """
-    allowed, name = allowed_directory(directory), file_name(principal)
+    allowed_dir, name = allowed_directory(directory), file_name(principal)
     current = tuple(key for owner, key in allowed_files(directory) if owner == name)
     removed = tuple(key for key in current if fingerprint in (None, key))
     if removed and removed == current:
         make_mark(revoked_directory(directory) / name)
     for key in removed:
-        (allowed / f"{name}.{key}.toml").unlink(missing_ok=True)
+        (allowed_dir / f"{name}.{key}.toml").unlink(missing_ok=True)
     if removed:
-        flush_directory(allowed)
+        flush_directory(allowed_dir)
     return removed
 
 
@@ -275,7 +277,7 @@ def allowed_files(directory: Path) -> tuple[tuple[str, str], ...]:
     return tuple((match[1], match[2]) for name in names if (match := _PUBLIC_NAME.fullmatch(name)))
 
 
-def _store_public(path: Path, public: PublicKeys) -> None:
-    signing = {} if public.signing is None else {"signing_public": public.signing.hex()}
-    fields = {"principal": str(public.principal), "curve_public": public.curve.decode(), **signing}
-    store(path, {**fields, "created": public.created}, directory_mode=0o755, mode=0o644)
+def _store_public(path: Path, public_keys: PublicKeys) -> None:
+    signing = {} if public_keys.signing is None else {"signing_public": public_keys.signing.hex()}
+    fields = {"principal": str(public_keys.principal), "curve_public": public_keys.curve.decode(), **signing}
+    store(path, {**fields, "created": public_keys.created}, directory_mode=0o755, mode=0o644)

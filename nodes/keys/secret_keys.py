@@ -142,22 +142,22 @@ def stored_secrets(directory: Path, kinds: Kinds) -> Iterator[StoredSecret]:
     staged_names = (match[1] for name in names if (match := _STAGED_NAME.fullmatch(name)))
     for name in sorted({*staged_names, *(name for name in names if not name.startswith("."))}):
         path = secret_directory(directory) / name
-        public, problem = None, None
+        public_keys, problem = None, None
         try:
             staged = _allowed_staged(directory, path)
-            public = (staged.keys if staged is not None else _secret_fields(path, read(path)[1])).public
-            if path != secret_path(directory, public.principal):
-                raise KeysError(f"{path} must be named {secret_path(directory, public.principal).name}")
+            public_keys = (staged.keys if staged is not None else _secret_fields(path, read(path)[1])).public
+            if path != secret_path(directory, public_keys.principal):
+                raise KeysError(f"{path} must be named {secret_path(directory, public_keys.principal).name}")
             refuse_exposed(path.parent, path.parent.stat())
-            _load_current(directory, public.principal, private=True)
+            _load_current(directory, public_keys.principal, private=True)
         except FileNotFoundError as error:
             if name not in names:
                 continue  # staged, and not used yet
             problem = f"{path}: {error.strerror}"
         except KeysError as error:
-            owner = owner_of(path.stem, kinds) if public is None and isinstance(error, KeysDamaged) else None
+            owner = owner_of(path.stem, kinds) if public_keys is None and isinstance(error, KeysDamaged) else None
             problem = f"{error}{'' if owner is None else _repair_hint(owner)}"
-        yield StoredSecret(path, public, problem)
+        yield StoredSecret(path, public_keys, problem)
 
 
 def _load_current(directory: Path, principal: Principal, *, private: bool) -> SecretKeys:

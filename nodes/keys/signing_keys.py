@@ -39,14 +39,17 @@ class SigningKeys:
         if state == self._secret_state and not is_changed:
             return False
         self._secret_state = state
-        before, self.seed = self.seed, self._load()
-        return self.seed != before
+        previous_seed, self.seed = self.seed, self._load()
+        return self.seed != previous_seed
 
     def _public_keys(self) -> dict[str, tuple[bytes, ...]]:
         keys_by_server: dict[str, tuple[bytes, ...]] = {}
-        for public in self._allow_list.all():
-            if public.signing is not None:
-                keys_by_server[public.principal.name] = (*keys_by_server.get(public.principal.name, ()), public.signing)
+        for public_keys in self._allow_list.all():
+            if public_keys.signing is not None:
+                keys_by_server[public_keys.principal.name] = (
+                    *keys_by_server.get(public_keys.principal.name, ()),
+                    public_keys.signing,
+                )
         return keys_by_server
 
     def _load(self) -> bytes | None:

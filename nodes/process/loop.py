@@ -187,21 +187,21 @@ class Loop:
         ready.
         """
         polled = [*self._always.items(), *self._sockets_to_recheck.items()]
-        ready: dict[Any, int] = dict(zmq_poll(polled, 0)) if polled else {}
+        ready_flags: dict[Any, int] = dict(zmq_poll(polled, 0)) if polled else {}
         descriptors, changed = [], []
-        for fd, _ in self._epoll.poll(0 if ready else timeout_ms / 1_000):
+        for fd, _ in self._epoll.poll(0 if ready_flags else timeout_ms / 1_000):
             source = self._sources[fd]
             if isinstance(source, int):
                 descriptors.append(source)
-            elif source not in ready:
+            elif source not in ready_flags:
                 changed.append((source, self._events[source]))
         if changed:
-            ready.update(zmq_poll(changed, 0))
+            ready_flags.update(zmq_poll(changed, 0))
         self._sockets_to_recheck.clear()
-        for socket in ready:
+        for socket in ready_flags:
             if socket not in self._always:
                 self._sockets_to_recheck[socket] = self._events[socket]
-        return [*ready, *descriptors]
+        return [*ready_flags, *descriptors]
 
     def stop(self) -> None:
         """Make `run` return after this iteration. Safe from any thread or signal handler, but not after `close`."""

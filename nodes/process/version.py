@@ -25,8 +25,8 @@ def version() -> str:
 def version_of(folder: Path) -> str:
     """Return the version of a checkout. Without git history, use the newest source file's modification time."""
     newest = _commit_time(folder) or max(int(file.stat().st_mtime) for file in folder.glob("[!.]*/**/*.py"))
-    at = datetime.fromtimestamp(newest, UTC)
-    return f"{RELEASE}.{at:%Y%m%d}.{int(at.strftime('%H%M%S'))}"
+    modified_at = datetime.fromtimestamp(newest, UTC)
+    return f"{RELEASE}.{modified_at:%Y%m%d}.{int(modified_at.strftime('%H%M%S'))}"
 
 
 def _commit_time(folder: Path) -> int | None:

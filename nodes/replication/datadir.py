@@ -227,11 +227,13 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
     try:
         path = register_path(config.witness.data)
         try:
-            stored = _stored_register(config, path)
+            stored_register = _stored_register(config, path)
         except LogDamaged:
-            stored = None
+            stored_register = None
         newest = newest_known(local_knowledge.values())
-        if stored is not None and (newest is None or stored.epoch > newest.epoch or stored == newest):
+        if stored_register is not None and (
+            newest is None or stored_register.epoch > newest.epoch or stored_register == newest
+        ):
             _delete_known(config)
             return RegisterRebuildResult(False, absent)
         if newest is None:
@@ -243,7 +245,7 @@ def rebuild_witness(config: ClusterConfig) -> RegisterRebuildResult:
                 f"the last primary may be known only by server {member.node} as of epoch {newest.epoch}: copy its "
                 f"data directory (incarnation {member.incarnation}) to this machine"
             )
-        registers = (stored, *(known.register for known in local_knowledge.values()))
+        registers = (stored_register, *(log_knowledge.register for log_knowledge in local_knowledge.values()))
         register = _seeded([candidate for candidate in registers if candidate is not None])
         if path.exists():
             path.rename(path.with_name(f"{REGISTER_FILE}.aside-{secrets.token_hex(4)}"))
@@ -261,17 +263,17 @@ def _delete_known(config: ClusterConfig) -> None:
 
 def _known_by(config: ClusterConfig, server: ServerConfig) -> Iterator[tuple[Member, KnownRegisters]]:
     """Yield the server's identity and its copies of the membership record, if they are on this machine."""
-    saved = config.witness.data / KNOWN / server.name
+    saved_path = config.witness.data / KNOWN / server.name
     try:
-        log = LmdbLog.open(saved if saved.exists() else server.data)
+        log = LmdbLog.open(saved_path if saved_path.exists() else server.data)
     except LogMissing:
         return
     try:
-        identity, known = log.identity, known_by(log)
+        identity, log_knowledge = log.identity, known_by(log)
     finally:
         log.close()
     _check_owner(config, server, identity)
-    yield known
+    yield log_knowledge
 
 
 def _stored_register(config: ClusterConfig, path: Path) -> Register | None:
@@ -313,9 +315,9 @@ def _check_owner(config: ClusterConfig, server: ServerConfig, identity: NodeIden
         raise WrongCluster(f"{server.data} belongs to server {identity.node!r}, not to {server.name!r}")
 
 
-def _check_cluster(path: Path, found_id: str, expected: str) -> None:
-    if found_id != expected:
-        raise WrongCluster(f"{path} belongs to cluster {found_id!r}, not to {expected!r}")
+def _check_cluster(path: Path, found_id: str, expected_id: str) -> None:
+    if found_id != expected_id:
+        raise WrongCluster(f"{path} belongs to cluster {found_id!r}, not to {expected_id!r}")
 
 
 def _first_register(config: ClusterConfig, members: Sequence[Member]) -> Register:

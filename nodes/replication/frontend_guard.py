@@ -82,15 +82,15 @@ class FrontendGuard:
 
     def on_answers(self, effect: SendAnswers, now: ClockReading) -> None:
         """Deliver answers. After a failure, continue with the next answer; none is ever delivered twice."""
-        remaining = effect.answers
-        while remaining:
-            answers = _TrackedList(remaining)
+        remaining_answers = effect.answers
+        while remaining_answers:
+            answers = _TrackedList(remaining_answers)
             try:
                 self._frontend.on_answers(SendAnswers(effect.batch, effect.copies, answers, effect.sealed_us), now)
                 return
             except Exception as error:  # noqa: BLE001 - application code can raise anything
                 self.contain(error, now)
-                remaining = answers.unread()
+                remaining_answers = answers.unread()
             finally:
                 answers.release()
 

@@ -207,16 +207,16 @@ class ReplicaMetrics(Collector):
         for counts in self.ignored_by:
             total.update(counts())
         yield ignored_family(total.items())
-        ignored = self._replica.node.ignored
+        ignored_counts = self._replica.node.ignored
         yield CounterMetricFamily(
             "rsm_stale_epoch",
             "Messages from an old epoch; a few are normal at every role change.",
-            value=ignored["stale epoch"],
+            value=ignored_counts["stale epoch"],
         )
         yield CounterMetricFamily(
             "rsm_digest_mismatch",
             "Acknowledgements whose hash differs from this primary's log; always 0 in a healthy cluster.",
-            value=ignored["acknowledged another chain"],
+            value=ignored_counts["acknowledged another chain"],
         )
 
     def _gauge(self, name: str, help_: str, value: float) -> GaugeMetricFamily:

@@ -169,10 +169,10 @@ class PeerLinks:
                 self.ignored["not its own"] += 1
 
     def _on_repair(self, _: ClockReading) -> None:
-        received = list(self._repair.messages())
+        received_messages = list(self._repair.messages())
         now = self._loop.clock()
-        for incoming in received:
-            session, message = incoming.session, self._read(incoming.frames)
+        for incoming_message in received_messages:
+            session, message = incoming_message.session, self._read(incoming_message.frames)
             if message is None:
                 continue
             if session.peer is not None and not authorization.may_say(

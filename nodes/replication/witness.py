@@ -49,13 +49,13 @@ class WitnessProcess(Collector):
     ) -> None:
         self._config = config
         self._path = register_path(config.witness.data)
-        stored = witness_state_file.load(self._path)
-        if stored is None:
+        stored_state = witness_state_file.load(self._path)
+        if stored_state is None:
             raise LogMissing(MISSING.format(self._path))
-        register = unpack_register(stored)
+        register = unpack_register(stored_state)
         if register.cluster_id != config.cluster_id:
             raise WrongCluster(f"{self._path} belongs to cluster {register.cluster_id!r}, not to {config.cluster_id!r}")
-        witness_state_file.save(self._path, stored)  # a crash may have left the file visible but not yet flushed
+        witness_state_file.save(self._path, stored_state)  # a crash may have left the file visible but not yet flushed
         names = [server.name for server in config.servers]
         self.core = Witness(register, protocol_timing(config.timing), read_clock().boot_us, names)
         self.checkpoints = WitnessCheckpoints(config, lambda: self._epoch)
@@ -98,8 +98,8 @@ class WitnessProcess(Collector):
 
     def _on_ready(self, _: ClockReading) -> None:
         assert self._listener is not None
-        for received in self._listener.messages():
-            route, session, frames = received.route, received.session, received.frames
+        for received_message in self._listener.messages():
+            route, session, frames = received_message.route, received_message.session, received_message.frames
             now = self._loop.clock()  # read after receiving, so that a message delayed by a freeze is old (R16)
             try:
                 message = unpack(frames[0]) if len(frames) == 1 else None
@@ -173,8 +173,8 @@ class WitnessProcess(Collector):
             value=self.core.changes,
         )
         drop_counts = dict.fromkeys(SHELL_WHYS + WITNESS_WHYS, 0)
-        ignored = dict(self.core.ignored) | dict(self.checkpoints.keeper.ignored) | {PEER_GONE: self.undelivered}
-        yield ignored_family((drop_counts | ignored).items())
+        ignored_counts = dict(self.core.ignored) | dict(self.checkpoints.keeper.ignored) | {PEER_GONE: self.undelivered}
+        yield ignored_family((drop_counts | ignored_counts).items())
 
 
 def run(config: ClusterConfig) -> None:

@@ -21,11 +21,11 @@ def load(path: Path) -> bytes | None:
     """Return the stored membership record, or None if there is no file. Raises LogDamaged if the checksum is wrong."""
     try:
         with path.open("rb") as file:
-            stored = file.read(RECORD_BYTES_MAX + 1)
+            stored_bytes = file.read(RECORD_BYTES_MAX + 1)
     except FileNotFoundError:
         return None
-    checksum, record = stored[:HASH_BYTES], stored[HASH_BYTES:]
-    if len(stored) > RECORD_BYTES_MAX or sha256(record).digest() != checksum:
+    checksum, record = stored_bytes[:HASH_BYTES], stored_bytes[HASH_BYTES:]
+    if len(stored_bytes) > RECORD_BYTES_MAX or sha256(record).digest() != checksum:
         raise LogDamaged(f"{path} does not match its own checksum; the membership record cannot be trusted")
     return record
 

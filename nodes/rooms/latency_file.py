@@ -127,8 +127,8 @@ class LatencyFileWriter:
         assert self._file is not None
         parts: list[bytes] = []
         number = self._next_number
-        for records, packed in pending_blocks:
-            parts += (_BLOCK.pack(number, records, len(packed), crc32(packed)), packed)
+        for records, packed_bytes in pending_blocks:
+            parts += (_BLOCK.pack(number, records, len(packed_bytes), crc32(packed_bytes)), packed_bytes)
             number += records
         blocks = b"".join(parts)
         if self._file.write(blocks) != len(blocks):
@@ -245,10 +245,10 @@ def _blocks(content: bytes) -> Iterator[_SampleBlock]:
     while offset + _BLOCK.size <= len(content):
         first, records, size, crc = _BLOCK.unpack_from(content, offset)
         offset += _BLOCK.size
-        packed = content[offset : offset + size]
-        if len(packed) < size or crc32(packed) != crc:
+        packed_bytes = content[offset : offset + size]
+        if len(packed_bytes) < size or crc32(packed_bytes) != crc:
             return
-        yield _SampleBlock(first, records, packed)
+        yield _SampleBlock(first, records, packed_bytes)
         offset += size
 
 

@@ -26,10 +26,10 @@ OF_OPERATORS: Final = (ReleaseRequest, CloseRequest, OpenRequest, CorrectRequest
 
 
 class _RoomsRoles(RolePermissions):
-    def admits(self, door: str, peer: Principal, own: Principal) -> bool:
+    def admits(self, listener_name: str, peer: Principal, own_principal: Principal) -> bool:
         """Apply the general rules, and restrict a faculty's listener to that faculty's own programs."""
-        is_own = door != PROGRAMS or peer.name.partition("/")[0] == own.name
-        return is_own and super().admits(door, peer, own)
+        is_own = listener_name != PROGRAMS or peer.name.partition("/")[0] == own_principal.name
+        return is_own and super().admits(listener_name, peer, own_principal)
 
 
 ROLES: Final[RolePermissions] = _RoomsRoles(

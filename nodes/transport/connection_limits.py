@@ -84,11 +84,11 @@ def limits_within(
     """
     for_nodes = {name: wanted_limits(name) for name in listener_names if wanted_limits(name) == _FOR_NODES}
     for_clients = {name: wanted_limits(name) for name in listener_names if name not in for_nodes}
-    available = descriptors - (OWN_DESCRIPTORS + sum(map(sum, for_nodes.values()))) * principals
+    available_count = descriptors - (OWN_DESCRIPTORS + sum(map(sum, for_nodes.values()))) * principals
     wanted_descriptors = sum(map(sum, for_clients.values())) * principals
-    fraction = min(available / wanted_descriptors, 1.0) if for_clients else 1.0
-    if fraction < LEAST_PART or available < 0:
-        min_limit = descriptors - available + int(wanted_descriptors * LEAST_PART) + RESERVED + 1
+    fraction = min(available_count / wanted_descriptors, 1.0) if for_clients else 1.0
+    if fraction < LEAST_PART or available_count < 0:
+        min_limit = descriptors - available_count + int(wanted_descriptors * LEAST_PART) + RESERVED + 1
         raise TooFewDescriptors(
             f"the open file limit is {descriptors + RESERVED}, but this process needs {min_limit}; "
             "raise the hard limit (`ulimit -Hn`, or LimitNOFILE in systemd)"

@@ -122,12 +122,18 @@ class CurveSecurity:
     def refresh(self) -> KeyChange:
         """Reload changed keys from disk. If a new secret key cannot be read, log it and keep the old one."""
         self._watcher.refresh()
-        before, self._seen_changes = self._seen_changes, (self._watcher.changes, len(self._watcher.revocations))
-        is_changed, revoked = self._seen_changes[0] != before[0], frozenset(self._watcher.revocations[before[1] :])
+        previous_changes, self._seen_changes = (
+            self._seen_changes,
+            (self._watcher.changes, len(self._watcher.revocations)),
+        )
+        is_changed, revoked_keys = (
+            self._seen_changes[0] != previous_changes[0],
+            frozenset(self._watcher.revocations[previous_changes[1] :]),
+        )
         must_reopen = self._reload_secret(is_changed) or (
             is_changed and any(self._key_of(peer) != key for peer, key in self._peer_keys.items())
         )
-        return KeyChange(is_changed, revoked, must_reopen)
+        return KeyChange(is_changed, revoked_keys, must_reopen)
 
     def _key_of(self, peer: Principal) -> bytes | None:
         newest = self.allow_list.newest(peer)

@@ -196,10 +196,10 @@ class FairQueue(Generic[M]):
             requests, is_finished = 0, self._should_discard(message, now)
             if not is_finished:
                 in_flight_left = self._limits.in_flight_max - sender.in_flight
-                allowed = min(requests_max - processed, in_flight_left, sender.rate.available(now.boot_us))
-                if allowed <= 0:
+                allowed_count = min(requests_max - processed, in_flight_left, sender.rate.available(now.boot_us))
+                if allowed_count <= 0:
                     break
-                requests, is_finished = self._process(message, allowed, now)
+                requests, is_finished = self._process(message, allowed_count, now)
                 sender.rate.take(requests)
             if is_finished:
                 sender.queue.popleft()

@@ -137,17 +137,17 @@ class UnreadDataLimiter:
         heartbeats_bytes = int((self._checked_s - before_s) * HEARTBEATS_BYTES_PER_S)
         before, self._accounted = self._accounted, {}
         for fd in _descriptors():
-            received = tcp_inspection.received_bytes(fd)
-            if received is None:
+            received_bytes = tcp_inspection.received_bytes(fd)
+            if received_bytes is None:
                 continue
             accounted = before.get(fd, 0)
-            if accounted > received:  # the descriptor was reused by another connection
+            if accounted > received_bytes:  # the descriptor was reused by another connection
                 accounted = 0
-            accounted = received if fd in active_fds else min(accounted + heartbeats_bytes, received)
+            accounted = received_bytes if fd in active_fds else min(accounted + heartbeats_bytes, received_bytes)
             self._accounted[fd] = accounted
-            if received - accounted > SUBSCRIBER_BYTES_MAX:  # the smallest limit of any listener
+            if received_bytes - accounted > SUBSCRIBER_BYTES_MAX:  # the smallest limit of any listener
                 listener_port = ports.get(tcp_inspection.local_port(fd) or 0)
-                if listener_port is not None and received - accounted > listener_port.bytes_max:
+                if listener_port is not None and received_bytes - accounted > listener_port.bytes_max:
                     _disconnect(fd, listener_port)
 
     def _run(self) -> None:
@@ -173,5 +173,5 @@ def _descriptors() -> Iterable[int]:
 
 
 def _port_of(socket: Socket) -> int | None:
-    scheme, _, rest = bound_endpoint(socket).partition("://")
-    return int(rest.rpartition(":")[2]) if scheme == "tcp" else None
+    scheme, _, remainder = bound_endpoint(socket).partition("://")
+    return int(remainder.rpartition(":")[2]) if scheme == "tcp" else None

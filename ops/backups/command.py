@@ -184,13 +184,17 @@ def _restore_log(copy: Path, data: Path, config: ClusterConfig, seq: int) -> Non
 
 def _copy_checkpoints(checkpoints: CheckpointEvidence, config: ClusterConfig, target: Path, end_seq: int) -> None:
     """Store each server's newest checkpoint up to `end_seq` with its public key, so that the backup can be verified."""
-    newest = {signed.checkpoint.node: signed for signed in checkpoints.genuine() if signed.checkpoint.seq <= end_seq}
+    newest = {
+        signed_checkpoint.checkpoint.node: signed_checkpoint
+        for signed_checkpoint in checkpoints.genuine()
+        if signed_checkpoint.checkpoint.seq <= end_seq
+    }
     (target / SIGNERS).mkdir(exist_ok=True)
-    for public in AllowList(config.keys).all():
-        if public.signing is not None and public.principal.name in newest:
-            save_allowed(target / SIGNERS, public)
-    for node, signed in newest.items():
-        checkpoint_files.replace(checkpoint_files.head_path(target / LOG, node), [signed], durable=True)
+    for public_keys in AllowList(config.keys).all():
+        if public_keys.signing is not None and public_keys.principal.name in newest:
+            save_allowed(target / SIGNERS, public_keys)
+    for node, signed_checkpoint in newest.items():
+        checkpoint_files.replace(checkpoint_files.head_path(target / LOG, node), [signed_checkpoint], durable=True)
 
 
 # -- configuration, keys and program numbers
@@ -204,9 +208,9 @@ def _copy_settings(config: ClusterConfig, directory: Path, target: Path) -> None
     (target / "keys").mkdir(exist_ok=True)
     regenerated = set(principals_of(config))
     for path in allowed_directory(config.keys).glob("*.toml"):
-        public = load_public(path, kinds_of(config))
-        if public.principal not in regenerated:
-            save_allowed(target / "keys", public)
+        public_keys = load_public(path, kinds_of(config))
+        if public_keys.principal not in regenerated:
+            save_allowed(target / "keys", public_keys)
     (target / PROGRAMS).mkdir(exist_ok=True)
     for faculty in config.faculties:
         if (faculty.data / PROGRAMS_FILE).exists():

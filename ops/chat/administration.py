@@ -221,7 +221,7 @@ def _read_people_file(
     from nodes.imports.files.diagnostics import InvalidImportFile  # imported late: no other command needs these
     from ops.chat.people_import import UnknownNameColumn, read_people
 
-    merged: list[str] = []
+    merged_names: list[str] = []
 
     def is_same_person(name: str, lines: Sequence[int]) -> bool:
         if same_name is not None:
@@ -230,27 +230,29 @@ def _read_people_file(
         if sys.stdin.isatty():
             question = f"{file.name}: {duplicate_message}. Is this one person? (--same-name answers for all names)"
             return click.confirm(question, default=None, err=True)
-        merged.append(duplicate_message)  # scripts rely on this for lists with one row per person and group
+        merged_names.append(duplicate_message)  # scripts rely on this for lists with one row per person and group
         return True
 
     try:
         people = read_people(file.read(), is_same_person, existing_names)
-    except (InvalidImportFile, UnknownNameColumn) as invalid:
-        raise CommandExit(f"{file.name}: {printable(str(invalid))}", REFUSED) from None
+    except (InvalidImportFile, UnknownNameColumn) as error:
+        raise CommandExit(f"{file.name}: {printable(str(error))}", REFUSED) from None
     for principal in people:
         person_name(principal)
-    if merged:
-        _warn_of_merged(file.name, merged)
+    if merged_names:
+        _warn_of_merged(file.name, merged_names)
     return people
 
 
-def _warn_of_merged(file_name: str, merged: Sequence[str]) -> None:
-    shown_names = [*merged[:MERGED_SHOWN_MAX], *["..."] * (len(merged) > MERGED_SHOWN_MAX)]
+def _warn_of_merged(file_name: str, merged_names: Sequence[str]) -> None:
+    shown_names = [*merged_names[:MERGED_SHOWN_MAX], *["..."] * (len(merged_names) > MERGED_SHOWN_MAX)]
     click.echo(
-        f"warning: {file_name}: rows with the same name are treated as one person ({count(len(merged), 'name')}): "
+        f"warning: {file_name}: rows with the same name are treated as one person "
+        f"({count(len(merged_names), 'name')}): "
         f"{'; '.join(shown_names)}. If they are different people, add a column `Email` or `ID`, or pass --same-name "
-        f"{SEPARATE}; --same-name {MERGE} hides this warning", err=True,
-    )  # fmt: skip
+        f"{SEPARATE}; --same-name {MERGE} hides this warning",
+        err=True,
+    )
 
 
 def add_people(location: ChatLocation, role: str, people: Mapping[str, Sequence[str]]) -> None:

@@ -154,11 +154,11 @@ def _check_name_columns(titles: Sequence[str], columns: Mapping[int | None, Sequ
     """Raise UnknownNameColumn if half of each name is recognized, and an unknown column may hold the other half."""
     if columns[None] and not columns[_NAME] and not (columns[_GIVEN] and columns[_SURNAME]):
         title = titles[(columns[_GIVEN] or columns[_SURNAME])[0]]
-        missing = "Last name" if columns[_GIVEN] else "First name"
-        unknown = ", ".join(repr(titles[column]) for column in columns[None])
+        missing_column = "Last name" if columns[_GIVEN] else "First name"
+        unknown_titles = ", ".join(repr(titles[column]) for column in columns[None])
         raise UnknownNameColumn(
-            f"the column {title!r} has only part of each name, and these columns are not recognized: {unknown}; "
-            f"rename the one with the other part to {missing!r}, or rename {title!r} to 'Name'"
+            f"the column {title!r} has only part of each name, and these columns are not recognized: {unknown_titles}; "
+            f"rename the one with the other part to {missing_column!r}, or rename {title!r} to 'Name'"
         )
 
 
@@ -176,8 +176,8 @@ def _full_name(values: Mapping[int, Sequence[str]]) -> str:
 def _rows(data: bytes) -> Sequence[Row]:
     try:
         tables = read_source(data).tables
-    except InvalidImportFile as invalid:
-        if invalid.diagnostic.code != "no_table":
+    except InvalidImportFile as error:
+        if error.diagnostic.code != "no_table":
             raise
         try:
             text = decoded(data)

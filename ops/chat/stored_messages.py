@@ -40,11 +40,11 @@ def trace(group: str, author: str | None, directory: Path, output: str) -> None:
 
     async def read() -> Sequence[MessageRecord]:
         messages: list[MessageRecord] = []
-        after: int | None = 0
+        after_number: int | None = 0
         async with calling(location.config, OPERATOR) as caller:
             storage = QuorumClient(caller)
-            while after is not None:
-                records, after = await storage.read(name, after)
+            while after_number is not None:
+                records, after_number = await storage.read(name, after_number)
                 messages += records
             await storage.close()
         return messages

@@ -120,16 +120,16 @@ def censor(name: str, directory: Path) -> None:
 
     async def watch() -> None:
         async def handle(line: str) -> None:
-            verb, _, rest = line.partition(" ")
+            verb, _, remainder = line.partition(" ")
             if verb == "follow":
-                group = named(rest, await person.groups())
+                group = named(remainder, await person.groups())
                 await person.follow(group)
                 click.echo(f"following {group}")
             elif verb == "stop":
                 await person.stop()
                 click.echo("following no group")
             elif verb == "note":
-                note(rest)
+                note(remainder)
             else:
                 raise RequestFailed(USAGE, HOW_TO_WATCH)
 
@@ -186,10 +186,10 @@ def show(event: ChatEvent) -> None:
     elif kind in _NOTICES:
         click.echo(f"* {_NOTICES[kind].format(**fields)}")
     else:
-        at = local(fields["at_us"]).strftime("%H:%M")
+        time_text = local(fields["at_us"]).strftime("%H:%M")
         author = f"{fields['author']} (advert)" if kind == "ADVERT" else fields["author"]
         first, *other_lines = map(printable, fields["text"].split("\n"))
-        click.echo(f"{at} #{short_number(fields['number'])} {printable(fields['group'])} · {author}: {first}")
+        click.echo(f"{time_text} #{short_number(fields['number'])} {printable(fields['group'])} · {author}: {first}")
         for line in other_lines:
             click.echo(f"      {line}")
 

@@ -160,17 +160,17 @@ def validate(directory: Path, config_file: Path | None) -> None:
     """
     from nodes.rooms.catalog_file import cell_format_note, configured_calendars, configured_catalog, reservation_note
 
-    loaded = _load_next(directory, config_file)
-    configured_catalog(loaded)
-    configured_calendars(loaded)
-    click.echo(f"ok: cluster {loaded.cluster_id}, {len(loaded.servers)} servers, "
-               f"{count(len(loaded.faculties), 'faculty', 'faculties')}")  # fmt: skip
+    config = _load_next(directory, config_file)
+    configured_catalog(config)
+    configured_calendars(config)
+    click.echo(f"ok: cluster {config.cluster_id}, {len(config.servers)} servers, "
+               f"{count(len(config.faculties), 'faculty', 'faculties')}")  # fmt: skip
     path = config_path(directory.absolute()) if config_file is None else config_file
-    for note in filter(None, (reservation_note(loaded), cell_format_note(loaded), profile_note(path, os.environ))):
+    for note in filter(None, (reservation_note(config), cell_format_note(config), profile_note(path, os.environ))):
         click.echo(note, err=True)
     if sets_nothing(path):
         click.echo(f"{path} is empty: using the defaults", err=True)
-    if config_file is None and running_config(directory.absolute()) not in (None, loaded):
+    if config_file is None and running_config(directory.absolute()) not in (None, config):
         click.echo("the running cluster uses a different configuration: see aulario config show --running", err=True)
 
 
@@ -190,13 +190,13 @@ def show(directory: Path, config_file: Path | None, running: bool, output: str) 
       AULARIO_TIMING_PROFILE=slow aulario config show -o json
       aulario config show --dir cluster --running
     """
-    loaded = _load_running(directory, config_file) if running else _load_next(directory, config_file)
-    loaded = replace(loaded, engine=loaded.engine and loaded.engine.redacted())
+    config = _load_running(directory, config_file) if running else _load_next(directory, config_file)
+    config = replace(config, engine=config.engine and config.engine.redacted())
     root = directory if config_file is None else config_file.parent
     if output == JSON:
-        print_json(asdict(loaded))
+        print_json(asdict(config))
     else:
-        click.echo(render(loaded, root.absolute()), nl=False)
+        click.echo(render(config, root.absolute()), nl=False)
 
 
 @config.command()
@@ -213,29 +213,29 @@ def ports(directory: Path, config_file: Path | None, output: str) -> None:
     print_rows(_ports(_load_next(directory, config_file)), ("host", "port", "process", "use", "from"), output)
 
 
-def _ports(loaded: ClusterConfig) -> Iterator[dict[str, object]]:
+def _ports(config: ClusterConfig) -> Iterator[dict[str, object]]:
     """Yield a row for each port, naming listeners as the configuration and `nodes.transport.authorization` do."""
     from nodes.replication.server import DOORS
     from nodes.rooms.permissions import PROGRAMS
     from nodes.transport.authorization import HEARTBEATS, REQUESTS, WITNESS
 
-    server_keys = DOORS if loaded.engine is None else (REQUESTS, HEARTBEATS)
+    server_keys = DOORS if config.engine is None else (REQUESTS, HEARTBEATS)
     listeners = [
         (f"server-{server.name}", listener, getattr(server, listener))
-        for server in loaded.servers
+        for server in config.servers
         for listener in server_keys
     ]
-    if loaded.engine is None:
-        listeners.append(("witness", WITNESS, loaded.witness.endpoint))
-    listeners += [(f"faculty-{faculty.id}", PROGRAMS, faculty.endpoint) for faculty in loaded.faculties]
-    callers = roles_of(loaded).table
-    for part in loaded.parts:
+    if config.engine is None:
+        listeners.append(("witness", WITNESS, config.witness.endpoint))
+    listeners += [(f"faculty-{faculty.id}", PROGRAMS, faculty.endpoint) for faculty in config.faculties]
+    callers = roles_of(config).table
+    for part in config.parts:
         kind = part.name.partition("-")[0]
         listener = next(name for name in callers if name.startswith(kind))
         listeners.append((part.name, listener, part.endpoint))
     for process, listener, endpoint in listeners:
         yield _port(process, listener, endpoint, ", ".join(callers[listener]))
-    for process, endpoint in process_names(loaded, with_standby=True).items():
+    for process, endpoint in process_names(config, with_standby=True).items():
         yield _port(process, "http", endpoint, "aulario status, Prometheus")
 
 
@@ -251,7 +251,7 @@ def _load_next(directory: Path, config_file: Path | None) -> ClusterConfig:
 def _load_running(directory: Path, config_file: Path | None) -> ClusterConfig:
     if config_file is not None:
         raise click.UsageError("--running cannot be used with --config: pass the cluster's directory with --dir")
-    loaded = running_config(directory.absolute())
-    if loaded is None:
+    config = running_config(directory.absolute())
+    if config is None:
         raise CommandExit(f"no cluster started by `aulario up` is running in {directory.absolute()}", REFUSED)
-    return loaded
+    return config

@@ -85,8 +85,10 @@ def fill(directory: Path) -> None:
             raise CommandExit(
                 f"server {server['name']} is still running without JetStream: stop the whole cluster first", REFUSED
             )
-    present, added = fill_stream(config, config.engine)
-    click.echo(f"stream {config.engine.stream}: {count(present, 'batch', 'batches')} already present, {added} added")
+    present, added_count = fill_stream(config, config.engine)
+    click.echo(
+        f"stream {config.engine.stream}: {count(present, 'batch', 'batches')} already present, {added_count} added"
+    )
 
 
 @engine.command()
@@ -176,8 +178,8 @@ class LogEnd(NamedTuple):
 
 def _stored_checkpoints(data: Path, server: str) -> Iterable[Checkpoint]:
     """Return a server's signed checkpoints stored in a data directory. All events up to them were committed."""
-    stored = read(head_path(data, server), HEADS_BYTES_MAX)
-    return [] if stored is None else [item.checkpoint for item in stored.signed]
+    stored_bytes = read(head_path(data, server), HEADS_BYTES_MAX)
+    return [] if stored_bytes is None else [item.checkpoint for item in stored_bytes.signed]
 
 
 def _end_of(data: Path, signed_checkpoints: Iterable[Checkpoint]) -> LogEnd:
@@ -221,8 +223,8 @@ async def _fill(
                         f"server {checkpoint.node} committed events up to {checkpoint.seq}, but no local log has them"
                     )
                     raise CommandExit(f"{reason}: run this command on that server's machine", REFUSED)
-            missing = committed(log, stream_position.seq + 1, end.seq) if end.seq else [first_batch(config)]
-            return present, await _append(stream, stream_position.position, missing)
+            missing_batches = committed(log, stream_position.seq + 1, end.seq) if end.seq else [first_batch(config)]
+            return present, await _append(stream, stream_position.position, missing_batches)
     finally:
         await stream.close()
 
@@ -280,11 +282,11 @@ async def _append(stream: LogStream, position: int, batches: Iterable[Batch]) ->
 
     The writes can be pipelined because no server is writing to the stream yet.
     """
-    batches, added = iter(batches), 0
+    batches, added_count = iter(batches), 0
     while chunk := tuple(islice(batches, BATCHES_AT_ONCE)):
-        begin = position + added
+        begin = position + added_count
         appended = await asyncio.gather(*(stream.append(batch.data, begin + i) for i, batch in enumerate(chunk)))
         if not all(appended):
             raise CommandExit("another process is writing to the stream: stop it, and run this again", REFUSED)
-        added += len(chunk)
-    return added
+        added_count += len(chunk)
+    return added_count

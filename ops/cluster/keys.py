@@ -91,9 +91,9 @@ def new(principal: Principal, allow: bool, directory: Path, config_file: Path | 
     config = configuration(directory, config_file)
     if not _is_configured(principal, config):
         click.echo(f"note: {principal} does not appear in this configuration", err=True)
-    public = make_keys(config.keys, principal, let_in=allow)
-    with telling(f"{principal} has the key {public.fingerprint}{'' if allow else ', which is not allowed here'}"):
-        _print_created(config.keys, public, allowed=allow)
+    public_keys = make_keys(config.keys, principal, let_in=allow)
+    with telling(f"{principal} has the key {public_keys.fingerprint}{'' if allow else ', which is not allowed here'}"):
+        _print_created(config.keys, public_keys, allowed=allow)
 
 
 @keys.command("list")
@@ -129,12 +129,12 @@ def allow(file: Path, directory: Path, config_file: Path | None) -> None:
       aulario keys allow /media/usb/server-b.4f1c09a2b7d85e63.toml --dir cluster
     """
     config = configuration(directory, config_file)
-    public = load_public(file, kinds_of(config))
-    other_keys = allow_key(config.keys, public)
-    allowed = f"allowed: {public.principal} {public.fingerprint}"
+    public_keys = load_public(file, kinds_of(config))
+    other_keys = allow_key(config.keys, public_keys)
+    allowed = f"allowed: {public_keys.principal} {public_keys.fingerprint}"
     with telling(allowed):
         click.echo(allowed)
-        _print_still_allowed(public.principal, other_keys, where_of(directory, config_file))
+        _print_still_allowed(public_keys.principal, other_keys, where_of(directory, config_file))
 
 
 @keys.command()
@@ -157,15 +157,15 @@ def revoke(principal: Principal, fingerprint: str | None, directory: Path, confi
       aulario keys revoke server:b --key 4f1c09a2b7d85e63
     """
     keys_dir = configuration(directory, config_file).keys
-    revoked = revoke_keys(keys_dir, principal, fingerprint)
-    if not revoked:
+    revoked_keys = revoke_keys(keys_dir, principal, fingerprint)
+    if not revoked_keys:
         problem = f"no key of {principal}" if fingerprint is None else f"{principal} has no key {fingerprint} that"
         raise CommandExit(f"{problem} is allowed in {allowed_directory(keys_dir)}", REFUSED)
-    with telling(f"revoked: {principal} {', '.join(revoked)}"):
-        for key in revoked:
+    with telling(f"revoked: {principal} {', '.join(revoked_keys)}"):
+        for key in revoked_keys:
             click.echo(f"revoked: {principal} {key}")
         click.echo("next, on every other host of this cluster:")
-        _print_revoke_commands(principal, revoked, where_of(directory, config_file))
+        _print_revoke_commands(principal, revoked_keys, where_of(directory, config_file))
 
 
 @keys.command()
@@ -208,9 +208,11 @@ def _is_configured(owner: Principal, config: ClusterConfig) -> bool:
     return True
 
 
-def _print_created(keys_dir: Path, public: PublicKeys, *, allowed: bool) -> Path:
-    file = (allowed_directory(keys_dir) if allowed else public_directory(keys_dir)) / public_name(public)
-    click.echo(f"created: {public.principal} {public.fingerprint}{'' if allowed else ', which is not allowed here'}")
+def _print_created(keys_dir: Path, public_keys: PublicKeys, *, allowed: bool) -> Path:
+    file = (allowed_directory(keys_dir) if allowed else public_directory(keys_dir)) / public_name(public_keys)
+    click.echo(
+        f"created: {public_keys.principal} {public_keys.fingerprint}{'' if allowed else ', which is not allowed here'}"
+    )
     click.echo(f"public file to copy to other hosts: {file}")
     return file
 
@@ -232,34 +234,37 @@ def _revoke_command(principal: Principal, fingerprint: str) -> str:
 
 def _rows(keys_dir: Path, kinds: Kinds) -> Iterator[dict[str, Any]]:
     """Yield a table row for each key that is allowed or whose secret is on this host, then one per invalid key file."""
-    allowed = AllowList(keys_dir)
+    allow_list = AllowList(keys_dir)
     key_dir = allowed_directory(keys_dir)
-    rows = {(item.principal, item.fingerprint): _row(item, key_dir, allowed=True) for item in allowed.all()}
-    problems = [*allowed.problems]
-    for stored in stored_secrets(keys_dir, kinds):
-        if stored.public is None:
-            problems.append(stored.problem or "")
+    rows = {(item.principal, item.fingerprint): _row(item, key_dir, allowed=True) for item in allow_list.all()}
+    problems = [*allow_list.problems]
+    for stored_secret in stored_secrets(keys_dir, kinds):
+        if stored_secret.public is None:
+            problems.append(stored_secret.problem or "")
             continue
-        key = (stored.public.principal, stored.public.fingerprint)
-        row = rows.setdefault(key, _row(stored.public, public_directory(keys_dir), allowed=False))
-        row |= {"secret": True, "problem": stored.problem or _missing_secret_warning(stored.public, allowed)}
+        key = (stored_secret.public.principal, stored_secret.public.fingerprint)
+        row = rows.setdefault(key, _row(stored_secret.public, public_directory(keys_dir), allowed=False))
+        row |= {
+            "secret": True,
+            "problem": stored_secret.problem or _missing_secret_warning(stored_secret.public, allow_list),
+        }
     for row in sorted(rows.values(), key=lambda row: (natural_sort_key(row["principal"]), row["created"])):
-        yield row | {"problem": row["problem"] or _old_key_warning(row, allowed)}
+        yield row | {"problem": row["problem"] or _old_key_warning(row, allow_list)}
     yield from ({**_NO_KEY, "problem": problem} for problem in problems)
 
 
-def _row(public: PublicKeys, key_dir: Path, *, allowed: bool) -> dict[str, Any]:
-    file = key_dir / public_name(public)
+def _row(public_keys: PublicKeys, key_dir: Path, *, allowed: bool) -> dict[str, Any]:
+    file = key_dir / public_name(public_keys)
     return {
-        "principal": str(public.principal), "fingerprint": public.fingerprint, "created": public.created,
+        "principal": str(public_keys.principal), "fingerprint": public_keys.fingerprint, "created": public_keys.created,
         "allowed": allowed, "secret": False, "problem": None, "file": str(file) if file.exists() else None,
     }  # fmt: skip
 
 
-def _old_key_warning(row: Mapping[str, Any], allowed: AllowList) -> str | None:
+def _old_key_warning(row: Mapping[str, Any], allow_list: AllowList) -> str | None:
     """Return a warning if this key is still on the allow-list although its owner has a newer one."""
     owner = principals.principal(row["principal"])
-    newest = allowed.newest(owner)
+    newest = allow_list.newest(owner)
     if not row["allowed"] or newest is None or newest.fingerprint == row["fingerprint"]:
         return None
     return (
@@ -268,9 +273,9 @@ def _old_key_warning(row: Mapping[str, Any], allowed: AllowList) -> str | None:
     )
 
 
-def _missing_secret_warning(public: PublicKeys, allowed: AllowList) -> str | None:
+def _missing_secret_warning(public_keys: PublicKeys, allow_list: AllowList) -> str | None:
     """Return a warning if a process that accepts connections has an older key on this host than its peers expect."""
-    newest = allowed.newest(public.principal)
-    if public.principal.kind not in LISTENING or newest in (None, public):
+    newest = allow_list.newest(public_keys.principal)
+    if public_keys.principal.kind not in LISTENING or newest in (None, public_keys):
         return None
     return f"peers expect the newer key {newest.fingerprint}, whose secret is not here"

@@ -88,8 +88,8 @@ def running_cluster(
             supervisor.start_beside(SERVE, _command(config, SERVE, directory, surroundings(SERVE)))
             supervisor.await_ready(lambda: why_silent(config), READY_WITHIN_S)
             fill_stream(config, config.engine)
-        ready = _start(supervisor, config, commands, failed_processes, shared=shared)
-        yield RunningCluster(config, supervisor, ready, failed_processes.names)
+        ready_status = _start(supervisor, config, commands, failed_processes, shared=shared)
+        yield RunningCluster(config, supervisor, ready_status, failed_processes.names)
     finally:
         with undisturbed():
             supervisor.stop()
@@ -187,16 +187,16 @@ def _start(
     separate = {(name := f"faculty-{faculty.id}"): commands.pop(name) for faculty in config.faculties}
     faculties, members = faculty_processes(separate, shared=shared)
     supervisor.start(commands | faculties, members)
-    ready: dict[str, Any] = {}
+    ready_status: dict[str, Any] = {}
 
     def why_not_ready() -> str | None:
-        ready.update(observe(config))
-        failed_processes.refuse_without(ready.get("witness", {}).get("in_sync") or ())
-        other_processes = failed_processes.without(ready)
+        ready_status.update(observe(config))
+        failed_processes.refuse_without(ready_status.get("witness", {}).get("in_sync") or ())
+        other_processes = failed_processes.without(ready_status)
         return failed_processes.explain(not_ours(other_processes, supervisor.pids()) or unreadiness(other_processes))
 
     supervisor.await_ready(why_not_ready, READY_WITHIN_S, failed_processes.may_end)
-    return ready
+    return ready_status
 
 
 def faculties_per_process() -> int:
@@ -228,11 +228,11 @@ def _check_keys(config: ClusterConfig, directory: Path) -> None:
     """Raise `CommandExit` if a process has no allowed key, since the cluster would never become ready."""
     from nodes.keys.key_management import not_let_in
 
-    revoked = not_let_in(config.keys, processes_of(config)) if config.security == CURVE else ()
-    if revoked:
-        rotate = pasteable_command("keys rotate", [revoked[0]], pasteable_option("--dir", directory))
+    revoked_principals = not_let_in(config.keys, processes_of(config)) if config.security == CURVE else ()
+    if revoked_principals:
+        rotate = pasteable_command("keys rotate", [revoked_principals[0]], pasteable_option("--dir", directory))
         raise CommandExit(
-            f"no allowed key for {', '.join(map(str, revoked))}: create one with "
+            f"no allowed key for {', '.join(map(str, revoked_principals))}: create one with "
             f"`{rotate}`, or remove the process from aulario.toml",
             REFUSED,
         )

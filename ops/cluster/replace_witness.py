@@ -49,15 +49,15 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
     witness = next_config(new.absolute()).witness
     for server in local_servers:
         save_known(server, witness.data)
-    for stored in stored_secrets(new / "keys", kinds_of(config)):
-        if stored.public is not None:
-            _allow(config.keys, stored.public)
+    for stored_secret in stored_secrets(new / "keys", kinds_of(config)):
+        if stored_secret.public is not None:
+            _allow(config.keys, stored_secret.public)
     known_names = known_servers(witness.data)
-    missing = [server.name for server in config.servers if server.name not in known_names]
+    missing_servers = [server.name for server in config.servers if server.name not in known_names]
     server_names = ", ".join(f"server {name}" for name in known_names)
     echo(f"{new}: saved the state of {server_names}")
-    if missing:
-        echo(f"next: copy {new} to the machine of server {missing[0]}, and run this command there")
+    if missing_servers:
+        echo(f"next: copy {new} to the machine of server {missing_servers[0]}, and run this command there")
     else:
         echo(f"next: make {new} the cluster directory of the new machine, and run `aulario witness --rebuild` there")
 
@@ -75,11 +75,11 @@ def _create_directory(new: Path, config: ClusterConfig, directory: Path, *, witn
     shutil.copy(config_path(directory), new)  # last, because this file marks the directory as complete
 
 
-def _allow(keys: Path, public: PublicKeys) -> None:
+def _allow(keys: Path, public_keys: PublicKeys) -> None:
     """Add a replacement key to the allow-list, and revoke the lost machine's key.
 
     Program keys are not revoked, because programs on other machines may share the principal.
     """
-    for old_fingerprint in allow_key(keys, public):
-        if public.principal.kind != "program":
-            revoke_keys(keys, public.principal, old_fingerprint)
+    for old_fingerprint in allow_key(keys, public_keys):
+        if public_keys.principal.kind != "program":
+            revoke_keys(keys, public_keys.principal, old_fingerprint)

@@ -129,8 +129,8 @@ def _print_warnings(
 def _disallowed_keys(config: ClusterConfig, processes: Iterable[Mapping[str, Any]]) -> dict[str, str]:
     """Return the fingerprints of process keys that are missing from this machine's allow-list, by process name."""
     keys = {label(process): process["key"] for process in processes if process["key"]}
-    allowed = {key.fingerprint for key in AllowList(config.keys).all()} if keys else set()
-    return {name: key for name, key in keys.items() if key not in allowed}
+    allow_list = {key.fingerprint for key in AllowList(config.keys).all()} if keys else set()
+    return {name: key for name, key in keys.items() if key not in allow_list}
 
 
 def _warnings(cluster_status: Mapping[str, Any], disallowed: Container[str]) -> Iterator[str]:

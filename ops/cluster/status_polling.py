@@ -124,9 +124,9 @@ def processes_in(cluster_status: Mapping[str, Any]) -> list[Plain]:
 
 def _parts(parts: list[Plain]) -> list[Plain]:
     """Return the status entries of a chat's services, marking a stopped one as standby if its standby took over."""
-    replaced = {part["part"].partition("-")[0] for part in parts if part["standby"] and part["alive"]}
+    replaced_parts = {part["part"].partition("-")[0] for part in parts if part["standby"] and part["alive"]}
     return [
-        {**part, "standby": part["standby"] or (not part["alive"] and part["part"].partition("-")[0] in replaced)}
+        {**part, "standby": part["standby"] or (not part["alive"] and part["part"].partition("-")[0] in replaced_parts)}
         for part in parts
     ]
 
@@ -182,23 +182,27 @@ def unreadiness(cluster_status: Plain) -> str | None:
     ]
     if unresponsive_processes:
         return f"no answer from {', '.join(unresponsive_processes)}"
-    active = [server for server in cluster_status["servers"] if server["active"]]
-    if len(active) != 1:
+    active_servers = [server for server in cluster_status["servers"] if server["active"]]
+    if len(active_servers) != 1:
         reasons = [
             f"{label(server)}: {server['waits_for']}" for server in cluster_status["servers"] if server["waits_for"]
         ]
-        return "; ".join([f"{len(active)} active servers", *reasons])
-    missing = sorted({server["name"] for server in cluster_status["servers"]} - in_sync(cluster_status, active[0]))
-    if missing:
-        return f"not in sync: {', '.join(missing)}"
+        return "; ".join([f"{len(active_servers)} active servers", *reasons])
+    missing_servers = sorted(
+        {server["name"] for server in cluster_status["servers"]} - in_sync(cluster_status, active_servers[0])
+    )
+    if missing_servers:
+        return f"not in sync: {', '.join(missing_servers)}"
     # A backup that has begun a takeover no longer acknowledges the primary, which will drop it from the in-sync set.
     if candidates := [server["name"] for server in cluster_status["servers"] if server["state"] in _TAKING_OVER]:
         return f"trying to take over: {', '.join(candidates)}"
     misdirected_faculties = [
-        label(faculty) for faculty in cluster_status["faculties"] if faculty["follows"] != active[0]["name"]
+        label(faculty) for faculty in cluster_status["faculties"] if faculty["follows"] != active_servers[0]["name"]
     ]
     return (
-        f"do not follow {active[0]['name']} yet: {', '.join(misdirected_faculties)}" if misdirected_faculties else None
+        f"do not follow {active_servers[0]['name']} yet: {', '.join(misdirected_faculties)}"
+        if misdirected_faculties
+        else None
     )
 
 

@@ -255,12 +255,12 @@ class Supervisor:
 
         SIGTERM is not used, because it makes the primary hand over to a server that is also shutting down.
         """
-        running = [child.process for child in self._children.values() if child.process.poll() is None]
+        running_processes = [child.process for child in self._children.values() if child.process.poll() is None]
         for number in (signal.SIGINT, signal.SIGCONT):
-            _signal_all(running, number)
-        _reap_all(running)
-        _signal_all(running, signal.SIGKILL)
-        _reap_all(running)
+            _signal_all(running_processes, number)
+        _reap_all(running_processes)
+        _signal_all(running_processes, signal.SIGKILL)
+        _reap_all(running_processes)
 
     def _log_path(self, name: str) -> Path:
         return self._log_directory / f"{name}.log"

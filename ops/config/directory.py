@@ -272,8 +272,8 @@ def _with_base_port(config: ClusterConfig, directory: Path, base_port: int) -> C
         default = default_faculty(faculty.id, directory, base_port)
         faculties.append(replace(faculty, endpoint=default.endpoint, http=default.http))
     witness = replace(default_witness(directory, base_port), data=config.witness.data)
-    moved = replace(config, servers=servers, witness=witness, faculties=tuple(faculties), base_port=base_port)
-    return replace(moved, engine=trial_engine(moved)) if is_on_trial(config) else moved
+    moved_config = replace(config, servers=servers, witness=witness, faculties=tuple(faculties), base_port=base_port)
+    return replace(moved_config, engine=trial_engine(moved_config)) if is_on_trial(config) else moved_config
 
 
 def write_whole(path: Path, text: str, mode: int = 0o666) -> None:

@@ -143,12 +143,12 @@ def _verdict(summary: Mapping[str, Any]) -> tuple[str, int]:
 
 
 @contextmanager
-def _directory(requested: Path | None, *, keep: bool) -> Iterator[Path]:
+def _directory(requested_path: Path | None, *, keep: bool) -> Iterator[Path]:
     """Yield the requested directory, or a temporary one that stays after a failure, and after success if `keep`."""
-    if requested is not None:
-        if is_cluster(requested.absolute()):
-            raise CommandExit(f"{requested} already contains a cluster: give the demo a new directory", REFUSED)
-        yield requested.absolute()
+    if requested_path is not None:
+        if is_cluster(requested_path.absolute()):
+            raise CommandExit(f"{requested_path} already contains a cluster: give the demo a new directory", REFUSED)
+        yield requested_path.absolute()
         return
     with scratch_directory("demo") as scratch:
         yield scratch.path
@@ -210,14 +210,16 @@ def _statuses(results: Iterable[FinalReply]) -> Counter[str]:
 def _rows(stage: LoadDriver) -> Iterator[dict[str, Any]]:
     for faculty in stage.config.faculties:
         faculty_results = [results for results in stage.told if results.faculty_id == faculty.id]
-        granted = [allocation for allocation in stage.journal.accepted if allocation.faculty_id == faculty.id]
+        granted_allocations = [
+            allocation for allocation in stage.journal.accepted if allocation.faculty_id == faculty.id
+        ]
         statuses = _statuses(faculty_results)
         yield {
             "faculty": faculty.name,
             "pattern": faculty.pattern,
             "accepted": f"{statuses['accepted']} of {len(faculty_results)}",
-            "classrooms": sum(len(allocation.classrooms) for allocation in granted),
-            "labs": sum(len(allocation.labs) for allocation in granted),
-            "mobile": sum(len(allocation.mobile) for allocation in granted),
+            "classrooms": sum(len(allocation.classrooms) for allocation in granted_allocations),
+            "labs": sum(len(allocation.labs) for allocation in granted_allocations),
+            "mobile": sum(len(allocation.mobile) for allocation in granted_allocations),
             "avg ms": round(sum(results.us for results in faculty_results) / 1_000 / len(faculty_results), 1),
         }

@@ -26,31 +26,33 @@ from ops.terminal.wrapping import echo, terminal_width
 INDENT: Final = "  "
 
 
-def print_ready(ready: Mapping[str, Any], directory: Path) -> None:
+def print_ready(ready_status: Mapping[str, Any], directory: Path) -> None:
     """Print the addresses and links of a cluster that has become ready."""
     width = terminal_width()
-    click.echo(wrap_list(_ready_line(ready), width))
-    if "term" in ready:
-        echo(_term_line(ready["term"], directory))
-    if "prometheus" in ready:
-        url = ready["prometheus"]["url"]
+    click.echo(wrap_list(_ready_line(ready_status), width))
+    if "term" in ready_status:
+        echo(_term_line(ready_status["term"], directory))
+    if "prometheus" in ready_status:
+        url = ready_status["prometheus"]["url"]
         click.echo(f"prometheus: {url}")
         click.echo(wrap_command(f"dashboards: {grafana_command(url)}", width))
-    if "web" in ready:
-        click.echo(f"rooms: {ready['web']['url']}")
-    if CHAT in ready:
-        _print_chat(ready[CHAT])
+    if "web" in ready_status:
+        click.echo(f"rooms: {ready_status['web']['url']}")
+    if CHAT in ready_status:
+        _print_chat(ready_status[CHAT])
 
 
-def _ready_line(ready: Mapping[str, Any]) -> str:
+def _ready_line(ready_status: Mapping[str, Any]) -> str:
     servers = ", ".join(
-        f"{server['name']} {server['requests']} ({server['role'] or 'down'})" for server in ready["servers"]
+        f"{server['name']} {server['requests']} ({server['role'] or 'down'})" for server in ready_status["servers"]
     )
-    faculties = ready["faculties"]
+    faculties = ready_status["faculties"]
     endpoints = dict.fromkeys([faculties[0]["endpoint"], faculties[-1]["endpoint"]] if faculties else [])
     summary = " ".join([count(len(faculties), "faculty", "faculties"), *filter(None, [" … ".join(endpoints)])])
     coordinator = (
-        f"witness {ready['witness']['endpoint']}" if "witness" in ready else f"log in {ready['engine']['urls'][0]}"
+        f"witness {ready_status['witness']['endpoint']}"
+        if "witness" in ready_status
+        else f"log in {ready_status['engine']['urls'][0]}"
     )
     return f"ready: servers {servers}; {coordinator}; {summary}"
 
@@ -82,11 +84,11 @@ def print_event(text: str, ts_us: int | None) -> None:
 
     The line is dropped if stderr is a full pipe, since waiting for a reader would stop the supervision of processes.
     """
-    when = local(time.time_ns() // 1_000 if ts_us is None else ts_us)
+    timestamp = local(time.time_ns() // 1_000 if ts_us is None else ts_us)
     with suppress(OSError):
         _, writable, _ = select.select([], [sys.stderr], [], 0)
         if writable:
-            echo(f"{when:%H:%M:%S} {text}", err=True)
+            echo(f"{timestamp:%H:%M:%S} {text}", err=True)
 
 
 def wrap_list(text: str, width: int | None) -> str:

@@ -179,25 +179,28 @@ class _Copies:
         if epoch["cause"] == "shrink":
             self._expected = self._in_sync
         elif epoch["cause"] != "grow":
-            failed = {previous_primary} if epoch["cause"] == "failover" else set()
-            self._expected = self._reported_in_sync - failed
+            failed_servers = {previous_primary} if epoch["cause"] == "failover" else set()
+            self._expected = self._reported_in_sync - failed_servers
             self._rejoin_by_s = now_s + REJOIN_WITHIN_S
 
     def changes(self, now_s: float) -> Iterator[EventLine]:
         if now_s < self._rejoin_by_s and not self._expected <= self._in_sync:
             return
-        before, after = self._reported_in_sync, self._in_sync
-        if before == after or not after:
+        previous_in_sync, current_in_sync = self._reported_in_sync, self._in_sync
+        if previous_in_sync == current_in_sync or not current_in_sync:
             return
-        self._reported_in_sync = after
-        if len(after) == 1:
-            text = f"second copy lost: only {_servers(after)} stores new events"
-        elif len(before) == 1:
-            text = f"second copy is back: {_servers(after)} store new events"
-        elif lost_names := before - after:
-            text = f"copy on {_servers(lost_names)} lost: {_servers(after)} store new events"
+        self._reported_in_sync = current_in_sync
+        if len(current_in_sync) == 1:
+            text = f"second copy lost: only {_servers(current_in_sync)} stores new events"
+        elif len(previous_in_sync) == 1:
+            text = f"second copy is back: {_servers(current_in_sync)} store new events"
+        elif lost_names := previous_in_sync - current_in_sync:
+            text = f"copy on {_servers(lost_names)} lost: {_servers(current_in_sync)} store new events"
         else:
-            text = f"copy on {_servers(after - before)} is back: {_servers(after)} store new events"
+            text = (
+                f"copy on {_servers(current_in_sync - previous_in_sync)} is back: "
+                f"{_servers(current_in_sync)} store new events"
+            )
         yield EventLine(text, self._changed_us)
 
 

@@ -226,11 +226,11 @@ def _warn_of_configuration(directory: Path, config: ClusterConfig, *, has_profil
 
 def _warn_of_omitted_faculties(directory: Path, config: ClusterConfig) -> None:
     """Warn if `--faculties` leaves out faculties of the university, such as those that an import has added."""
-    running, samples = config.faculty_names(), {sample.name for sample in faculty_names().values()}
-    stored = next_config(directory.absolute()).faculty_names()
+    running_names, samples = config.faculty_names(), {sample.name for sample in faculty_names().values()}
+    stored_names = next_config(directory.absolute()).faculty_names()
     omitted = [
-        name for number, name in stored.items()
-        if number not in running and name not in samples and name != f"Facultad {number}"
+        name for number, name in stored_names.items()
+        if number not in running_names and name not in samples and name != f"Facultad {number}"
     ]  # fmt: skip
     if omitted:
         warn(f"--faculties leaves out {printable(', '.join(omitted))}; omit the option to run every faculty")

@@ -70,7 +70,9 @@ class CheckpointEvidence:
     def with_unknown_key(self) -> Mapping[SignedCheckpoint, Sequence[str]]:
         """Return the checkpoints not signed by a known key, with their locations. Forged ones are excluded."""
         forged = {
-            saved_checkpoint.signed for saved in self.against.values() for saved_checkpoint in filter(is_forged, saved)
+            saved_checkpoint.signed
+            for saved_checkpoints in self.against.values()
+            for saved_checkpoint in filter(is_forged, saved_checkpoints)
         }
         return {
             signed_checkpoint: location
@@ -78,9 +80,9 @@ class CheckpointEvidence:
             if signed_checkpoint not in forged and not self.is_genuine(signed_checkpoint)
         }
 
-    def add(self, signed: Iterable[SignedCheckpoint], location: str) -> None:
+    def add(self, signed_checkpoints: Iterable[SignedCheckpoint], location: str) -> None:
         """Record signed checkpoints, and the location `location` in which they were found."""
-        for checkpoint in signed:
+        for checkpoint in signed_checkpoints:
             locations = self.held.setdefault(checkpoint, [])
             if location not in locations:
                 locations.append(location)
@@ -95,27 +97,29 @@ def evidence(
     checkpoints stored on its peers. Signatures are checked against `keys` and the allow-list. Raise CommandExit if a
     file in `against` contains no checkpoints.
     """
-    collected = CheckpointEvidence()
-    _add_keys(collected, data, config, keys)
-    _add_history(collected, data)
-    _add_heads(collected, data, BESIDE)
+    collected_evidence = CheckpointEvidence()
+    _add_keys(collected_evidence, data, config, keys)
+    _add_history(collected_evidence, data)
+    _add_heads(collected_evidence, data, BESIDE)
     if config is not None and (own_server := server_of(data, config)) is not None:
         peer_directories = {f"server {server.name}": server.data for server in config.servers if server != own_server}
         if config.engine is None:
             peer_directories["the witness"] = config.witness.data
         for name, directory in peer_directories.items():
             if directory.is_dir():
-                _add_heads(collected, directory, f"kept by {name}")
+                _add_heads(collected_evidence, directory, f"kept by {name}")
             else:
-                collected.notes.append(f"the checkpoints kept by {name} are not on this host")
+                collected_evidence.notes.append(f"the checkpoints kept by {name} are not on this host")
     for path in against:
-        collected.against[path] = read_saved(path)
-        collected.add([saved.signed for saved in collected.against[path]], str(path))
-    return collected
+        collected_evidence.against[path] = read_saved(path)
+        collected_evidence.add(
+            [saved_checkpoint.signed for saved_checkpoint in collected_evidence.against[path]], str(path)
+        )
+    return collected_evidence
 
 
 def _add_keys(
-    collected: CheckpointEvidence, data: Path, config: ClusterConfig | None, keys: Sequence[PublicKeys]
+    collected_evidence: CheckpointEvidence, data: Path, config: ClusterConfig | None, keys: Sequence[PublicKeys]
 ) -> None:
     """Add the public keys for verifying checkpoints. Allow-list problems become notes if the cluster uses keys."""
     allowed_keys: tuple[PublicKeys, ...] = ()
@@ -123,42 +127,42 @@ def _add_keys(
         if not keys:
             allowed_keys = tuple(map(load_public, sorted(allowed_directory(backup / SIGNERS).glob("*.toml"))))
         if allowed_keys:
-            collected.notes.append(
+            collected_evidence.notes.append(
                 "the servers' public keys were taken from the backup itself; --key uses your own copies"
             )
     elif config is not None:
         allow_list = AllowList(config.keys)
         allowed_keys = allow_list.all()
-        collected.notes.extend(allow_list.problems if config.security == CURVE else ())
+        collected_evidence.notes.extend(allow_list.problems if config.security == CURVE else ())
     for public_keys in (*keys, *allowed_keys):
         if public_keys.signing is not None:
-            collected.keys.setdefault(public_keys.principal.name, []).append(public_keys.signing)
+            collected_evidence.keys.setdefault(public_keys.principal.name, []).append(public_keys.signing)
 
 
-def _add_history(collected: CheckpointEvidence, data: Path) -> None:
+def _add_history(collected_evidence: CheckpointEvidence, data: Path) -> None:
     """Add the log's own checkpoint file.
 
     An incomplete last record does not count as damage: it may be torn by a power failure, or still being written.
     """
     path = history_path(data)
     try:
-        records = collected.history = read(path, HISTORY_BYTES_MAX)
+        records = collected_evidence.history = read(path, HISTORY_BYTES_MAX)
     except OSError as error:
-        collected.is_history_read = False
-        collected.damaged.append(_unreadable(path, error))
+        collected_evidence.is_history_read = False
+        collected_evidence.damaged.append(_unreadable(path, error))
         return
     if records is None:
         return
-    collected.add(records.signed, BESIDE)
+    collected_evidence.add(records.signed, BESIDE)
     if records.torn is None:
         return
     if path.stat().st_size - records.torn < RECORD_BYTES_MAX:
-        collected.notes.append(f"{path} is torn at byte {records.torn}")
+        collected_evidence.notes.append(f"{path} is torn at byte {records.torn}")
     else:
-        collected.damaged.append(_no_checkpoints(path, records.torn))
+        collected_evidence.damaged.append(_no_checkpoints(path, records.torn))
 
 
-def _add_heads(collected: CheckpointEvidence, directory: Path, location: str) -> None:
+def _add_heads(collected_evidence: CheckpointEvidence, directory: Path, location: str) -> None:
     """Add each server's newest checkpoints stored in `directory`.
 
     These files are replaced atomically, so an empty one counts as damaged.
@@ -168,19 +172,19 @@ def _add_heads(collected: CheckpointEvidence, directory: Path, location: str) ->
     except FileNotFoundError:
         return
     except OSError as error:
-        collected.damaged.append(_unreadable(directory / HEADS_DIRECTORY, error))
+        collected_evidence.damaged.append(_unreadable(directory / HEADS_DIRECTORY, error))
         return
     for path in paths[:NODES_MAX]:
         try:
             records = read(path, HEADS_BYTES_MAX)
         except OSError as error:
-            collected.damaged.append(_unreadable(path, error))
+            collected_evidence.damaged.append(_unreadable(path, error))
             continue
         if records is None:
             continue
-        collected.add(records.signed, location)
+        collected_evidence.add(records.signed, location)
         if records.torn is not None or not records.signed:
-            collected.damaged.append(_no_checkpoints(path, records.torn))
+            collected_evidence.damaged.append(_no_checkpoints(path, records.torn))
 
 
 def _no_checkpoints(path: Path, torn: int | None) -> str:

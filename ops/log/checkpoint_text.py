@@ -26,9 +26,9 @@ class SavedCheckpoint(NamedTuple):
     key: bytes | None
 
 
-def is_forged(saved: SavedCheckpoint) -> bool:
+def is_forged(saved_checkpoint: SavedCheckpoint) -> bool:
     """Return whether the signature fails to match the key saved with the checkpoint."""
-    return saved.key is not None and not is_signed_by(saved.signed, [saved.key])
+    return saved_checkpoint.key is not None and not is_signed_by(saved_checkpoint.signed, [saved_checkpoint.key])
 
 
 def to_plain(signed_checkpoint: SignedCheckpoint, key: bytes | None) -> dict[str, Any]:

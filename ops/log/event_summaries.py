@@ -113,10 +113,10 @@ def _request(body: Mapping[str, Any]) -> str:
     parts = [_course(body)]
     parts += _meeting_times(body)
     rooms = shortened([room for name in ROOM_LISTS for room in body.get(name, ())])
-    requested = [count(number, kind.removesuffix("s")) for kind, number in body["asked"].items() if number]
-    if not rooms and body.get("hours") and requested == ["1 classroom"]:
+    requested_counts = [count(number, kind.removesuffix("s")) for kind, number in body["asked"].items() if number]
+    if not rooms and body.get("hours") and requested_counts == ["1 classroom"]:
         return ", ".join(parts)  # a denied section, for which the number of rooms goes without saying
-    return f"{', '.join(parts)}: {rooms or 'requested ' + ' and '.join(requested)}"
+    return f"{', '.join(parts)}: {rooms or 'requested ' + ' and '.join(requested_counts)}"
 
 
 def _meeting_times(body: Mapping[str, Any]) -> list[str]:
@@ -132,14 +132,14 @@ def _meeting_times(body: Mapping[str, Any]) -> list[str]:
 
 
 def _words(body: Mapping[str, Any], calendar: TermCalendar | None) -> list[str]:
-    omitted = OMITTED_FIELDS
+    omitted_fields = OMITTED_FIELDS
     if "since" in body:  # a release's periods repeat its day
-        omitted |= {"at"}
+        omitted_fields |= {"at"}
     if body.keys() & {"schedule", "skips_breaks"}:  # its weeks alone do not give the dates of such a request
         calendar = None
     words: list[str] = []
     for name, value in body.items():
-        if not value or name in omitted:
+        if not value or name in omitted_fields:
             continue
         if name in _ITEM_WORDS:
             words += (_ITEM_WORDS[name](item, calendar) for item in value)

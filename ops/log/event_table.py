@@ -73,10 +73,12 @@ def _transaction_ids(events: Iterable[Event]) -> list[str]:
 def _courses(data_dir: Path, events: Sequence[Event]) -> dict[Transaction, str]:
     """Return the course of each transaction in `events`. Earlier requests are looked up in the log."""
     courses = courses_in(events)
-    missing = {transaction for event in events for transaction in transactions_of(event)} - courses.keys()
-    if not missing:
+    missing_transactions = {transaction for event in events for transaction in transactions_of(event)} - courses.keys()
+    if not missing_transactions:
         return courses
-    return from_child(data_dir, lambda: courses_in(_events_of(data_dir, missing, events[0]["seq"]))) | courses
+    return (
+        from_child(data_dir, lambda: courses_in(_events_of(data_dir, missing_transactions, events[0]["seq"]))) | courses
+    )
 
 
 def _events_of(data_dir: Path, transactions: Iterable[Transaction], before_seq: int) -> Iterator[Event]:

@@ -77,8 +77,8 @@ def log_options(command: Command) -> Command:
                 cluster.configuration()
         return command(*arguments, cluster=cluster, **options)
 
-    wrapped: Any = cluster_options(update_wrapper(run, command))
-    return click.argument("data_dir", type=LOG_DIRECTORY, required=False)(wrapped)  # type: ignore[no-any-return]
+    wrapper: Any = cluster_options(update_wrapper(run, command))
+    return click.argument("data_dir", type=LOG_DIRECTORY, required=False)(wrapper)  # type: ignore[no-any-return]
 
 
 def _cluster_directory(data_dir: Path, default: Path) -> Path:

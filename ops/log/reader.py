@@ -121,13 +121,13 @@ def read_committed(data_dir: Path, projection: _Projection, held: int = 0, at: L
     return projection
 
 
-def end_of_reading(log: LmdbLog, held: int = 0, at: LogPoint | None = None) -> int:
-    """Return the sequence number of the last event to read: the one at `at`, or else the last committed one.
+def end_of_reading(log: LmdbLog, held: int = 0, log_point: LogPoint | None = None) -> int:
+    """Return the sequence number of the last event to read: the one at `log_point`, or else the last committed one.
 
     Events up to `held` are on every server, so they count as committed even if this log has not recorded that yet.
     """
     commit_seq = max(held, log.commit_seq())
-    return commit_seq if at is None else at.resolve(log, commit_seq)
+    return commit_seq if log_point is None else log_point.resolve(log, commit_seq)
 
 
 def batches_until(log: LmdbLog, from_seq: int, end_seq: int) -> Iterator[Batch]:

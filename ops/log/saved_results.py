@@ -139,8 +139,8 @@ def _answer(fields: Mapping[str, Any]) -> Seen | SavedRefusal:
             return ObservedTermChange(term, receipt.seq, receipt.hash, changes, receipt.epoch)
         case Res() if "faculty_id" not in fields:
             raise _MissingFacultyId
-        case Res() as res:
-            return _result(ID.read(fields["faculty_id"]), res)
+        case Res() as response:
+            return _result(ID.read(fields["faculty_id"]), response)
     raise ValueError("not a result")
 
 
@@ -150,23 +150,27 @@ def _lengths(fields: Mapping[str, Any]) -> dict[str, int]:
     return {count: len(rooms) for count, rooms in pairs if isinstance(rooms, list)}
 
 
-def _result(faculty_id: int, res: Res) -> Seen | SavedRefusal:
-    if res.receipt is None:
-        code = NOT_ENOUGH_ROOMS if res.status == DENIED else res.code
-        return SavedRefusal((faculty_id, res.transaction_id), res.status, EVENTS_OF_ENDINGS[res.status, code])
-    epoch, seq, digest, _ = res.receipt
-    if (res.status, res.code) == (ACCEPTED, None):
+def _result(faculty_id: int, response: Res) -> Seen | SavedRefusal:
+    if response.receipt is None:
+        code = NOT_ENOUGH_ROOMS if response.status == DENIED else response.code
+        return SavedRefusal(
+            (faculty_id, response.transaction_id), response.status, EVENTS_OF_ENDINGS[response.status, code]
+        )
+    epoch, seq, digest, _ = response.receipt
+    if (response.status, response.code) == (ACCEPTED, None):
         return ObservedAllocation(
-            res.transaction_id,
+            response.transaction_id,
             faculty_id,
             seq,
             digest,
-            classrooms=res.classrooms,
-            labs=res.labs,
-            mobile=res.mobile,
+            classrooms=response.classrooms,
+            labs=response.labs,
+            mobile=response.mobile,
             epoch=epoch,
         )
-    return ObservedResult(res.transaction_id, faculty_id, seq, digest, status=res.status, code=res.code, epoch=epoch)
+    return ObservedResult(
+        response.transaction_id, faculty_id, seq, digest, status=response.status, code=response.code, epoch=epoch
+    )
 
 
 def _kind(observation: Seen) -> str:

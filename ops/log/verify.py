@@ -118,8 +118,8 @@ def _foreign_config(identity: NodeIdentity, config: ClusterConfig | None) -> Ite
 
 def _forged(evidence: CheckpointEvidence) -> Iterator[str]:
     """Yield a message for each saved checkpoint whose signature does not match the key saved with it."""
-    for path, saved in evidence.against.items():
-        for item in filter(is_forged, saved):
+    for path, saved_checkpoints in evidence.against.items():
+        for item in filter(is_forged, saved_checkpoints):
             yield (
                 f"the checkpoint at seq {item.signed.checkpoint.seq} in {path} is forged: its signature does not "
                 "match its key"
@@ -133,11 +133,12 @@ def _unproven(log: EventLog, evidence: CheckpointEvidence, genuine_checkpoints: 
     """
     identity, head_seq = log.identity, log.head().seq
     for path, all_saved in evidence.against.items():
-        saved = [item for item in all_saved if not is_forged(item)]
-        if not saved:
+        saved_checkpoints = [item for item in all_saved if not is_forged(item)]
+        if not saved_checkpoints:
             continue
         newest = max(
-            (item.signed for item in saved), key=lambda item: (item in genuine_checkpoints, item.checkpoint.seq)
+            (item.signed for item in saved_checkpoints),
+            key=lambda item: (item in genuine_checkpoints, item.checkpoint.seq),
         )
         checkpoint = newest.checkpoint
         if newest not in genuine_checkpoints and checkpoint.cluster_id != identity.cluster_id:
@@ -147,7 +148,9 @@ def _unproven(log: EventLog, evidence: CheckpointEvidence, genuine_checkpoints: 
                 f"it is not signed with a known key of server {checkpoint.node}; if the key was rotated, pass the "
                 "old one with --key"
             )
-        elif all(item.signed.checkpoint.seq > head_seq for item in saved if item.signed in genuine_checkpoints):
+        elif all(
+            item.signed.checkpoint.seq > head_seq for item in saved_checkpoints if item.signed in genuine_checkpoints
+        ):
             reason = f"it is for seq {checkpoint.seq}, but the log ends at seq {head_seq}"
         else:
             continue
@@ -265,8 +268,8 @@ def _not_covered(
     """
     unproven_files = {
         str(path)
-        for path, saved in evidence.against.items()
-        if all(item.signed not in genuine_checkpoints for item in saved)
+        for path, saved_checkpoints in evidence.against.items()
+        if all(item.signed not in genuine_checkpoints for item in saved_checkpoints)
     }
     uncovered = {
         signed_checkpoint: locations

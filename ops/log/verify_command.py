@@ -49,8 +49,8 @@ def verify(data_dir: Path, against: tuple[Path, ...], keys: tuple[PublicKeys, ..
       aulario log verify cluster/server-a --against saved.json --key server-a.toml
     """
     config = config_beside(data_dir)
-    collected = evidence(data_dir, config, against, keys)
-    verification = verified(data_dir, config, collected)
+    collected_evidence = evidence(data_dir, config, against, keys)
+    verification = verified(data_dir, config, collected_evidence)
     outcome, exit_code = _outcome(data_dir, verification)
     with telling(outcome, exit_code):
         if output == JSON:
@@ -72,18 +72,18 @@ def checkpoint(data_dir: Path, output: str) -> None:
       aulario log checkpoint cluster/server-a > saved.json
     """
     node = from_child(data_dir, partial(_node_of, data_dir))
-    collected = evidence(data_dir, config_beside(data_dir))
+    collected_evidence = evidence(data_dir, config_beside(data_dir))
     is_backup = backup_containing(data_dir) is not None  # a backup has the servers' checkpoints, and none of its own
     signed_checkpoints = [
         candidate
-        for candidate in collected.genuine() or collected.held
+        for candidate in collected_evidence.genuine() or collected_evidence.held
         if is_backup or candidate.checkpoint.node == node
     ]
     if not signed_checkpoints:
         signer = "a server" if is_backup else f"server {node}"
         raise CommandExit(f"the log in {data_dir} has no checkpoint signed by {signer}", REFUSED)
     newest = max(signed_checkpoints, key=lambda candidate: candidate.checkpoint.seq)
-    json_object = to_plain(newest, collected.key_of(newest))
+    json_object = to_plain(newest, collected_evidence.key_of(newest))
     if output == TABLE:
         json_object |= {
             name: short_hash(json_object[name]) for name in ("hash", "signature", "key") if json_object[name]

@@ -62,30 +62,38 @@ _required_values: Final = attrgetter(*_REQUIRED_FIELDS)
 _optional_values: Final = attrgetter(*OPTIONAL_FIELDS)
 
 
-def print_allocations(history: RequestHistory, selected: AllocationFilter, output: str, today: date | None) -> None:
+def print_allocations(
+    history: RequestHistory, allocation_filter: AllocationFilter, output: str, today: date | None
+) -> None:
     """Print the selected allocations. The fields about corrections appear only if any room was ever moved."""
-    allocations = list(selected.allocations(history, today))
-    is_room_history = selected.include_ended and selected.room is not None
-    appended = [_dated_fields(history, allocation, output, today, is_room_history) for allocation in allocations]
+    allocations = list(allocation_filter.allocations(history, today))
+    is_room_history = allocation_filter.include_ended and allocation_filter.room is not None
+    extra_fields = [_dated_fields(history, allocation, output, today, is_room_history) for allocation in allocations]
     if output == TABLE:
-        columns = COLUMNS + ENDING_COLUMNS if selected.include_ended else COLUMNS
-        details = _ROOM_HISTORY_DETAILS if is_room_history else _ENDED_DETAILS if selected.include_ended else _DETAILS
-        _print_table(history, map(_allocation_row, allocations), appended, columns, details)
+        columns = COLUMNS + ENDING_COLUMNS if allocation_filter.include_ended else COLUMNS
+        details = (
+            _ROOM_HISTORY_DETAILS
+            if is_room_history
+            else _ENDED_DETAILS
+            if allocation_filter.include_ended
+            else _DETAILS
+        )
+        _print_table(history, map(_allocation_row, allocations), extra_fields, columns, details)
     else:
         fields = [name for name in FIELDS if history.moves or history.versions or name not in CORRECTION_FIELDS]
-        _print(map(_fields, allocations), appended, fields, output)
+        _print(map(_fields, allocations), extra_fields, fields, output)
 
 
 def print_changes(history: RequestHistory, changes: Sequence[AllocationChange], output: str) -> None:
     """Print changes to allocations. JSON, CSV and XLSX have the allocation's fields followed by those of the change."""
-    appended = [_dated_change_fields(history, change, output) for change in changes]
+    extra_fields = [_dated_change_fields(history, change, output) for change in changes]
     if output == TABLE:
-        _print_table(history, map(_change_row, changes), appended, CHANGE_COLUMNS, _CHANGE_DETAILS)
+        _print_table(history, map(_change_row, changes), extra_fields, CHANGE_COLUMNS, _CHANGE_DETAILS)
     else:
         records = (
             _fields(change.allocation) | {name: getattr(change, name) for name in CHANGE_FIELDS} for change in changes
         )
-        _print(records, appended, FIELDS + CHANGE_FIELDS, output)
+        _print(records, extra_fields, FIELDS + CHANGE_FIELDS, output)
 
 
 def print_records(records: Iterable[dict[str, Any]], fields: Sequence[str], output: str) -> None:
@@ -103,20 +111,20 @@ def time_cell(ts_us: int | None) -> str | None:
 
 
 def _print(
-    records: Iterable[dict[str, Any]], appended: Sequence[dict[str, Any]], columns: Sequence[str], output: str
+    records: Iterable[dict[str, Any]], extra_fields: Sequence[dict[str, Any]], columns: Sequence[str], output: str
 ) -> None:
-    detail_columns = () if output == JSON else spread_details(appended)
-    columns = [*columns, *used_columns(appended, APPENDED_FIELDS), *detail_columns]
-    print_records(map(or_, records, appended), columns, output)
+    detail_columns = () if output == JSON else spread_details(extra_fields)
+    columns = [*columns, *used_columns(extra_fields, APPENDED_FIELDS), *detail_columns]
+    print_records(map(or_, records, extra_fields), columns, output)
 
 
 def _print_table(
-    history: RequestHistory, rows: Iterable[dict[str, Any]], appended: Sequence[dict[str, Any]],
-    columns: Sequence[str], optional: Sequence[str],
+    history: RequestHistory, rows: Iterable[dict[str, Any]], extra_fields: Sequence[dict[str, Any]],
+    columns: Sequence[str], optional_columns: Sequence[str],
 ) -> None:  # fmt: skip
-    detail_columns = spread_details(appended)
-    table = list(map(or_, rows, appended))
-    columns = [*columns, *used_columns(appended, APPENDED_FIELDS), *detail_columns]
+    detail_columns = spread_details(extra_fields)
+    table = list(map(or_, rows, extra_fields))
+    columns = [*columns, *used_columns(extra_fields, APPENDED_FIELDS), *detail_columns]
     columns = [name for name in columns if name not in OPTIONAL_COLUMNS or any(row[name] for row in table)]
     if terminal_width() is None:
         print_table(table, columns)
@@ -130,7 +138,7 @@ def _print_table(
     position = columns.index("transaction")
     columns[position : position + 1] = ("rooms", "mobile") if "classrooms" in columns else ()
     columns = [name for name in dict.fromkeys(("id", *columns)) if name not in ("classrooms", "labs")]
-    print_listing(table, columns, keep=KEPT_COLUMNS, optional=(*optional, *detail_columns))
+    print_listing(table, columns, keep=KEPT_COLUMNS, optional=(*optional_columns, *detail_columns))
 
 
 def _dated_fields(
@@ -176,16 +184,18 @@ def _dated_change_fields(history: RequestHistory, change: AllocationChange, outp
     if not (allocation.corrected or _has_dates(allocation)):
         return _descriptive_fields(allocation, output)
     request = allocation.request
-    before, after = (schedule_of(history, request, seq) for seq in (change.since_seq, change.changed_seq))
+    old_schedule, new_schedule = (schedule_of(history, request, seq) for seq in (change.since_seq, change.changed_seq))
     revisions = [
         revision for revision in revisions_of(history, request) if change.since_seq < revision.seq <= change.changed_seq
     ]
     amendments: Iterable[str] = ()
     if revisions and change.change != ADDED:
-        amendments = amendments_in_words(revisions[0].before, revisions[-1].after, after.when.calendar, translate)
+        amendments = amendments_in_words(
+            revisions[0].before, revisions[-1].after, new_schedule.when.calendar, translate
+        )
     return _descriptive_fields(allocation, output) | filled(
-        dates_before=change.before and schedule_in_words(before, translate),
-        dates_after=change.after and schedule_in_words(after, translate), amended="; ".join(amendments),
+        dates_before=change.before and schedule_in_words(old_schedule, translate),
+        dates_after=change.after and schedule_in_words(new_schedule, translate), amended="; ".join(amendments),
     )  # fmt: skip
 
 
@@ -195,8 +205,8 @@ def _rooms(allocation: Allocation) -> list[str]:
 
 def _fields(allocation: Allocation) -> dict[str, Any]:
     fields = dict(zip(_REQUIRED_FIELDS, _required_values(allocation), strict=True))
-    if any(optional := _optional_values(allocation)):
-        fields.update((name, value) for name, value in zip(OPTIONAL_FIELDS, optional, strict=True) if value)
+    if any(optional_values := _optional_values(allocation)):
+        fields.update((name, value) for name, value in zip(OPTIONAL_FIELDS, optional_values, strict=True) if value)
     return fields
 
 

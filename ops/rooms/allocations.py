@@ -144,10 +144,10 @@ def _date_fields(calendar: TermCalendar | None, output: str) -> dict[str, Any]:
     return fields
 
 
-def _term_fields(name: str, summary: TermSummary) -> dict[str, Any]:
+def _term_fields(term_name: str, summary: TermSummary) -> dict[str, Any]:
     state = "open" if summary.closed is None else "closed"
     values = (
-        name,
+        term_name,
         state,
         summary.opened,
         summary.closed,
@@ -160,10 +160,10 @@ def _term_fields(name: str, summary: TermSummary) -> dict[str, Any]:
     return dict(zip(TERM_FIELDS, values, strict=True))
 
 
-def _term_row(name: str, summary: TermSummary, in_use: tuple[int, int]) -> dict[str, Any]:
+def _term_row(term_name: str, summary: TermSummary, in_use: tuple[int, int]) -> dict[str, Any]:
     classrooms, labs = summary.totals
     return {
-        **_term_fields(name, summary),
+        **_term_fields(term_name, summary),
         "opened": time_cell(summary.opened),
         "closed": time_cell(summary.closed),
         "classrooms": f"{in_use[0]} of {classrooms}",

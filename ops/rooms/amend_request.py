@@ -110,16 +110,16 @@ def _command(
     if not values.retry_options():
         return series_bounds_command(base, booking, scope)
     scope.check(base.term, booking.calendar)
-    when, weeks = values.when, weeks_typed(values.weeks)
+    times_text, weeks = values.when, weeks_typed(values.weeks)
     amendment = Amendment(booking.faculty_id, booking.transaction_id, values.seats, details=values.details or None)
     is_one_day = scope.first is not None and scope.first == scope.last
-    if when is not None and is_one_day and _TIMES_ONLY.fullmatch(when):
-        when = f"{scope.first} {when}"
-    dates, _ = dates_typed(when or "", weeks, lambda: booking.calendar)
+    if times_text is not None and is_one_day and _TIMES_ONLY.fullmatch(times_text):
+        times_text = f"{scope.first} {times_text}"
+    dates, _ = dates_typed(times_text or "", weeks, lambda: booking.calendar)
     if dates:
         amendment = move_to_dates(booking, amendment, dates, scope)
     else:
-        hours = hours_typed(when, weeks or booking.requirements.weeks, is_quiet=is_one_day)
+        hours = hours_typed(times_text, weeks or booking.requirements.weeks, is_quiet=is_one_day)
         amendment = amendment._replace(hours=hours or None, weeks=weeks or None)
     return amendment_command(base, booking, amendment, scope)
 

@@ -70,8 +70,10 @@ class CorrectionDraft(NamedTuple):
     problem: str = ""
 
     @staticmethod
-    def of(history: RequestHistory, command: CorrectPlacements, again: str, problem: str = "") -> CorrectionDraft:
-        return CorrectionDraft(command, again, calendar_of(history, command.term, {}), history.seq, problem)
+    def of(
+        history: RequestHistory, command: CorrectPlacements, retry_command: str, problem: str = ""
+    ) -> CorrectionDraft:
+        return CorrectionDraft(command, retry_command, calendar_of(history, command.term, {}), history.seq, problem)
 
 
 def read_draft(
@@ -164,9 +166,9 @@ def _explain(refusal: Res | Result, draft: CorrectionDraft, sender: SubmissionOp
         concurrent_changes = from_longest_log(
             sender.cluster, RequestHistory(), lambda history: conflicts(history, command, draft.seq), quiet=True
         )
-        for before, after in concurrent_changes:
-            yield printable(f"was          {before.names[0]}: {state_in_words(before, ENGLISH)}")
-            yield printable(f"is now       {before.names[0]}: {state_in_words(after, ENGLISH)}")
+        for old_section, new_section in concurrent_changes:
+            yield printable(f"was          {old_section.names[0]}: {state_in_words(old_section, ENGLISH)}")
+            yield printable(f"is now       {old_section.names[0]}: {state_in_words(new_section, ENGLISH)}")
     if isinstance(reason, DetailedReason) and reason.code == ReasonCode.NO_OTHER_ROOM:
         if isinstance(names := reason.values.get("sections"), list | tuple):
             yield from (printable(f"no room      {name}") for name in names)

@@ -103,8 +103,8 @@ def explain(what: str, cluster: ClusterOptions, output: str) -> None:
         echo("\n".join(_lines(explanation)))
         _print_shortfall(explanation)
     if explanations.more:
-        omitted = count(explanations.more, "older request")
-        echo(f"\n{omitted} left out: `aulario allocations --all` has those that got rooms.")
+        omitted_text = count(explanations.more, "older request")
+        echo(f"\n{omitted_text} left out: `aulario allocations --all` has those that got rooms.")
 
 
 def _find(history: RequestHistory, search_text: str, today: date) -> Explanations:
@@ -177,12 +177,12 @@ def _describe_bookings(history: RequestHistory, term_of_booking: Mapping[Booking
         if is_shared:
             has_own_dates = booking.when.calendar is not None and is_scheduled(booking.when.hours)
             is_limited = not booking.when.is_whole or has_own_dates or limits_in_words(booking.when, translate)
-            when = (
+            times_text = (
                 f"({meetings_in_words(booking.when, translate)})"
                 if is_limited
                 else when_in_words(booking.when.hours, translate)
             )
-            description = f"{printable(lifecycle.called)} {when}"
+            description = f"{printable(lifecycle.called)} {times_text}"
         else:
             description = (
                 f"{'is held for' if lifecycle.result == HELD else 'belongs to'} {printable(lifecycle.program)}"
@@ -223,7 +223,7 @@ def _describe_reservation(history: RequestHistory, room: str) -> str:
 def _room(history: RequestHistory, name: str) -> str | None:
     terms = history.terms.values()
     ids = [(room, room) for term in terms for room in term.catalog.ids]
-    ids += [(former, term.catalog.ids[position]) for term in terms for former, position in term.former.items()]
+    ids += [(former_id, term.catalog.ids[position]) for term in terms for former_id, position in term.former.items()]
     return next((room for known_id, room in ids if plain(known_id) == plain(name)), None)
 
 
@@ -290,9 +290,12 @@ def _print_shortfall(explanation: ExplainedRequest) -> None:
         echo(f"{translate('request.others')}:")
     for other in explanation.others:
         if other.number in shortfall.competitors:
-            requested = rooms_in_words(translate, other.asked_classrooms, other.asked_labs)
-            when = f" {when_in_words(other.hours, translate)}" if other.hours else ""
-            echo(f"  {time_text(other.decided.ts_us)}  {printable(other.called)}: {requested}{when}, {other.result}")
+            requested_text = rooms_in_words(translate, other.asked_classrooms, other.asked_labs)
+            times_text = f" {when_in_words(other.hours, translate)}" if other.hours else ""
+            echo(
+                f"  {time_text(other.decided.ts_us)}  {printable(other.called)}: "
+                f"{requested_text}{times_text}, {other.result}"
+            )
     if shortfall.remedies:
         echo(f"\n{translate('shortfall.remedies')}:")
     for remedy in shortfall.remedies:
@@ -304,10 +307,10 @@ def _fields(explanation: ExplainedRequest) -> dict[str, Any]:
     sentence = in_words(explanation.reason, LANGUAGE, calendar=schedule.when.calendar)
     reason = {**_plain_fields(explanation.reason), "in_words": sentence}
     dates = schedule_in_words(schedule, texts_of(LANGUAGE))
-    appended = filled(dates=dates, placements=dates and placement_fields(schedule.placements, schedule.unplaced))
-    appended |= filled(past=placement_fields(explanation.past, None), details=explanation.lifecycle.details)
+    extra_fields = filled(dates=dates, placements=dates and placement_fields(schedule.placements, schedule.unplaced))
+    extra_fields |= filled(past=placement_fields(explanation.past, None), details=explanation.lifecycle.details)
     other_requests = [{name: _plain(getattr(other, name)) for name in _OF_OTHERS} for other in explanation.others]
-    return {**_plain_fields(explanation.lifecycle), "reason": reason, "others": other_requests, **appended}
+    return {**_plain_fields(explanation.lifecycle), "reason": reason, "others": other_requests, **extra_fields}
 
 
 _OF_OTHERS = ("number", "transaction_id", "faculty_id", "program", "asked_classrooms", "asked_labs", "result", "fit")
@@ -321,9 +324,9 @@ def _plain_fields(record: Any) -> dict[str, Any]:
 def _plain(value: Any) -> Any:
     if isinstance(value, Requirements):
         # Later fields appear only if they have a value. `placements` has the dates that `schedule` means.
-        later = {name: field for name, field in value.told().items() if name != "schedule"}
+        later_fields = {name: field for name, field in value.told().items() if name != "schedule"}
         original = dict(islice(value._asdict().items(), FLAT_FIELDS))
-        return original | {"hours": [], "weeks": []} | later
+        return original | {"hours": [], "weeks": []} | later_fields
     if isinstance(value, BlockingRequest):
         times = {"hours": hour_texts(value.hours), "weeks": week_texts(weeks_in(value.hours))}
         return {name: field for name, field in value._asdict().items() if field or name != "term"} | times

@@ -111,9 +111,11 @@ def _print_unassigned(preview: ListPreview) -> None:
     for row, shortage in rows:
         requirements = row.wish.fit or ANY
         times = requirements.times
-        when = requested_in_words(times, preview.calendar, translate) if weeks_in(times) else hours_in_short(times)
+        times_text = (
+            requested_in_words(times, preview.calendar, translate) if weeks_in(times) else hours_in_short(times)
+        )
         seats = [count(requirements.seats, "seat")] if requirements.seats else []
-        description = ", ".join((*seats, *requirements.needs, when))
+        description = ", ".join((*seats, *requirements.needs, times_text))
         echo(printable(f"  line {row.wish.line}: {section_name(row.wish.program, requirements)} ({description})"))
         cause = cause_in_words(row, shortage, translate) or outcome_of(row.result)
         echo(printable(f"    {cause}"))
@@ -158,13 +160,13 @@ def print_mismatches(mismatches: Sequence[PreviewMismatch], causes: Sequence[Mis
         echo(printable(f"line {request.line}: {section_name(request.program, request.fit)} {difference}"), err=True)
 
 
-def _as_amended(res: Res, request: ImportedRequest) -> Res:
+def _as_amended(response: Res, request: ImportedRequest) -> Res:
     """Return a result with the row's requirements and current classrooms, since servers repeat the original ones."""
-    if res.status != ACCEPTED:
-        return res
-    if res.now is not None and not request.labs:
-        res = res._replace(classrooms=res.now, now=None)
-    return res._replace(fit=request.fit)
+    if response.status != ACCEPTED:
+        return response
+    if response.now is not None and not request.labs:
+        response = response._replace(classrooms=response.now, now=None)
+    return response._replace(fit=request.fit)
 
 
 def print_results(
@@ -173,19 +175,19 @@ def print_results(
     """Print the results in file order as JSON, or their totals and the rows that got no rooms."""
     results = [(request, submission.results.get(request.transaction_id)) for request in requests]
     if output == JSON:
-        for request, res in results:
-            if res is not None:
-                res = _as_amended(res, request) if request.transaction_id in submission.amended else res
-                print_json({"line": request.line, "faculty_id": request.faculty_id, **fields_of(res)})
+        for request, response in results:
+            if response is not None:
+                response = _as_amended(response, request) if request.transaction_id in submission.amended else response
+                print_json({"line": request.line, "faculty_id": request.faculty_id, **fields_of(response)})
         return
-    counts = Counter("not asked" if res is None else res.status for _, res in results)
+    counts = Counter("not asked" if response is None else response.status for _, response in results)
     summary = ", ".join(f"{number} {status}" for status, number in counts.most_common())
     moved_text = f"; {count(len(submission.moved), 'allocation')} moved" if submission.moved else ""
     amended_text = f"; {count(len(submission.amended), 'request')} changed" if submission.amended else ""
     echo(f"{summary} in {elapsed_s:.1f} s{moved_text}{amended_text}")
     rows = [
-        {"line": request.line, "program": section_name(request.program, request.fit), "why": outcome_of(res)}
-        for request, res in results if res is not None and res.status != ACCEPTED
+        {"line": request.line, "program": section_name(request.program, request.fit), "why": outcome_of(response)}
+        for request, response in results if response is not None and response.status != ACCEPTED
     ]  # fmt: skip
     if rows:
         print_table(rows, ("line", "program", "why"))

@@ -45,9 +45,9 @@ def refuse_others(config: ClusterConfig, room_import: RoomImport, file: Path, di
     """Raise CommandExit if the cluster was created with different rooms, which only `aulario term open` can replace."""
     initial_catalog = configured_catalog(config)
     if room_import.catalog is not None and room_import.catalog.catalog_id != initial_catalog.catalog_id:
-        where = pasteable_option("--dir", directory)
-        start_command = pasteable_command("up", (), where)
-        open_command = pasteable_command("term open", [config.term], pasteable_option("--rooms", file), where)
+        cluster_flags = pasteable_option("--dir", directory)
+        start_command = pasteable_command("up", (), cluster_flags)
+        open_command = pasteable_command("term open", [config.term], pasteable_option("--rooms", file), cluster_flags)
         raise CommandExit(
             f"the cluster in {directory} was created with other rooms: start it with `{start_command}`, "
             f"then load these with `{open_command}`",

@@ -135,11 +135,13 @@ def check(request: RegistrarRequest, principal: Principal) -> None:
         raise click.UsageError(f"--as {principal}: servers accept requests only from operator:NAME and faculty:ID")
     if isinstance(request, ReleaseRequest):
         require_name("--reason", request.reason)
-    [decoded] = wire.decode_requests(payload_of(request)).messages
-    if isinstance(decoded, DroppedMessage):
+    [decoded_message] = wire.decode_requests(payload_of(request)).messages
+    if isinstance(decoded_message, DroppedMessage):
         raise click.UsageError("TRANSACTION must be text of 1 to 200 characters")
-    if isinstance(decoded, InvalidMessage):
-        raise click.UsageError(f"{'TERM' if decoded.field == 'semester' else decoded.field} {decoded.reason}")
+    if isinstance(decoded_message, InvalidMessage):
+        raise click.UsageError(
+            f"{'TERM' if decoded_message.field == 'semester' else decoded_message.field} {decoded_message.reason}"
+        )
 
 
 def _exit_code(answer: RegistrarAnswer) -> int:
@@ -154,9 +156,9 @@ def _outcome(answer: RegistrarAnswer) -> str:
     return f"the outcome is {answer.code or answer.status}"
 
 
-def _fields(request: RegistrarRequest, answer: RegistrarAnswer, again: str) -> dict[str, Any]:
+def _fields(request: RegistrarRequest, answer: RegistrarAnswer, retry_command: str) -> dict[str, Any]:
     subject = {"faculty_id": request.faculty_id} if isinstance(request, ReleaseRequest) else {"semester": request.term}
-    retry_fields = {"again": again} if isinstance(answer, Res) and answer.status == UNKNOWN else {}
+    retry_fields = {"again": retry_command} if isinstance(answer, Res) and answer.status == UNKNOWN else {}
     return {**subject, **fields_of(answer), **retry_fields}
 
 
@@ -176,8 +178,10 @@ def _lines(
         yield f"DONE in {elapsed_ms} ms: term {printable(answer.term)} {outcome}"
         # The details list the changes by section, with their dates. Only a script needs the transaction ids as well.
         is_listed = has_details and (terminal_width() is not None or _is_limited(request))
-        for _, transaction_id, room, to in () if is_listed else dict.fromkeys(change[:4] for change in answer.changes):
-            effect = f"has {to} instead of {room}" if to else f"no longer has {room}"
+        for _, transaction_id, room, destination in (
+            () if is_listed else dict.fromkeys(change[:4] for change in answer.changes)
+        ):
+            effect = f"has {destination} instead of {room}" if destination else f"no longer has {room}"
             yield printable(f"transaction  {transaction_id} {effect}")
         if answer.receipt is not None:
             yield receipt_line(answer.receipt)

@@ -78,11 +78,11 @@ def list_programs(cluster: ClusterOptions, term: str | None, output: str) -> Non
     def programs(history: RequestHistory) -> Sequence[Mapping[str, Any]]:
         if term is not None:
             require_term(term, history.terms)
-        name = default_term(cluster, history.terms) if term is None else term
+        term_name = default_term(cluster, history.terms) if term is None else term
         today = viewed_day(history)
-        sections = PlacementQuery(history, name).sections if name in history.terms else ()
+        sections = PlacementQuery(history, term_name).sections if term_name in history.terms else ()
         sections = [section.from_day(today) for section in sections]
-        rows = _rows(history, name, sections, today)
+        rows = _rows(history, term_name, sections, today)
         if not is_for_terminal:
             return list(rows.values())
         schedules = _schedule_cells(history, sections)
@@ -92,8 +92,8 @@ def list_programs(cluster: ClusterOptions, term: str | None, output: str) -> Non
     if output != JSON:
         rows = [{**row, "alike": ", ".join(row["alike"]) or None} for row in rows]
     if is_for_terminal:
-        optional = "matches", "requested", "also", "dates"
-        print_listing(rows, TERMINAL_COLUMNS, keep=("program", "hours", "rooms", "matches"), optional=optional)
+        optional_columns = "matches", "requested", "also", "dates"
+        print_listing(rows, TERMINAL_COLUMNS, keep=("program", "hours", "rooms", "matches"), optional=optional_columns)
     else:
         print_rows(rows, [*COLUMNS, *used_columns(rows, APPENDED_COLUMNS)], output, headings={"alike": "matches"})
 
@@ -123,9 +123,11 @@ def _schedule_cells(
 
 
 def _times_cell(section: PlacedSection) -> str:
-    when = section.when
+    dated_times = section.when
     return (
-        meetings_in_words(when, texts_of("en")) if is_scheduled(when.hours) else hours_in_short(when.hours) or ALL_WEEK
+        meetings_in_words(dated_times, texts_of("en"))
+        if is_scheduled(dated_times.hours)
+        else hours_in_short(dated_times.hours) or ALL_WEEK
     )
 
 
@@ -134,10 +136,10 @@ def _rows(
 ) -> Mapping[_Program, Mapping[str, Any]]:
     counts: defaultdict[_Program, Counter[str]] = defaultdict(Counter)
     term_requests = {number: request for number, request in enumerate(history.wishes.values) if request.term == term}
-    denied = RESULTS.index(DENIED)
+    denied_code = RESULTS.index(DENIED)
     for row, number in enumerate(history.wish):
         if (request := term_requests.get(number)) is not None:
-            request_counts = Counter(requests=1, denied=int(history.result[row] == denied),
+            request_counts = Counter(requests=1, denied=int(history.result[row] == denied_code),
                             asked_classrooms=request.classrooms, asked_labs=request.labs)  # fmt: skip
             counts[_program_of(history, row)].update(request_counts)
     if term in history.terms:
@@ -150,12 +152,12 @@ def _rows(
     names: defaultdict[int, SimilarNameIndex] = defaultdict(SimilarNameIndex)
     for (faculty_id, _), name in history.programs.items():
         names[faculty_id].add(name)
-    appended = _appended_fields(history, sections)
+    extra_fields = _appended_fields(history, sections)
     return {
         key: {
             "faculty": history.faculties[key[0]], "program": name,
             **{column: counts[key][column] for column in COLUMNS[2:-1]}, "alike": names[key[0]].alike(name),
-            **appended.get(key, {}),
+            **extra_fields.get(key, {}),
         }
         for key, name in sorted(history.programs.items())
     }  # fmt: skip

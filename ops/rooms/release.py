@@ -115,11 +115,11 @@ def release(
     submit(draft, SubmissionOptions(principal, cluster, output, is_dry_run))
 
 
-def _retry_command(request: ReleaseRequest, where: str, principal: Principal, *options: str) -> str:
+def _retry_command(request: ReleaseRequest, cluster_flags: str, principal: Principal, *options: str) -> str:
     """Return the command line that retries a release as the same principal."""
     faculty, reason = f"--faculty {request.faculty_id}", pasteable_option("--reason", request.reason)
     return pasteable_command(
-        "release", [request.transaction_id], faculty, reason, where, keys_again(principal), *options
+        "release", [request.transaction_id], faculty, reason, cluster_flags, keys_again(principal), *options
     )
 
 

@@ -100,7 +100,9 @@ def replay(
             raise LogDamaged(f"{error}; events up to seq {verified_seq} are intact (--at {verified_seq})") from None
 
 
-def _replay(source: LogSource, at: LogPoint | None, since: LogPoint | None) -> Generator[int, None, RebuiltState]:
+def _replay(
+    source: LogSource, log_point: LogPoint | None, since_point: LogPoint | None
+) -> Generator[int, None, RebuiltState]:
     """Replay and verify the log, regularly yielding the sequence number of the last verified event.
 
     A damaged file can kill this process, and the parent then reports how far the log is intact.
@@ -108,8 +110,8 @@ def _replay(source: LogSource, at: LogPoint | None, since: LogPoint | None) -> G
     gc.disable()  # the state only grows, so collections would rescan it for nothing
     with opened(source.data_dir) as log, progress("replaying events") as report:
         check_marker(source.data_dir, log)
-        commit_seq, end_seq = end_of_reading(log, source.held), end_of_reading(log, source.held, at)
-        since_seq = None if since is None else since.resolve(log, commit_seq, start=True)
+        commit_seq, end_seq = end_of_reading(log, source.held), end_of_reading(log, source.held, log_point)
+        since_seq = None if since_point is None else since_point.resolve(log, commit_seq, start=True)
         if since_seq is not None and since_seq > end_seq:
             raise CommandExit(f"--since (seq {since_seq}) is later than --at (seq {end_seq})", USAGE)
         replayed = VerifiedReplay()
@@ -117,8 +119,8 @@ def _replay(source: LogSource, at: LogPoint | None, since: LogPoint | None) -> G
             if not replayed.history.terms:
                 _refuse_other_application(source, batches)
             if violation := replayed.apply(batches):
-                where = f"the log in {source.data_dir} breaks a rule at seq {violation.seq}"
-                raise CommandExit(f"{where}: {violation.rule}: {violation.sentence}", INTEGRITY)
+                location = f"the log in {source.data_dir} breaks a rule at seq {violation.seq}"
+                raise CommandExit(f"{location}: {violation.rule}: {violation.sentence}", INTEGRITY)
             report(replayed.history.seq, end_seq)
             yield replayed.history.seq
         uncommitted = log.head().seq - commit_seq if end_seq == commit_seq else 0

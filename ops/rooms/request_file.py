@@ -83,14 +83,16 @@ def request_all(
     """
     if options.in_order and (options.ignore_order or options.move):
         raise click.UsageError("--in-order cannot be combined with --ignore-order or --move")
-    config, yes = cluster.configuration(), options.yes
+    config, assume_yes = cluster.configuration(), options.yes
     target = ImportTarget(config, cluster, term, default_start(whole_term=options.whole_term))
-    new_faculties = FacultiesToAdd(cluster, target.config, options.add_faculties, options.confirmed_faculties, yes=yes)
+    new_faculties = FacultiesToAdd(
+        cluster, target.config, options.add_faculties, options.confirmed_faculties, yes=assume_yes
+    )
     read = partial(
         read_requests, term=target.term, faculty_id=faculty_id, columns=options.columns, sheets=options.sheets,
         apart=options.apart, first_day=options.first and options.first.date(), details=_term_details(target),
     )  # fmt: skip
-    parsed_file = read_list(file, partial(new_faculties.read, read), ask=not yes)
+    parsed_file = read_list(file, partial(new_faculties.read, read), ask=not assume_yes)
     target = target._replace(config=new_faculties.config)
     if options.cross_listed:
         parsed_file = parsed_file.with_combined(parsed_file.combinable)
@@ -103,10 +105,12 @@ def request_all(
     new_faculties.print_offer()
     _require_sendable(file, parsed_file, preview)
     summary = f"{count(len(parsed_file.requests), 'request')} for term {printable(target.term)}"
-    confirmed(f"{new_faculties.question} {summary}{_consequences(preview) if parsed_file.has_hours else ''}?", yes)
+    confirmed(
+        f"{new_faculties.question} {summary}{_consequences(preview) if parsed_file.has_hours else ''}?", assume_yes
+    )
     new_faculties.add()
     requests = parsed_file.requests if preview is None else preview.wishes
-    exit_code = _send_all(requests, target, preview, yes=yes, output=output)
+    exit_code = _send_all(requests, target, preview, yes=assume_yes, output=output)
     if parsed_file.left_out:
         rows = count(len(parsed_file.left_out), "row")
         echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
@@ -177,7 +181,7 @@ def _dry_run(
         with line.erased_afterwards():
             return preview_import(
                 state, requests, target.config, target.term, options,
-                lambda phase, assigned: line.show(_SAY(f"plan.phases.{phase}", count=assigned)), earlier,
+                lambda phase, assigned_count: line.show(_SAY(f"plan.phases.{phase}", count=assigned_count)), earlier,
             )  # fmt: skip
 
     try:
@@ -194,8 +198,8 @@ def _consequences(preview: ListPreview | None) -> str:
     if preview is None:
         return ""
     moves = f", {count(len(preview.moves), 'move')}" if preview.moves else ""
-    if changed := sum(not row.is_refused for row in preview.changed):
-        moves += f", {count(changed, 'change')}"
+    if changed_count := sum(not row.is_refused for row in preview.changed):
+        moves += f", {count(changed_count, 'change')}"
     return f" ({preview.assigned} with a room, {len(preview.rows) - preview.assigned} without{moves})"
 
 
@@ -246,9 +250,9 @@ def _confirm_remaining(submission: BulkSubmission, target: ImportTarget, options
         return False
     for request, result, *_ in preview.rows:
         if request.transaction_id in unresolved_ids and rooms_now(result) != (
-            before := rooms_now(submission.previewed_results[request.transaction_id])
+            old_rooms := rooms_now(submission.previewed_results[request.transaction_id])
         ):
-            new, old = (room_list(rooms, err=True) or "nothing" for rooms in (rooms_now(result), before))
+            new, old = (room_list(rooms, err=True) or "nothing" for rooms in (rooms_now(result), old_rooms))
             change = f"now gets {new} instead of {old}"
             echo(printable(f"line {request.line}: {section_name(request.program, request.fit)} {change}"), err=True)
     with redirect_stdout(sys.stderr):
@@ -279,8 +283,8 @@ def _exit_status(submission: BulkSubmission) -> int:
         if submission.is_halted:
             is_refused = submission.takes_whole_week or submission.mismatches or submission.moves_refused is not None
             return REFUSED if is_refused else UNREACHABLE
-        return INTERRUPTED if any(res is None for _, res in results) else UNREACHABLE
-    return OK if all(res is not None and res.status == ACCEPTED for _, res in results) else REFUSED
+        return INTERRUPTED if any(response is None for _, response in results) else UNREACHABLE
+    return OK if all(response is not None and response.status == ACCEPTED for _, response in results) else REFUSED
 
 
 def _print_preview(

@@ -21,26 +21,28 @@ def is_yes(question: str, *, default: bool = False) -> bool:
         return click.confirm(question, default=default, err=True)
 
 
-def request_instead(request: ProgramRequest, res: Res) -> ProgramRequest | None:
+def request_instead(request: ProgramRequest, response: Res) -> ProgramRequest | None:
     """Handle a server's warning of a mistyped name or repeated request, asking the user if there is a terminal.
 
     Return the request to send instead, under a new transaction id, or None if the result is final.
     """
-    if res.code not in (SIMILAR_NAME, REPEATED) or res.known is None:
+    if response.code not in (SIMILAR_NAME, REPEATED) or response.known is None:
         return None
     unchecked_request = request._replace(checks=False, transaction_id=str(uuid4()))
     if not sys.stdin.isatty():
-        echo(f"note: {printable(res.reason or '')}; sending the request anyway", err=True)
+        echo(f"note: {printable(response.reason or '')}; sending the request anyway", err=True)
         return unchecked_request
-    echo(printable(res.reason or ""), err=True)
-    if res.code == REPEATED:
+    echo(printable(response.reason or ""), err=True)
+    if response.code == REPEATED:
         return unchecked_request if is_yes("Send the same request again?") else None
-    if not is_yes(f"Did you mean {printable(res.known)}?", default=True):
+    if not is_yes(f"Did you mean {printable(response.known)}?", default=True):
         return unchecked_request
     is_program = are_alike(
-        request.program, res.known
+        request.program, response.known
     )  # otherwise the match is the term, possibly the faculty's default
     corrected_request = (
-        unchecked_request._replace(program=res.known) if is_program else unchecked_request._replace(term=res.known)
+        unchecked_request._replace(program=response.known)
+        if is_program
+        else unchecked_request._replace(term=response.known)
     )
     return corrected_request._replace(checks=True)

@@ -118,10 +118,10 @@ def _term_rows(history: RequestHistory, term: str, hours: Hours, today: date | N
         return list(map(_row, room_states(history, term, history.seq)))
     searched = searched_hours(hours, term_history.calendar_at(history.seq), today)
     bookings = bookings_of(history, term, today=today, with_past=today is None)
-    closures, elsewhere = limited_closures(history, term, today=today), _other_terms(history, term, searched)
+    closures, other_terms = limited_closures(history, term, today=today), _other_terms(history, term, searched)
     rows = []
     for state in room_states(history, term, history.seq, hours, today, with_past=today is None):
-        uses = dict.fromkeys(use for part in state.room.parts or (state.room.id,) for use in elsewhere.get(part, ()))
+        uses = dict.fromkeys(use for part in state.room.parts or (state.room.id,) for use in other_terms.get(part, ()))
         notes = _closure_field(state.room, closures) | filled(other_terms="; ".join(uses))
         for booking in _bookings_in(state.room, bookings, hours and searched) or (None,):
             rows.append(_row(state) | (_occupant_fields(history, booking) if booking else {}) | notes)
@@ -159,7 +159,7 @@ def _print_rooms(selected_rows: Sequence[Mapping[str, Any]], output: str) -> Non
         for row, fields in zip(rows, selected_rows, strict=True):
             # Parsed one by one, because the hours of different dates may overlap.
             row["hours"] = hours_in_short(tuple(slot for text in fields["hours"] for slot in hours_of([text])))
-        optional = (
+        optional_columns = (
             "dates",
             "closed",
             "other_terms",
@@ -171,7 +171,9 @@ def _print_rooms(selected_rows: Sequence[Mapping[str, Any]], output: str) -> Non
             "also",
             *detail_columns,
         )
-        print_listing(rows, columns, keep=("id", "program", "group", "hours", "dates", "closed"), optional=optional)
+        print_listing(
+            rows, columns, keep=("id", "program", "group", "hours", "dates", "closed"), optional=optional_columns
+        )
     else:
         print_rows(rows, columns, output)
 

@@ -56,8 +56,8 @@ def _optional_room(command: Command) -> Command:
             room, data_dir = None, LOG_DIRECTORY.convert(room, None, None)
         return command(room=room, data_dir=data_dir, **options)
 
-    wrapped: Any = update_wrapper(run, command)
-    return click.argument("room", type=NAME, required=False)(wrapped)  # type: ignore[no-any-return]
+    wrapper: Any = update_wrapper(run, command)
+    return click.argument("room", type=NAME, required=False)(wrapper)  # type: ignore[no-any-return]
 
 
 @click.command()
@@ -132,8 +132,8 @@ def _print_week(rows: list[dict[str, Any]], notes: Sequence[str], output: str, f
         visible_columns = [column for column in columns if column not in empty]
         rows = [{**row, "day": row["day"] or "all week"} for row in rows]
         kept_columns = "day", "start", "end", "room", "program", "group", "dates"
-        optional = "seats", "faculty", "building", "also", *detail_columns
-        print_listing(rows, visible_columns, keep=kept_columns, optional=optional)
+        optional_columns = "seats", "faculty", "building", "also", *detail_columns
+        print_listing(rows, visible_columns, keep=kept_columns, optional=optional_columns)
     else:
         print_rows(rows, columns, output)
     for note in notes:
@@ -141,9 +141,13 @@ def _print_week(rows: list[dict[str, Any]], notes: Sequence[str], output: str, f
 
 
 def _calendar(
-    cluster: ClusterOptions, at: LogPoint | None, term: str | None, first: datetime | None, last: datetime | None,
+    cluster: ClusterOptions,
+    log_point: LogPoint | None,
+    term: str | None,
+    first: datetime | None,
+    last: datetime | None,
     **filters: str | None,
-) -> bytes:  # fmt: skip
+) -> bytes:
     """Return the calendar file for a room, building or program: weekly if `first` and `last` are given."""
     from ops.rooms.services.calendar_files import dated_calendar, weekly_calendar
 
@@ -160,7 +164,7 @@ def _calendar(
                 raise CommandExit(f"there is no {kind} {name}", USAGE)
         return select_sections(history, term_name, **names)
 
-    sections = from_longest_log(cluster, RequestHistory(), read, at=at)
+    sections = from_longest_log(cluster, RequestHistory(), read, at=log_point)
     if first and last:
         try:
             return weekly_calendar(sections, first.date(), last.date())
@@ -207,10 +211,10 @@ def _selected_rooms(catalog: Catalog, filters: TimetableFilters) -> int:
     )  # fmt: skip
 
 
-def _other_term_notes(history: RequestHistory, term: str, rooms: int, today: date | None) -> Iterator[str]:
+def _other_term_notes(history: RequestHistory, term: str, room_mask: int, today: date | None) -> Iterator[str]:
     calendar = history.terms[term].calendar_at(history.seq)
     for use in uses_in_other_terms(history, history.terms[term], history.seq):
-        if use.rooms & rooms and calendar and use.times.overlaps(calendar.days(running_day(calendar, today))):
+        if use.rooms & room_mask and calendar and use.times.overlaps(calendar.days(running_day(calendar, today))):
             yield f"In another term: {room_use_in_words(history, use, calendar, texts_of('en'))}"
 
 

@@ -21,16 +21,16 @@ from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
 
 def released_samples(cluster: ClusterOptions, term: str, receipt: Receipt | None) -> ReplyDetails:
     """Describe the allocations that a successful command released. In JSON, `released` is null if they are unknown."""
-    released = () if receipt is None else read_after(cluster, receipt.seq, partial(_released_by, receipt.seq))
-    if released is None:
+    released_requests = () if receipt is None else read_after(cluster, receipt.seq, partial(_released_by, receipt.seq))
+    if released_requests is None:
         list_command = pasteable_command("allocations", (), pasteable_option("--term", term), "--all")
         echo(
             "note: if the term had sample rooms, their allocations were released; this machine has no up-to-date log, "
             f"so list them on a server with `{list_command}`", err=True,
         )  # fmt: skip
         return ReplyDetails({"released": None}, ())
-    lines = [f"released     {describe(lifecycle)}" for lifecycle in released]
-    return ReplyDetails({"released": list(map(_fields, released))}, lines)
+    lines = [f"released     {describe(lifecycle)}" for lifecycle in released_requests]
+    return ReplyDetails({"released": list(map(_fields, released_requests))}, lines)
 
 
 def describe(lifecycle: RequestLifecycle) -> str:
@@ -51,7 +51,7 @@ def _released_by(seq: int, history: RequestHistory) -> Sequence[RequestLifecycle
 
     The releases directly precede the events that store the catalog and assign it to the term.
     """
-    log, requests, released = EventLogReader(history), RequestQuery(history), []
+    log, requests, released_requests = EventLogReader(history), RequestQuery(history), []
     for event in map(log.event, range(seq - 1, 0, -1)):
         assert event is not None, "the log has no gaps"
         if event.type == "CatalogAdopted":
@@ -59,5 +59,5 @@ def _released_by(seq: int, history: RequestHistory) -> Sequence[RequestLifecycle
         lifecycle = requests.story(event.request) if event.type == "Released" and event.request else None
         if lifecycle is None or lifecycle.ended is None or lifecycle.ended.reason != SAMPLES_REPLACED:
             break
-        released.append(lifecycle)
-    return released[::-1]
+        released_requests.append(lifecycle)
+    return released_requests[::-1]

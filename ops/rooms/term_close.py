@@ -49,9 +49,9 @@ def close(name: str, yes: bool, principal: Principal, cluster: ClusterOptions, o
       aulario term close 2025-2 --as operator:ana --yes -o json
     """
     request = CloseRequest(str(uuid.uuid4()), name)
-    where = cluster.where
+    cluster_flags = cluster.where
     check(request, principal)
-    options = ReplyOptions(_retry_command(request, where, principal), where, output)
+    options = ReplyOptions(_retry_command(request, cluster_flags, principal), cluster_flags, output)
     config = cluster.configuration()
     if not yes and sys.stdin is not None and sys.stdin.isatty() and (effect := _closing_effect(name, cluster)):
         echo(effect, err=True)
@@ -81,5 +81,5 @@ def _closing_effect(name: str, cluster: ClusterOptions) -> str | None:
         return f"Closing term {printable(name)} ends all of its allocations; this machine has no log to count them."
 
 
-def _retry_command(request: CloseRequest, where: str, principal: Principal) -> str:
-    return pasteable_command("term close", [request.term], where, keys_again(principal))
+def _retry_command(request: CloseRequest, cluster_flags: str, principal: Principal) -> str:
+    return pasteable_command("term close", [request.term], cluster_flags, keys_again(principal))

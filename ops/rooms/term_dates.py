@@ -91,14 +91,14 @@ def term_dates(
     ask(cluster.configuration(), request, principal, options, partial(_result, command, cluster, output))
 
 
-def _show(name: str, calendar: TermCalendar | None, cluster: ClusterOptions, output: str) -> None:
+def _show(term_name: str, calendar: TermCalendar | None, cluster: ClusterOptions, output: str) -> None:
     if output == JSON:
-        print_json({"term": name, **calendar_fields(calendar)})
+        print_json({"term": term_name, **calendar_fields(calendar)})
     elif calendar is None:
-        command = pasteable_command("term dates", [name, "FIRST", "LAST"], cluster.where)
-        click.echo(f"Term {printable(name)} has no dates. To set them, run:\n  {command}")
+        command = pasteable_command("term dates", [term_name, "FIRST", "LAST"], cluster.where)
+        click.echo(f"Term {printable(term_name)} has no dates. To set them, run:\n  {command}")
     else:
-        click.echo("\n".join((f"term         {printable(name)}", *_lines(calendar))))
+        click.echo("\n".join((f"term         {printable(term_name)}", *_lines(calendar))))
 
 
 def _preview(command: SetTermDates, cluster: ClusterOptions, output: str) -> NoReturn:
@@ -107,9 +107,9 @@ def _preview(command: SetTermDates, cluster: ClusterOptions, output: str) -> NoR
         raise CommandExit(printable(f"this would be refused ({refusal.code}): {refusal.reason}"), REFUSED)
 
     def read(history: RequestHistory) -> TermCalendar:
-        return changed_calendar(calendar_of(history, command.term, configured), command)
+        return changed_calendar(calendar_of(history, command.term, term_calendars), command)
 
-    configured = configured_calendars(cluster.configuration())
+    term_calendars = configured_calendars(cluster.configuration())
     calendar = from_longest_log(cluster, RequestHistory(), read, quiet=True)
     print_dry_run({"semester": command.term}, _details(calendar, result.effects, output), output)
 
@@ -129,8 +129,8 @@ def _details(calendar: TermCalendar, effects: Sequence[BookingEffect] | None, ou
     # A new holiday may affect every section of the term, which would push the result off the screen.
     visible_effects = effects[:SHOWN_MAX] if effects and output != JSON and terminal_width() is not None else effects
     fields, lines = effect_details(visible_effects, output)
-    if omitted := len(effects or ()) - len(visible_effects or ()):
-        lines = [*lines, f"and {count(omitted, 'more section')}; -o json or a pipe lists them all"]
+    if omitted_count := len(effects or ()) - len(visible_effects or ()):
+        lines = [*lines, f"and {count(omitted_count, 'more section')}; -o json or a pipe lists them all"]
     return ReplyDetails({**calendar_fields(calendar), **fields}, [*_lines(calendar), *lines])
 
 

@@ -102,7 +102,7 @@ def _read(history: RequestHistory, cluster: ClusterOptions, term: str | None, on
     config = config_of_log(cluster)  # first, because loading the configuration sets the time zone
     day = on.date() if on else time_zone.today()
     if term is None and (terms := terms_on(history, day, None if config is None else config.term)):
-        return [overview_of(history, name, day) for name in terms]
+        return [overview_of(history, term_name, day) for term_name in terms]
     term = term or default_term(cluster, history.terms)
     if term not in history.terms and config is not None and term in (config.term, *(config.terms or ())):
         availability = Availability(configured_catalog(config), configured_calendars(config).get(term))
@@ -128,8 +128,8 @@ def _pending_rows(overview: Overview, faculty_id: int | None, translate: Transla
             yield common_fields | {"kind": CLOSED_ROOM, "room": room}
 
 
-def _dates(when: DatedTimes, today: date) -> dict[str, Any]:
-    days = [str(occurrence.day) for occurrence in when.occurrences() if occurrence.day >= today]
+def _dates(dated_times: DatedTimes, today: date) -> dict[str, Any]:
+    days = [str(occurrence.day) for occurrence in dated_times.occurrences() if occurrence.day >= today]
     return {"first": days[0], "last": days[-1]} if days else {}
 
 
@@ -147,16 +147,16 @@ def _print_pending(rows: list[Mapping[str, Any]], limit: int | None, translate: 
 
 
 def _free_rows(day: DayAvailability) -> Iterator[Mapping[str, Any]]:
-    for building, rooms, free in day.buildings:
+    for building, rooms, free_count in day.buildings:
         for hour in day.hours:
-            values = str(day.day), hour, building, len(rooms), len(free[hour])
+            values = str(day.day), hour, building, len(rooms), len(free_count[hour])
             yield dict(zip(FREE_COLUMNS, values, strict=True))
 
 
 def _print_grid(day: DayAvailability, translate: Translations) -> None:
     rows = [
         {"building": building or translate("today.all_rooms"), "rooms": len(rooms)}
-        | {str(hour): len(free[hour]) for hour in day.hours}
-        for building, rooms, free in (day.total, *day.buildings)
+        | {str(hour): len(free_count[hour]) for hour in day.hours}
+        for building, rooms, free_count in (day.total, *day.buildings)
     ]
     print_table(rows, list(rows[0]), f"Free rooms by the hour on {date_in_words(day.day, translate, weekday=True)}")

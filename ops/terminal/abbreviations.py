@@ -33,8 +33,8 @@ def short_ids(ids: Iterable[str], known_ids: Iterable[str]) -> dict[str, str]:
     prefixes = {uuid[:ID_CHARS_MIN] for uuid in lengths}
     similar_ids = {known_id for known_id in known_ids if known_id[:ID_CHARS_MIN] in prefixes}
     # In sorted order, the id that shares the longest prefix with another is next to it.
-    for before, after in pairwise(sorted(similar_ids.union(lengths))):
-        for uuid, neighbor in ((before, after), (after, before)):
+    for previous_id, next_id in pairwise(sorted(similar_ids.union(lengths))):
+        for uuid, neighbor in ((previous_id, next_id), (next_id, previous_id)):
             while uuid in lengths and lengths[uuid] < len(uuid) and neighbor.startswith(uuid[: lengths[uuid]]):
                 lengths[uuid] += 1
     return {uuid: uuid[: lengths.get(uuid)] for uuid in ids}

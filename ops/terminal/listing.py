@@ -94,14 +94,14 @@ def _split_heading(
     return heading, [_Column(name, cells) for name, cells in varying.items()]
 
 
-def _columns_that_fit(columns: Sequence[_Column], optional: Sequence[str], width: int) -> list[_Column]:
+def _columns_that_fit(columns: Sequence[_Column], optional_columns: Sequence[str], width: int) -> list[_Column]:
     """Return the required columns and the optional ones that fit. The last to fit may be narrowed."""
     by_name = {column.name: column for column in columns}
-    chosen_columns = [column for column in columns if column.name not in optional]
-    for column in (by_name[name] for name in optional if name in by_name):
-        available = width - line_width([shown_column.width for shown_column in chosen_columns]) - GAP
-        if available >= min(column.width, OPTIONAL_WIDTH_MIN):
-            column.width = min(column.width, available)
+    chosen_columns = [column for column in columns if column.name not in optional_columns]
+    for column in (by_name[name] for name in optional_columns if name in by_name):
+        available_width = width - line_width([shown_column.width for shown_column in chosen_columns]) - GAP
+        if available_width >= min(column.width, OPTIONAL_WIDTH_MIN):
+            column.width = min(column.width, available_width)
             column.is_clipped = True
             chosen_columns.append(column)
     return [column for column in columns if column in chosen_columns]
@@ -139,15 +139,15 @@ def fit_row(row: Sequence[str], width: int) -> tuple[str, ...]:
 def aligned_row(row: Sequence[str], widths: Sequence[int], width: int) -> str:
     """Join cells into a line of at most `width` columns, with each cell as close to its column's start as possible."""
     cell_widths = list(map(width_of, row))
-    remaining = line_width(cell_widths)
+    remaining_width = line_width(cell_widths)
     line, line_end, column_start = "", 0, 0
     for index, cell in enumerate(row):
         earliest = line_end + GAP if index else 0
-        start = max(earliest, min(column_start, width - remaining))
+        start = max(earliest, min(column_start, width - remaining_width))
         line += " " * (start - line_end) + cell
         line_end = start + cell_widths[index]
         column_start += widths[index] + GAP
-        remaining -= cell_widths[index] + GAP
+        remaining_width -= cell_widths[index] + GAP
     return line
 
 

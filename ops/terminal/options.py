@@ -140,8 +140,8 @@ def cluster_options(command: Command) -> Command:
     ) -> Any:
         return command(*arguments, cluster=ClusterOptions(directory, config_file, data_dir), **options)
 
-    wrapped: Any = update_wrapper(run, command)
-    return directory_option(config_option(wrapped))  # type: ignore[no-any-return]
+    wrapper: Any = update_wrapper(run, command)
+    return directory_option(config_option(wrapper))  # type: ignore[no-any-return]
 
 
 def process_options(command: Command) -> Command:
@@ -186,8 +186,8 @@ def _restart_on_failure(command: Command) -> Command:
                 raise CommandExit(known_ending[0], UNREACHABLE) from None
             raise
 
-    wrapped: Any = update_wrapper(run, command)
-    return wrapped  # type: ignore[no-any-return]
+    wrapper: Any = update_wrapper(run, command)
+    return wrapper  # type: ignore[no-any-return]
 
 
 def where_of(directory: Path, config_file: Path | None) -> str:

@@ -66,8 +66,8 @@ def print_rows(
     elif output == XLSX:
         _print_workbook(columns, rows)
     elif headings:
-        renamed = ({headings.get(name, name): value for name, value in row.items()} for row in rows)
-        print_table(renamed, [headings.get(name, name) for name in columns])
+        renamed_rows = ({headings.get(name, name): value for name, value in row.items()} for row in rows)
+        print_table(renamed_rows, [headings.get(name, name) for name in columns])
     else:
         print_table(rows, columns)
 

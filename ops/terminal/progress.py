@@ -25,11 +25,11 @@ def progress(label: str, clock: Callable[[], float] = time.monotonic) -> Iterato
     interval_s = TERMINAL_INTERVAL_S if is_terminal else FILE_INTERVAL_S
     started_s = shown_s = clock()
 
-    def report(done: int, total: int) -> None:
+    def report(done_count: int, total: int) -> None:
         nonlocal shown_s
         if clock() - shown_s >= interval_s:
             shown_s = clock()
-            line = f"{label}: {done} of {total} ({100 * done // max(total, 1)} %)"
+            line = f"{label}: {done_count} of {total} ({100 * done_count // max(total, 1)} %)"
             click.echo(_ERASE_LINE + line if is_terminal else line, err=True, nl=not is_terminal)
 
     try:

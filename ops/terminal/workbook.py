@@ -21,11 +21,11 @@ def workbook(columns: Sequence[str], rows: Iterable[Sequence[str | int | float |
     A date column's header shows the time zone through its number format, so programs still read the plain title.
     """
     file = BytesIO()
-    with Workbook(file, {"in_memory": True}) as book:
-        sheet = book.add_worksheet()
-        date = book.add_format({"num_format": "yyyy-mm-dd hh:mm:ss"})
-        sheet.write_row(0, 0, columns, book.add_format({"bold": True}))
-        zoned = book.add_format({"bold": True, "num_format": f'@" ({zone_name()})"'})
+    with Workbook(file, {"in_memory": True}) as workbook:
+        sheet = workbook.add_worksheet()
+        date = workbook.add_format({"num_format": "yyyy-mm-dd hh:mm:ss"})
+        sheet.write_row(0, 0, columns, workbook.add_format({"bold": True}))
+        zoned = workbook.add_format({"bold": True, "num_format": f'@" ({zone_name()})"'})
         last, dates = 0, set()
         for last, row in enumerate(rows, 1):
             for column, value in enumerate(row):

@@ -18,11 +18,16 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, parse_date
 
 
-def enrollment_in_words(before: Requirements, after: Requirements, translate: Translations) -> Iterator[str]:
+def enrollment_in_words(
+    old_requirements: Requirements, new_requirements: Requirements, translate: Translations
+) -> Iterator[str]:
     """Yield a phrase for each range of dates in which the enrollment differs."""
-    starts = sorted({date.min, *(parse_date(day) for day, _ in (*before.earlier_seats, *after.earlier_seats))})
+    starts = sorted(
+        {date.min, *(parse_date(day) for day, _ in (*old_requirements.earlier_seats, *new_requirements.earlier_seats))}
+    )
     steps = [
-        (next(days), seats) for seats, days in groupby(starts, lambda day: (before.seats_on(day), after.seats_on(day)))
+        (next(days), seats)
+        for seats, days in groupby(starts, lambda day: (old_requirements.seats_on(day), new_requirements.seats_on(day)))
     ]
     for index, (first, (old_seats, seats)) in enumerate(steps):
         if old_seats == seats:
@@ -41,9 +46,11 @@ def enrollment_in_words(before: Requirements, after: Requirements, translate: Tr
             yield f"{text}, {range_in_words(first, last, translate)}"
 
 
-def details_in_words(before: Requirements, after: Requirements, translate: Translations) -> Iterator[str]:
+def details_in_words(
+    old_requirements: Requirements, new_requirements: Requirements, translate: Translations
+) -> Iterator[str]:
     """Yield a phrase for each detail that was set or removed."""
-    old_details, details = dict(before.details), dict(after.details)
+    old_details, details = dict(old_requirements.details), dict(new_requirements.details)
     for name in sorted(old_details.keys() | details.keys()):
         if name not in details:
             yield translate("effects.detail_removed", name=name)
@@ -51,13 +58,13 @@ def details_in_words(before: Requirements, after: Requirements, translate: Trans
             yield translate("effects.detail_set", name=name, text=details[name])
 
 
-def times_by_pattern(when: DatedTimes, translate: Translations) -> list[str]:
+def times_by_pattern(dated_times: DatedTimes, translate: Translations) -> list[str]:
     """Describe meetings with one phrase for each time of day: `Mon Wed 8:00–10:00, October 12 to 21 (4 meetings)`."""
-    if when.calendar is None:
-        return [hours_in_words(period.times, translate) for period in when.periods]
-    all_meetings = when._replace(stored=Times.of(when.hours)).occurrences()
+    if dated_times.calendar is None:
+        return [hours_in_words(period.times, translate) for period in dated_times.periods]
+    all_meetings = dated_times._replace(stored=Times.of(dated_times.hours)).occurrences()
     by_time = defaultdict[tuple[int, int], list[date]](list)
-    for day, start, end in when.occurrences():
+    for day, start, end in dated_times.occurrences():
         by_time[start, end].append(day)
     return [_pattern_in_words(days, *times, all_meetings, translate) for times, days in by_time.items()]
 
@@ -79,13 +86,13 @@ def _pattern_in_words(
 
 
 def changed_meetings_in_words(
-    before: Hours, after: Hours, calendar: TermCalendar, translate: Translations
+    old_hours: Hours, new_hours: Hours, calendar: TermCalendar, translate: Translations
 ) -> Iterator[str]:
     """Yield a phrase for each pattern of meetings that only the old times have, and then for the new ones."""
-    old, new = (DatedTimes(Times.of(hours), hours, calendar) for hours in (before, after))
-    common = unchanged_meetings(before, after) & old.times & new.times
-    for key, when in (("placements.removed", old), ("placements.added", new)):
+    old, new = (DatedTimes(Times.of(hours), hours, calendar) for hours in (old_hours, new_hours))
+    common_times = unchanged_meetings(old_hours, new_hours) & old.times & new.times
+    for key, dated_times in (("placements.removed", old), ("placements.added", new)):
         yield from (
             translate(key, times=times)
-            for times in times_by_pattern(when._replace(stored=when.times - common), translate)
+            for times in times_by_pattern(dated_times._replace(stored=dated_times.times - common_times), translate)
         )

@@ -25,9 +25,11 @@ def needs_in_words(requirements: Requirements, calendar: TermCalendar | None, tr
 
 def rooms_of_section(section: PlacedSection, translate: Translations) -> str:
     """List a section's rooms, with dates for those that it has only some of the time."""
-    whole_rooms = shortened([room for room, when in section.placements if when.is_whole])
+    whole_rooms = shortened([room for room, dated_times in section.placements if dated_times.is_whole])
     partial_rooms = [
-        with_dates(room, when, translate) for room, when in section.placements if not when.is_whole and when.times
+        with_dates(room, dated_times, translate)
+        for room, dated_times in section.placements
+        if not dated_times.is_whole and dated_times.times
     ]
     return "; ".join(filter(None, (whole_rooms, *partial_rooms))) or translate("effects.no_room")
 
@@ -51,11 +53,11 @@ def closures_in_words(
     """Yield a phrase for each group of rooms that a correction closes or reopens at the same times."""
     scope = scope_of(command, calendar)
     times = {(room, True): scope for room in command.closes} | {(room, False): scope for room in command.reopens}
-    for room, closes, *period in command.closures:
-        times[room, closes] = times.get((room, closes), NEVER) | Times.during([period])
+    for room, is_closing, *period in command.closures:
+        times[room, is_closing] = times.get((room, is_closing), NEVER) | Times.during([period])
     groups: dict[tuple[bool, Times], list[str]] = {}
-    for (room, closes), during in times.items():
-        groups.setdefault((closes, during), []).append(room)
-    for (closes, during), rooms in groups.items():
-        text = translate("effects.closed" if closes else "effects.open", rooms=shortened(rooms), count=len(rooms))
-        yield with_dates(text, DatedTimes(during, (), calendar), translate)
+    for (room, is_closing), closure_times in times.items():
+        groups.setdefault((is_closing, closure_times), []).append(room)
+    for (is_closing, closure_times), rooms in groups.items():
+        text = translate("effects.closed" if is_closing else "effects.open", rooms=shortened(rooms), count=len(rooms))
+        yield with_dates(text, DatedTimes(closure_times, (), calendar), translate)

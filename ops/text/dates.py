@@ -48,52 +48,54 @@ def range_in_words(first: date, last: date, translate: Translations) -> str:
     return translate("dates.range", first=date_in_words(first, translate), last=date_in_words(last, translate))
 
 
-def dates_in_words(when: DatedTimes, translate: Translations) -> str:
+def dates_in_words(dated_times: DatedTimes, translate: Translations) -> str:
     """Say to which dates and hours a placement or closure is limited, or return "" if it is not limited.
 
     Examples: `October 12 to 21`; `Mon 12:00–13:00, August 31 to December 14`; without dates, `Mon 12:00–13:00`.
     """
-    if when.is_whole:
+    if dated_times.is_whole:
         return ""
-    if when.calendar is None:
-        return "; ".join(_period_in_words(period, translate) for period in when.periods)
-    return _describe(when, when.calendar, translate)[0]
+    if dated_times.calendar is None:
+        return "; ".join(_period_in_words(period, translate) for period in dated_times.periods)
+    return _describe(dated_times, dated_times.calendar, translate)[0]
 
 
-def limits_in_words(when: DatedTimes, translate: Translations) -> str:
+def limits_in_words(dated_times: DatedTimes, translate: Translations) -> str:
     """Say on which dates the meetings in `weekly_hours(when)` take place, or return "" if that is every week.
 
     This includes the dates of a request that names its weeks, such as an exam. If the dates have gaps and fewer are
     missing than present, the missing ones are named: `except October 12 to 21; also October 13, 10:00–12:00`.
     """
-    if when.calendar is None:
-        return dates_in_words(when, translate)
-    if is_scheduled(when.hours):
-        return _schedule_in_words(when, when.calendar, translate, with_hours=False)
-    when = _within_all_weeks(when._replace(hours=in_weeks(weekly_hours(when), weeks_in(when.hours))))
-    missing = when._replace(stored=Times.of(when.hours) - when.stored)
-    if 0 < missing.times.slot_count < when.times.slot_count and len(when.date_ranges()) > 1:
-        return translate("dates.except", dates=dates_in_words(missing, translate))
-    return dates_in_words(when, translate)
+    if dated_times.calendar is None:
+        return dates_in_words(dated_times, translate)
+    if is_scheduled(dated_times.hours):
+        return _schedule_in_words(dated_times, dated_times.calendar, translate, with_hours=False)
+    dated_times = _within_all_weeks(
+        dated_times._replace(hours=in_weeks(weekly_hours(dated_times), weeks_in(dated_times.hours)))
+    )
+    missing_times = dated_times._replace(stored=Times.of(dated_times.hours) - dated_times.stored)
+    if 0 < missing_times.times.slot_count < dated_times.times.slot_count and len(dated_times.date_ranges()) > 1:
+        return translate("dates.except", dates=dates_in_words(missing_times, translate))
+    return dates_in_words(dated_times, translate)
 
 
-def meetings_in_words(when: DatedTimes, translate: Translations) -> str:
+def meetings_in_words(dated_times: DatedTimes, translate: Translations) -> str:
     """Format meeting times with the dates to which they are limited. Return "" for all week of the whole term.
 
     Examples: `Mon Wed 8:00–10:00`; `Mon Wed 8:00–10:00, October 12 to 21`; `October 14, 10:00–12:00`.
     """
-    if when.calendar is None or not when.hours:
-        return dates_in_words(when, translate) or hours_in_words(when.hours, translate)
-    if is_scheduled(when.hours):
-        return _schedule_in_words(when, when.calendar, translate, with_hours=True)
-    weekly = _within_all_weeks(when)
+    if dated_times.calendar is None or not dated_times.hours:
+        return dates_in_words(dated_times, translate) or hours_in_words(dated_times.hours, translate)
+    if is_scheduled(dated_times.hours):
+        return _schedule_in_words(dated_times, dated_times.calendar, translate, with_hours=True)
+    weekly = _within_all_weeks(dated_times)
     if weekly.is_whole:
-        return hours_in_words(weekly_hours(when), translate)
+        return hours_in_words(weekly_hours(dated_times), translate)
     occurrences = weekly.occurrences()
     if len({occurrence.day for occurrence in occurrences}) == 1:
         return _pattern_in_words(occurrences, (), translate)
-    text, has_hours = _describe(weekly, when.calendar, translate)
-    return text if has_hours else f"{hours_in_words(weekly_hours(when), translate)}, {text}"
+    text, has_hours = _describe(weekly, dated_times.calendar, translate)
+    return text if has_hours else f"{hours_in_words(weekly_hours(dated_times), translate)}, {text}"
 
 
 def requested_in_words(hours: Hours, calendar: TermCalendar | None, translate: Translations) -> str:
@@ -101,20 +103,22 @@ def requested_in_words(hours: Hours, calendar: TermCalendar | None, translate: T
     return meetings_in_words(DatedTimes(Times.of(hours), hours, calendar), translate)
 
 
-def weekly_hours(when: DatedTimes) -> Hours:
-    """Return those of a request's weekly meetings that `when` includes in any week."""
-    times = when.times or when.stored
-    return sorted_hours((start, end) for start, end, _ in within(spans_of(when.hours), times))
+def weekly_hours(dated_times: DatedTimes) -> Hours:
+    """Return those of a request's weekly meetings that `dated_times` includes in any week."""
+    times = dated_times.times or dated_times.stored
+    return sorted_hours((start, end) for start, end, _ in within(spans_of(dated_times.hours), times))
 
 
-def _schedule_in_words(when: DatedTimes, calendar: TermCalendar, translate: Translations, *, with_hours: bool) -> str:
+def _schedule_in_words(
+    dated_times: DatedTimes, calendar: TermCalendar, translate: Translations, *, with_hours: bool
+) -> str:
     """Describe meetings that each have their own weeks: the weekly ones with their dates, and then single meetings."""
-    times, weekly_spans, single_spans = when.times, list[Span](), list[Span]()
+    times, weekly_spans, single_spans = dated_times.times, list[Span](), list[Span]()
     if not times:
         return translate("dates.never")
-    if without_weeks(when.hours) == WHOLE_DAYS:
+    if without_weeks(dated_times.hours) == WHOLE_DAYS:
         return dates_in_words(DatedTimes(times, (), calendar), translate)
-    for span in spans_of(when.hours):
+    for span in spans_of(dated_times.hours):
         (single_spans if span[2].bit_count() == 1 else weekly_spans).extend(within([span], times))
     days_by_time = defaultdict[tuple[int, int], list[date]](list)
     for day, start, end in sorted(chain.from_iterable(calendar.occurrences(Times((span,))) for span in single_spans)):
@@ -125,7 +129,7 @@ def _schedule_in_words(when: DatedTimes, calendar: TermCalendar, translate: Tran
     )
     if not weekly_spans:
         return single_dates_text
-    weekly = _weekly_in_words(weekly_spans, is_weekly(when.hours), calendar, translate, with_hours=with_hours)
+    weekly = _weekly_in_words(weekly_spans, is_weekly(dated_times.hours), calendar, translate, with_hours=with_hours)
     return "; ".join(filter(None, (weekly, single_dates_text and translate("dates.also", dates=single_dates_text))))
 
 
@@ -134,16 +138,16 @@ def _weekly_in_words(
 ) -> str:
     """Describe the dates of weekly meetings by their ranges or gaps, or each pattern if they differ by date."""
 
-    def dated(selected: Iterable[Span]) -> list[Occurrence]:
-        meetings = (occupied(calendar, Times((span,)), skips_breaks) for span in selected)
+    def dated(selected_spans: Iterable[Span]) -> list[Occurrence]:
+        meetings = (occupied(calendar, Times((span,)), skips_breaks) for span in selected_spans)
         return sorted(chain.from_iterable(map(calendar.occurrences, meetings)))
 
     occurrences, possible = dated(spans), dated((start, end, ALL_WEEKS) for start, end, _ in spans)
     days, patterns = {occurrence.day for occurrence in occurrences}, _weekly_patterns(occurrences, calendar)
     ranges: dict[bool, list[tuple[date, date]]] = {True: [], False: []}
-    for meets, run in groupby(dict.fromkeys(occurrence.day for occurrence in possible), key=days.__contains__):
+    for has_meeting, run in groupby(dict.fromkeys(occurrence.day for occurrence in possible), key=days.__contains__):
         run_days = list(run)
-        ranges[meets].append((run_days[0], run_days[-1]))
+        ranges[has_meeting].append((run_days[0], run_days[-1]))
     has_whole_days = occurrences == [occurrence for occurrence in possible if occurrence.day in days]
     if not has_whole_days or len(ranges[True]) > max(_RANGES_MAX, 2 * len(patterns)):
         return "; ".join(_pattern_in_words(pattern, possible, translate) for pattern in patterns)
@@ -155,20 +159,20 @@ def _weekly_in_words(
     return ", ".join(filter(None, (hours, dates)))
 
 
-def _within_all_weeks(when: DatedTimes) -> DatedTimes:
+def _within_all_weeks(dated_times: DatedTimes) -> DatedTimes:
     """Treat a request that names its weeks as a limited part of the same meetings in every week."""
-    if when.calendar is None or not weeks_in(when.hours):
-        return when
-    return when._replace(hours=in_weeks(without_weeks(when.hours), ALL_WEEKS))
+    if dated_times.calendar is None or not weeks_in(dated_times.hours):
+        return dated_times
+    return dated_times._replace(hours=in_weeks(without_weeks(dated_times.hours), ALL_WEEKS))
 
 
-def _describe(when: DatedTimes, calendar: TermCalendar, translate: Translations) -> tuple[str, bool]:
+def _describe(dated_times: DatedTimes, calendar: TermCalendar, translate: Translations) -> tuple[str, bool]:
     """Describe limited times as date ranges or as weekly patterns, and return whether the text includes hours."""
-    occurrences = when.occurrences()
+    occurrences = dated_times.occurrences()
     if not occurrences:
         return translate("dates.never"), False
-    all_occurrences = when._replace(stored=Times.of(when.hours)).occurrences()
-    days, ranges = {occurrence.day for occurrence in occurrences}, when.date_ranges()
+    all_occurrences = dated_times._replace(stored=Times.of(dated_times.hours)).occurrences()
+    days, ranges = {occurrence.day for occurrence in occurrences}, dated_times.date_ranges()
     has_whole_days = occurrences == [occurrence for occurrence in all_occurrences if occurrence.day in days]
     if has_whole_days and (len(ranges) <= _RANGES_MAX or _weekdays(occurrences) == _weekdays(all_occurrences)):
         return _ranges_in_words(ranges, translate), False

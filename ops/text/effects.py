@@ -46,19 +46,24 @@ def move_in_words(move: RoomChange, translate: Translations) -> str:
 
 def _meetings_in_words(change: str, meetings: Iterable[Meetings], translate: Translations) -> Iterator[str]:
     rooms_by_times = defaultdict[DatedTimes, list[str]](list)
-    for room, when in meetings:
-        rooms_by_times[when] += [room] if room else []
-    for when, rooms in rooms_by_times.items():
-        if not when.hours:
+    for room, dated_times in meetings:
+        rooms_by_times[dated_times] += [room] if room else []
+    for dated_times, rooms in rooms_by_times.items():
+        if not dated_times.hours:
             text = translate(f"effects.{change}_all_week", rooms=shortened(rooms) or translate("effects.no_room"))
-            yield with_dates(text, when, translate)
+            yield with_dates(text, dated_times, translate)
             continue
         place = translate("effects.in_rooms", rooms=shortened(rooms)) if rooms else translate("effects.without_room")
         yield from (
-            translate(f"effects.{change}", place=place, times=times) for times in times_by_pattern(when, translate)
+            translate(f"effects.{change}", place=place, times=times)
+            for times in times_by_pattern(dated_times, translate)
         )
 
 
-def summary_of(when: DatedTimes, translate: Translations) -> str:
+def summary_of(dated_times: DatedTimes, translate: Translations) -> str:
     """Describe added or removed meetings on one line."""
-    return "; ".join(times_by_pattern(when, translate)) if when.hours else dates_in_words(when, translate)
+    return (
+        "; ".join(times_by_pattern(dated_times, translate))
+        if dated_times.hours
+        else dates_in_words(dated_times, translate)
+    )

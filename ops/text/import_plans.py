@@ -109,10 +109,10 @@ def full_slots_in_words(preview: ListPreview, translate: Translations) -> Iterat
         rooms = translate("plan.rooms", count=len(slot.rooms))
         if needs := [*([translate("plan.seats", count=slot.seats)] if slot.seats else ()), *slot.needs]:
             rooms = translate("plan.rooms_with", rooms=rooms, needs=listed(needs, translate))
-        when, count = days_in_words(slot.hours, translate), len(slot.sections) + slot.allocated
+        times_text, count = days_in_words(slot.hours, translate), len(slot.sections) + slot.allocated
         if preview.calendar is not None and weeks_in(slot.hours).bit_count() == 1:
-            when = requested_in_words(slot.hours, preview.calendar, translate)
-        sentence = translate("plan.full_slot", when=when[:1].upper() + when[1:], count=count, rooms=rooms)
+            times_text = requested_in_words(slot.hours, preview.calendar, translate)
+        sentence = translate("plan.full_slot", when=times_text[:1].upper() + times_text[1:], count=count, rooms=rooms)
         if slot.allocated:
             sentence += " " + translate("plan.allocated", count=slot.allocated)
         yield FullSlotText(sentence, [preview.rows[preview.sections[index]] for index in slot.sections])

@@ -90,5 +90,5 @@ def times_in_words(start: int, end: int) -> str:
 
 def duration_in_words(minutes: int) -> str:
     """Format a duration in hours and minutes: `30 h 30`."""
-    hours, rest = divmod(minutes, 60)
-    return f"{hours} h {rest:02d}" if rest else f"{hours} h"
+    hours, remainder = divmod(minutes, 60)
+    return f"{hours} h {remainder:02d}" if remainder else f"{hours} h"

@@ -19,21 +19,25 @@ from projections.rooms.queries.request_schedules import ClosureUpdate, DatedMove
 from projections.rooms.queries.room_uses import RoomUse
 
 
-def with_dates(text: str, when: DatedTimes, translate: Translations) -> str:
+def with_dates(text: str, dated_times: DatedTimes, translate: Translations) -> str:
     """Append the dates to which something is limited, if any: `PLB 102, October 12 to 23`."""
-    return ", ".join(filter(None, (text, dates_in_words(when, translate))))
+    return ", ".join(filter(None, (text, dates_in_words(dated_times, translate))))
 
 
 def placements_in_words(
-    placements: Iterable[RoomPlacement], unplaced: DatedTimes | None, translate: Translations
+    placements: Iterable[RoomPlacement], unplaced_dates: DatedTimes | None, translate: Translations
 ) -> list[str]:
     """Return a phrase for each room with its dates, in chronological order, and one for the dates without a room."""
     used_placements = sorted(
         (placement for placement in placements if placement.when.times),
         key=lambda placement: placement.when.occurrences()[:1],
     )
-    phrases = [with_dates(room, when, translate) for room, when in used_placements]
-    return phrases if unplaced is None else [*phrases, with_dates(translate("placements.no_room"), unplaced, translate)]
+    phrases = [with_dates(room, dated_times, translate) for room, dated_times in used_placements]
+    return (
+        phrases
+        if unplaced_dates is None
+        else [*phrases, with_dates(translate("placements.no_room"), unplaced_dates, translate)]
+    )
 
 
 def schedule_in_words(schedule: Schedule, translate: Translations) -> str:
@@ -43,9 +47,9 @@ def schedule_in_words(schedule: Schedule, translate: Translations) -> str:
     return limits_in_words(schedule.when, translate)
 
 
-def booked_in_words(when: DatedTimes, translate: Translations) -> str:
+def booked_in_words(dated_times: DatedTimes, translate: Translations) -> str:
     """Like `meetings_in_words`, but say "all week" for a request without meeting times."""
-    return meetings_in_words(when, translate) or translate("reason.all_week")
+    return meetings_in_words(dated_times, translate) or translate("reason.all_week")
 
 
 def move_in_words(move: DatedMove, translate: Translations) -> str:
@@ -55,19 +59,27 @@ def move_in_words(move: DatedMove, translate: Translations) -> str:
 
 
 def amendments_in_words(
-    before: Requirements, after: Requirements, calendar: TermCalendar | None, translate: Translations
+    old_requirements: Requirements,
+    new_requirements: Requirements,
+    calendar: TermCalendar | None,
+    translate: Translations,
 ) -> Iterator[str]:
     """Yield the phrases for a changed enrollment, changed details and changed meeting times."""
-    yield from enrollment_in_words(before, after, translate)
-    yield from details_in_words(before, after, translate)
-    if before.times == after.times:
+    yield from enrollment_in_words(old_requirements, new_requirements, translate)
+    yield from details_in_words(old_requirements, new_requirements, translate)
+    if old_requirements.times == new_requirements.times:
         return
-    if calendar is not None and before.hours and after.hours and (before.schedule or after.schedule):
-        yield from changed_meetings_in_words(before.times, after.times, calendar, translate)
+    if (
+        calendar is not None
+        and old_requirements.hours
+        and new_requirements.hours
+        and (old_requirements.schedule or new_requirements.schedule)
+    ):
+        yield from changed_meetings_in_words(old_requirements.times, new_requirements.times, calendar, translate)
     else:
         old, new = (
             requested_in_words(requirements.times, calendar, translate) or translate("reason.all_week")
-            for requirements in (before, after)
+            for requirements in (old_requirements, new_requirements)
         )
         yield translate("placements.rescheduled", old=old, new=new)
 
@@ -76,10 +88,10 @@ def room_use_in_words(
     history: RequestHistory, use: RoomUse, calendar: TermCalendar | None, translate: Translations
 ) -> str:
     """Describe what another term does with a room: `Algebra (spring), Mon 8:00–10:00, April 5 to 12`."""
-    when = use.when(calendar)
+    dated_times = use.when(calendar)
     if use.holder is None:
-        return with_dates(translate("shortfall.closed_in", term=use.term), when, translate)
-    return f"{names_of_row(history, use.holder.row)[0]} ({use.term}), {booked_in_words(when, translate)}"
+        return with_dates(translate("shortfall.closed_in", term=use.term), dated_times, translate)
+    return f"{names_of_row(history, use.holder.row)[0]} ({use.term}), {booked_in_words(dated_times, translate)}"
 
 
 def closure_in_words(closure: RoomClosure, translate: Translations) -> str:
@@ -106,9 +118,9 @@ def closures_in_words(closures: Iterable[RoomClosure], translate: Translations) 
 def closure_updates_in_words(updates: Iterable[ClosureUpdate], translate: Translations) -> Iterator[str]:
     """Yield a phrase for each group of rooms that a correction closed or reopened for the same limited times."""
     groups = defaultdict[tuple[bool, DatedTimes], list[str]](list)
-    for room, closes, when in updates:
-        if not when.is_whole:
-            groups[closes, when].append(room)
-    for (closes, when), rooms in groups.items():
-        key = "placements.rooms_closed" if closes else "placements.rooms_reopened"
-        yield translate(key, count=len(rooms), rooms=shortened(rooms), when=dates_in_words(when, translate))
+    for room, is_closing, dated_times in updates:
+        if not dated_times.is_whole:
+            groups[is_closing, dated_times].append(room)
+    for (is_closing, dated_times), rooms in groups.items():
+        key = "placements.rooms_closed" if is_closing else "placements.rooms_reopened"
+        yield translate(key, count=len(rooms), rooms=shortened(rooms), when=dates_in_words(dated_times, translate))

@@ -39,23 +39,23 @@ def in_words(
     Pass `lists_rooms=False` if a table of the occupied rooms follows (`ops.text.shortfalls`).
     """
     translate = texts_of(language)
-    free = reason.free_classrooms, reason.free_labs if reason.asked_labs else 0
+    free_counts = reason.free_classrooms, reason.free_labs if reason.asked_labs else 0
     fitting = "" if reason.fit is None else "_fitting"
-    rooms_left = rooms_in_words(translate, *free, is_whole=bool(reason.asked_labs) and sum(free) > 1)
-    left = translate(f"reason.left{fitting}", count=sum(free), rooms=rooms_left)
-    requested = asked_in_words(translate, reason.asked_classrooms, reason.asked_labs, reason.fit, calendar)
-    sentences = [translate("reason.asked", rooms=requested)]
+    rooms_left = rooms_in_words(translate, *free_counts, is_whole=bool(reason.asked_labs) and sum(free_counts) > 1)
+    rooms_left_text = translate(f"reason.left{fitting}", count=sum(free_counts), rooms=rooms_left)
+    requested_text = asked_in_words(translate, reason.asked_classrooms, reason.asked_labs, reason.fit, calendar)
+    sentences = [translate("reason.asked", rooms=requested_text)]
     if reason.code in (NOT_ENOUGH, FEWER):
-        sentences.append(translate("reason.not_enough", left=left, count=reason.missing))
+        sentences.append(translate("reason.not_enough", left=rooms_left_text, count=reason.missing))
         if reason.shared:
             sentences.append(translate("reason.shared", count=reason.shared))
         if reason.taken and lists_rooms:
             sentences.append(_taken_in_words(reason, translate))
     else:
-        sentences.append(translate("reason.enough" if reason.code == MOBILE else "reason.whole", left=left))
+        sentences.append(translate("reason.enough" if reason.code == MOBILE else "reason.whole", left=rooms_left_text))
     if reason.code == FEWER:
-        granted = rooms_in_words(translate, reason.classrooms + reason.mobile, reason.labs)
-        sentences.append(translate("reason.fewer", rooms=granted))
+        granted_rooms_text = rooms_in_words(translate, reason.classrooms + reason.mobile, reason.labs)
+        sentences.append(translate("reason.fewer", rooms=granted_rooms_text))
     if reason.kept and reason.code != WHOLE:
         sentences.append(translate("reason.kept", count=reason.kept, faculties=", ".join(reason.kept_for)))
     if reason.mobile:
@@ -76,12 +76,12 @@ def _taken_in_words(reason: ResultExplanation, translate: Translations) -> str:
         occupant_names: list[str] = []
         names = listed(rooms, translate)
         for blocker in occupants[:HAD_MAX]:
-            when = when_in_words(blocker.hours, translate)
+            times_text = when_in_words(blocker.hours, translate)
             occupant_names.append(
-                translate("reason.had_too" if occupant_names else "reason.had", program=blocker.called, when=when)
+                translate("reason.had_too" if occupant_names else "reason.had", program=blocker.called, when=times_text)
             )
-        if more := len(occupants[HAD_MAX:]):
-            occupant_names.append(translate("reason.more", count=more))
+        if omitted_count := len(occupants[HAD_MAX:]):
+            occupant_names.append(translate("reason.more", count=omitted_count))
         if occupant_names:
             parts.append(translate("reason.taken_by", rooms=names, who=", ".join(occupant_names)))
         else:
@@ -101,21 +101,27 @@ def asked_in_words(
 ) -> str:
     """Describe a request as a phrase: its room counts, requirements, section and meeting times."""
     seats, needs, wishes, hours, group, weeks, *_ = requirements or ANY
-    requested = rooms_in_words(translate, classrooms, labs)
+    requested_text = rooms_in_words(translate, classrooms, labs)
     if needed := [*([translate("reason.seats", count=seats)] if seats else ()), *needs]:
-        requested = translate(
-            "reason.needs", count=classrooms + labs, rooms=requested, labels=listed(needed, translate)
+        requested_text = translate(
+            "reason.needs", count=classrooms + labs, rooms=requested_text, labels=listed(needed, translate)
         )
     if wishes:
-        requested = translate("reason.wishes", rooms=requested, labels=", ".join(wishes))
+        requested_text = translate("reason.wishes", rooms=requested_text, labels=", ".join(wishes))
     if group:
-        requested = translate("reason.group", rooms=requested, group=group)
+        requested_text = translate("reason.group", rooms=requested_text, group=group)
     if requirements and (requirements.schedule or (weeks and calendar)):
-        return f"{requested}, {requested_in_words(requirements.times, calendar, translate)}"
+        return f"{requested_text}, {requested_in_words(requirements.times, calendar, translate)}"
     if weeks:
         days, count = days_in_words(hours, translate), weeks.bit_count()
-        return translate("reason.hours_in_weeks", count=count, rooms=requested, hours=days, weeks=weeks_in_words(weeks))
-    return translate("reason.hours", rooms=requested, hours=days_in_words(hours, translate)) if hours else requested
+        return translate(
+            "reason.hours_in_weeks", count=count, rooms=requested_text, hours=days, weeks=weeks_in_words(weeks)
+        )
+    return (
+        translate("reason.hours", rooms=requested_text, hours=days_in_words(hours, translate))
+        if hours
+        else requested_text
+    )
 
 
 def rooms_in_words(translate: Translations, classrooms: int, labs: int, *, is_whole: bool = False) -> str:
@@ -145,9 +151,9 @@ def steps(history: RequestHistory, lifecycle: RequestLifecycle, translate: Trans
         history.terms[lifecycle.term].calendar_at(history.seq),
     )
     requirements = revisions[0].before if revisions else lifecycle.fit
-    requested = asked_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs, requirements, calendar)
+    requested_text = asked_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs, requirements, calendar)
     yield LifecycleStep(
-        *lifecycle.decided, translate("story.fewer" if lifecycle.partial else "story.asked", rooms=requested)
+        *lifecycle.decided, translate("story.fewer" if lifecycle.partial else "story.asked", rooms=requested_text)
     )
     if lifecycle.result == DENIED:
         yield LifecycleStep(*lifecycle.decided, translate("story.denied"))

@@ -73,10 +73,10 @@ def _blocked_row(
         blockers[shown_count:] = [Blocker("", translate("reason.more", count=len(blockers) - shown_count))]
     closed = [
         Blocker(
-            when or translate("reason.all_week"),
+            times_text or translate("reason.all_week"),
             translate("shortfall.closed_in", term=term) if term else translate("shortfall.closed", count=count),
         )
-        for (when, term), count in Counter(closures.get(room, ("", "")) for room in group.rooms).items()
+        for (times_text, term), count in Counter(closures.get(room, ("", "")) for room in group.rooms).items()
     ]
     seats = TO.join(str(seats) for seats in sorted({min(group.seats), max(group.seats)})) if all(group.seats) else ""
     return BlockedRow(shortened(group.rooms) or "", seats, blockers or closed)

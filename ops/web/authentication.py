@@ -105,12 +105,12 @@ class UserSessions:
 
     def named(self, name: str) -> SignedInUser:
         """Return the SignedInUser for a user name authenticated by the university's proxy."""
-        configured = self._configured_people.get(composed(name), ())
-        chat_roles = tuple(identity for identity in configured if identity.kind in PERSONS)
+        configured_people = self._configured_people.get(composed(name), ())
+        chat_roles = tuple(identity for identity in configured_people if identity.kind in PERSONS)
         return SignedInUser(
             None,
             "",
-            (*(identity for identity in self._local_principals() if identity in configured), *chat_roles),
+            (*(identity for identity in self._local_principals() if identity in configured_people), *chat_roles),
             name,
         )
 

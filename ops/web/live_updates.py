@@ -139,15 +139,15 @@ class LiveUpdateHub:
 
     def _emit_frame(self) -> None:
         self._has_changes.clear()
-        pending, self._pending = self._pending, {}
+        pending_updates, self._pending = self._pending, {}
         self._next += 1
-        self.version += bool(pending)
+        self.version += bool(pending_updates)
         turns = min(max(ceil(self._open_pages / PAGES_PER_TURN), 1), TURNS_MAX)
-        self._turns_left = turns - 1 if pending else max(self._turns_left - 1, 0)
+        self._turns_left = turns - 1 if pending_updates else max(self._turns_left - 1, 0)
         if self._turns_left:
             self._has_changes.set()  # keep the fast pace for the pages that wait for their turn
         frame = {
-            "place": self.place, "state": shown(self._freshness()), "changes": _collapse(pending),
+            "place": self.place, "state": shown(self._freshness()), "changes": _collapse(pending_updates),
             "turn": self._next % turns, "turns": turns,
         }  # fmt: skip
         self._frames.append(json.dumps(frame, ensure_ascii=False, separators=(",", ":")))
@@ -162,18 +162,18 @@ def shown(freshness: Freshness) -> Mapping[str, object]:
     return {"is": freshness.state, "clock": clock(known_us), "read": read, "warnings": freshness.warnings}
 
 
-def _collapse(pending: Mapping[str, Callable[[], Mapping[str, object]]]) -> list[Mapping[str, object]]:
+def _collapse(pending_updates: Mapping[str, Callable[[], Mapping[str, object]]]) -> list[Mapping[str, object]]:
     """Return the changes, replacing those of one subject type with a single `summary` entry if they exceed CHANGES_MAX.
 
     If the subjects are numbered, the entry's `range` holds the lowest and highest number.
     """
     kinds: dict[str, list[str]] = {}
-    for subject in pending:
+    for subject in pending_updates:
         kinds.setdefault(subject.partition("/")[0], []).append(subject)
     changes: list[Mapping[str, object]] = []
     for kind, subjects in kinds.items():
         if len(subjects) <= CHANGES_MAX:
-            changes += [pending[subject]() for subject in subjects]
+            changes += [pending_updates[subject]() for subject in subjects]
             continue
         summary: dict[str, object] = {"about": f"{kind}/", "many": True}
         names = [subject.partition("/")[2] for subject in subjects]

@@ -140,7 +140,7 @@ def page(request: Request, template: str, status: int = 200, **values: Any) -> H
     texts = texts_in(request)
     path = request.url.path
     entries = [entry for part in site.parts for entry in part.navigation]
-    shared = {
+    common_values = {
         "translate": texts.html, "words": texts.table, "number": texts.number,
         "clock": clock, "day": day, "moment": moment, "zone": zone_name(),
         "person": person_of(request), "asked_for": request.query_params,
@@ -149,7 +149,7 @@ def page(request: Request, template: str, status: int = 200, **values: Any) -> H
         "language": texts.language, "languages": LANGUAGES, "here": sessions.local(request.url),
         "search": next((part.search for part in site.parts if part.search), None),
     }  # fmt: skip
-    return HTMLResponse(site.templates.get_template(template).render(shared | values), status)
+    return HTMLResponse(site.templates.get_template(template).render(common_values | values), status)
 
 
 def download(endpoint: Callable[[Request], Response]) -> Callable[[Request], Awaitable[Response]]:

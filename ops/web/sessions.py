@@ -104,9 +104,11 @@ def language_of(request: HTTPConnection) -> str:
 def routes(page: Page) -> Sequence[BaseRoute]:
     """Return this module's routes. `page` is the template renderer of ops.web.server."""
 
-    def render_form(request: Request, status: int, to: str, code: str = "", error: str | None = None) -> Response:
+    def render_form(request: Request, status: int, next_url: str, code: str = "", error: str | None = None) -> Response:
         people: UserSessions = request.state.people
-        return page(request, "sign_in.html", status, to=to, typed=code, error=error, link_command=people.link_command)
+        return page(
+            request, "sign_in.html", status, to=next_url, typed=code, error=error, link_command=people.link_command
+        )
 
     async def show_form(request: Request) -> Response:
         return render_form(request, 200, request.query_params.get("to", "/"))
@@ -117,12 +119,12 @@ def routes(page: Page) -> Sequence[BaseRoute]:
     async def sign_in(request: Request) -> Response:
         form = await form_of(request)
         people: UserSessions = request.state.people
-        to = str(form.get("to", "/"))
+        next_url = str(form.get("to", "/"))
         code = str(form.get("code", ""))
         cookie = await run_in_threadpool(people.sign_in, code)
         if cookie is None:
-            return render_form(request, 403, to, code, "session.wrong_code")
-        response = RedirectResponse(_safe_redirect(to), 303)
+            return render_form(request, 403, next_url, code, "session.wrong_code")
+        response = RedirectResponse(_safe_redirect(next_url), 303)
         set_cookie(request, response, cookie_name(request), cookie, SESSION_S)
         return response
 

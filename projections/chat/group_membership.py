@@ -145,10 +145,10 @@ class GroupRegistry:
                 return self._join(user, group)
             case Leave(user, group):
                 return self._leave(user, group)
-            case BeginEpoch(life):
-                if life in self._epochs_by_run:
-                    return RegistryAnswer(OK, epoch=self._epochs_by_run[life])
-                return EpochBegun(self.epoch + 1, life)
+            case BeginEpoch(incarnation):
+                if incarnation in self._epochs_by_run:
+                    return RegistryAnswer(OK, epoch=self._epochs_by_run[incarnation])
+                return EpochBegun(self.epoch + 1, incarnation)
             case Confirm():
                 raise AssertionError("Confirm must be handled by decide()")
 
@@ -218,8 +218,8 @@ class GroupRegistry:
             case Left(user, group):
                 self.users[user].remove(group)
                 self.groups[group].remove(user)
-            case EpochBegun(epoch, life):
-                self.epoch = self._epochs_by_run[life] = epoch
+            case EpochBegun(epoch, incarnation):
+                self.epoch = self._epochs_by_run[incarnation] = epoch
                 if len(self._epochs_by_run) > LIVES_MAX:
                     del self._epochs_by_run[next(iter(self._epochs_by_run))]
 
@@ -241,8 +241,8 @@ class GroupRegistry:
         self.groups = {group: set() for group in groups}
         for user, user_groups in users:
             self.record(UserCreated(user, user_groups))
-        for life, epoch in epochs_by_run:
-            self.record(EpochBegun(epoch, life))
+        for incarnation, epoch in epochs_by_run:
+            self.record(EpochBegun(epoch, incarnation))
 
 
 def _limit_reached(limit: str) -> RegistryAnswer:

@@ -38,9 +38,9 @@ def allocations_after(
             requirements = amendment.applied_to(old_requirements)
             placements = rescheduled(placements, old_requirements.times, requirements.times)
         moves = []
-        for _, _, room, to, hours, weeks, as_lab in changes.get(key, ()):
+        for _, _, room, destination, hours, weeks, as_lab in changes.get(key, ()):
             times = Times.during([(hours, weeks)]) if hours or weeks else scope
-            move = move_during(placements, requirements.times, room, to, times)
+            move = move_during(placements, requirements.times, room, destination, times)
             moves.append(move._replace(as_lab=as_lab) if room is None else move)
         allocations[key] = CorrectedAllocation(requirements, moved(placements, moves), tuple(moves))
     return allocations
@@ -57,7 +57,7 @@ def closure_scopes(event: Corrected, catalog: Catalog) -> dict[int, Times]:
 
 def closures_after(event: Corrected, catalog: Catalog, current: Callable[[int], Times]) -> dict[int, Times]:
     """Return the times at which each single room that an event closes or reopens is closed afterwards."""
-    closing_rooms = catalog.mask((*event.closed, *(room for room, closes, _, _ in event.closures if closes)))
+    closing_rooms = catalog.mask((*event.closed, *(room for room, is_closing, _, _ in event.closures if is_closing)))
     return {
         room: current(room) | scope if closing_rooms >> room & 1 else current(room) - scope
         for room, scope in closure_scopes(event, catalog).items()

@@ -125,11 +125,9 @@ def _trust_any_sender(self: Replica, sender: str, now: ClockReading) -> bool:  #
     return True
 
 
-def _claim_before_promise(self: Replica, granted: Granted, now: ClockReading) -> None:
+def _claim_before_promise(self: Replica, grant: Granted, now: ClockReading) -> None:
     backup_role = self.following
-    is_for_this_claim = (
-        granted.member == self.node.me and granted.epoch == self.node.epoch and self.role is Role.FOLLOWING
-    )
+    is_for_this_claim = grant.member == self.node.me and grant.epoch == self.node.epoch and self.role is Role.FOLLOWING
     if (
         backup_role is not None
         and is_for_this_claim
@@ -172,9 +170,9 @@ def _answer_when_durable(self: PrimaryRole, now: ClockReading) -> None:
 
 
 def _commit_point_of_peers(
-    me: Member, durable_seq: int, required: Collection[Member], acked: Mapping[Member, int]
+    me: Member, durable_seq: int, required_members: Collection[Member], acked: Mapping[Member, int]
 ) -> int:
-    return min((acked.get(member, 0) for member in required if member != me), default=durable_seq)
+    return min((acked.get(member, 0) for member in required_members if member != me), default=durable_seq)
 
 
 def _copies_on_both(*arguments: Any) -> int:  # noqa: ARG001 - patched signature

@@ -36,10 +36,10 @@ def _start_without_grace(self: Replica, *arguments: Any) -> None:
     self.following.heard_us = LONG_AGO_US
 
 
-def _take_late_grant(self: Replica, granted: Granted, now: ClockReading) -> None:
-    if self.following is not None and granted.epoch == self.node.epoch and self.role is Role.FOLLOWING:
+def _take_late_grant(self: Replica, grant: Granted, now: ClockReading) -> None:
+    if self.following is not None and grant.epoch == self.node.epoch and self.role is Role.FOLLOWING:
         self.following.heard_us = min(self.following.heard_us, now.boot_us - self.node.timing.grace_us)
-    _on_granted(self, granted, now)
+    _on_granted(self, grant, now)
 
 
 def _use_sender_clock(self: BackupRole, beacon: Beacon, now_us: int) -> None:
@@ -61,10 +61,10 @@ def _lease_from_arrival(self: PrimaryRole, ack: BeaconAck, now: ClockReading) ->
     _on_beacon_ack(self, ack._replace(sent_us=now.boot_us), now)
 
 
-def _lease_of(self: PrimaryRole, required: Collection[Member], now_us: int) -> bool:
+def _lease_of(self: PrimaryRole, required_members: Collection[Member], now_us: int) -> bool:
     lease_cutoff_us = now_us - self.node.timing.lease_us
     beacons = {member: peer.beacon_us for member, peer in self.peers.items()}
-    backups = [member for member in required if member != self.node.me]
+    backups = [member for member in required_members if member != self.node.me]
     return self.opened and all(beacons.get(member, LONG_AGO_US) > lease_cutoff_us for member in backups)
 
 

@@ -32,9 +32,9 @@ def edit_csv(data: bytes, separator: str, cells: Mapping[int, Mapping[int, str]]
         line += lines
     edited = "".join(parts)
     try:
-        encoded = edited.encode(encoding)
-        if encoding != WESTERN or decoded_as_western(encoded) is not None:
-            return encoded, True
+        encoded_bytes = edited.encode(encoding)
+        if encoding != WESTERN or decoded_as_western(encoded_bytes) is not None:
+            return encoded_bytes, True
     except UnicodeEncodeError:
         pass
     return (_BOM + edited).encode(), encoding == "ascii"

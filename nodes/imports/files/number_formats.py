@@ -63,8 +63,8 @@ def displayed(value: float, number_format: NumberFormat | str | None) -> str:
 def _apply(number_format: NumberFormat, value: Decimal) -> str:
     places = [token for token in number_format.fraction if token in _PLACEHOLDERS]
     rounded = abs(value).quantize(Decimal(1).scaleb(-len(places)), context=_ROUNDING)
-    whole, _, decimals = f"{rounded:f}".partition(".")
-    digits = list(whole.lstrip("0"))
+    integer_part, _, decimals = f"{rounded:f}".partition(".")
+    digits = list(integer_part.lstrip("0"))
     first = next(index for index, token in enumerate(number_format.integer) if token in _PLACEHOLDERS)
     text = ""
     for index, token in reversed(list(enumerate(number_format.integer))):

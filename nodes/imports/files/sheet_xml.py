@@ -54,15 +54,15 @@ class SheetDetails:
     formats: dict[Place, NumberFormat | str] = field(default_factory=dict)
 
 
-def read_details(book: ZipFile) -> Mapping[str, SheetDetails]:
+def read_details(archive: ZipFile) -> Mapping[str, SheetDetails]:
     """Return the details of each sheet by name. The result is empty for XLSB files, which contain no XML sheets."""
-    if "content.xml" in book.namelist():
-        return dict(_ods_sheets(book))
-    return dict(_xlsx_sheets(book)) if "xl/workbook.xml" in book.namelist() else {}
+    if "content.xml" in archive.namelist():
+        return dict(_ods_sheets(archive))
+    return dict(_xlsx_sheets(archive)) if "xl/workbook.xml" in archive.namelist() else {}
 
 
-def _ods_sheets(book: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
-    with book.open("content.xml") as content:
+def _ods_sheets(archive: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
+    with archive.open("content.xml") as content:
         details, row = SheetDetails(), 0
         for _, element in iterparse(content):
             if element.tag == f"{_TABLE}table":
@@ -101,18 +101,18 @@ def _count(element: Element, name: str) -> int:
     return int(element.get(_TABLE + name, 1))
 
 
-def xlsx_sheet_files(book: ZipFile) -> Iterator[tuple[str, str]]:
+def xlsx_sheet_files(archive: ZipFile) -> Iterator[tuple[str, str]]:
     """Yield the name of each sheet and the path of its XML in the archive."""
-    files = {rel.get("Id"): rel.get("Target", "") for rel in fromstring(book.read("xl/_rels/workbook.xml.rels"))}
-    for sheet in fromstring(book.read("xl/workbook.xml")).findall(".//{*}sheet"):
+    files = {rel.get("Id"): rel.get("Target", "") for rel in fromstring(archive.read("xl/_rels/workbook.xml.rels"))}
+    for sheet in fromstring(archive.read("xl/workbook.xml")).findall(".//{*}sheet"):
         target = next(files[value] for name, value in sheet.items() if name.endswith("}id"))
         yield sheet.get("name", ""), posixpath.join("/xl", target).lstrip("/")
 
 
-def _xlsx_sheets(book: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
-    formats = _xlsx_formats(book)
-    for name, file in xlsx_sheet_files(book):
-        xml, details = book.read(file), SheetDetails()
+def _xlsx_sheets(archive: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
+    formats = _xlsx_formats(archive)
+    for name, file in xlsx_sheet_files(archive):
+        xml, details = archive.read(file), SheetDetails()
         details.hidden.update(cell_position[0] for _, cell_position in _find_with_positions(_HIDDEN_ROW, xml))
         for match, place in _find_with_positions(_ERROR_CELL, xml):
             if value := _VALUE.search(match[1]):
@@ -121,7 +121,7 @@ def _xlsx_sheets(book: ZipFile) -> Iterator[tuple[str, SheetDetails]]:
             styled = re.compile(_STYLED_CELL % b"|".join(formats))
             details.formats.update((place, formats[match[1]]) for match, place in _find_with_positions(styled, xml))
         if _FORMULA.search(xml):
-            details.unevaluated += _unevaluated_formulas(book, file)
+            details.unevaluated += _unevaluated_formulas(archive, file)
         yield name, details
 
 
@@ -132,11 +132,11 @@ def _find_with_positions(pattern: re.Pattern[bytes], xml: bytes) -> Iterator[tup
             yield match, (int(address[2]) - 1, column_index(address[1].decode()))
 
 
-def _xlsx_formats(book: ZipFile) -> Mapping[bytes, NumberFormat]:
+def _xlsx_formats(archive: ZipFile) -> Mapping[bytes, NumberFormat]:
     """Return the supported number formats by style index."""
-    if "xl/styles.xml" not in book.namelist():
+    if "xl/styles.xml" not in archive.namelist():
         return {}
-    styles = fromstring(book.read("xl/styles.xml"))
+    styles = fromstring(archive.read("xl/styles.xml"))
     custom = {
         element.get("numFmtId", ""): element.get("formatCode", "") for element in styles.findall("{*}numFmts/{*}numFmt")
     }
@@ -145,8 +145,8 @@ def _xlsx_formats(book: ZipFile) -> Mapping[bytes, NumberFormat]:
     return {b"%d" % index: number_format for index, number_format in enumerate(formats) if number_format is not None}
 
 
-def _unevaluated_formulas(book: ZipFile, file: str) -> Iterator[Place]:
-    with book.open(file) as content:
+def _unevaluated_formulas(archive: ZipFile, file: str) -> Iterator[Place]:
+    with archive.open(file) as content:
         for _, element in iterparse(content):
             if element.tag.endswith("}row"):
                 for cell in element:

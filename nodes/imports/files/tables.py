@@ -213,7 +213,7 @@ def _stored_table(rows: Sequence[SheetRow], sheet: str) -> Table:
 
 def _displayed_table(rows: Sequence[SheetRow], sheet: str) -> Table:
     table_rows = []
-    for line, cells, is_hidden, merged in rows:
+    for line, cells, is_hidden, merged_columns in rows:
         tagged = [(column, cell) for column, cell in enumerate(cells) if not isinstance(cell, str)]
         table_rows.append(Row(
             line,
@@ -221,7 +221,7 @@ def _displayed_table(rows: Sequence[SheetRow], sheet: str) -> Table:
             {column: cell[1] for column, cell in tagged if cell[1] != NUMBER},
             displayed={column: cell[2] for column, cell in tagged if cell[1] == NUMBER},
             is_hidden=is_hidden,
-            merged=merged,
+            merged=merged_columns,
         ))  # fmt: skip
     return Table(table_rows, len(rows), sheet)
 

@@ -72,11 +72,11 @@ def _sheets(data: bytes) -> list[Sheet]:
     from python_calamine import CalamineWorkbook, SheetTypeEnum, SheetVisibleEnum
 
     file = BytesIO(data)
-    book = CalamineWorkbook.from_filelike(file)
+    workbook = CalamineWorkbook.from_filelike(file)
     details = read_details(ZipFile(file)) if is_zipfile(file) else {}
     return [
-        Sheet(sheet.name, _rows(book.get_sheet_by_name(sheet.name), details.get(sheet.name, SheetDetails())))
-        for sheet in book.sheets_metadata
+        Sheet(sheet.name, _rows(workbook.get_sheet_by_name(sheet.name), details.get(sheet.name, SheetDetails())))
+        for sheet in workbook.sheets_metadata
         if sheet.visible == SheetVisibleEnum.Visible and sheet.typ == SheetTypeEnum.WorkSheet
     ]
 
@@ -98,14 +98,14 @@ def _rows(sheet: Any, details: SheetDetails) -> list[SheetRow]:
         rows[row] += [""] * (column + 1 - len(rows[row]))
         rows[row][column] = cell
     filled_rows = [row for row, cells in enumerate(rows) if any(cells)]
-    merged: dict[int, list[int]] = {}
+    merged_columns: dict[int, list[int]] = {}
     for (top, left), (bottom, _) in sheet.merged_cell_ranges or details.merged:
         for row in range(top + 1, min(bottom + 1, len(rows))):
             if left < min(len(rows[row]), len(rows[top])):  # empty cells can be merged too
                 rows[row][left] = rows[top][left]
-                merged.setdefault(row, []).append(left)
+                merged_columns.setdefault(row, []).append(left)
     row_indexes = islice(filled_rows, HEADER_ROWS_MAX + ROWS_MAX + 1)
-    return [(row + 1, rows[row], row in details.hidden, merged.get(row, [])) for row in row_indexes]
+    return [(row + 1, rows[row], row in details.hidden, merged_columns.get(row, [])) for row in row_indexes]
 
 
 def _cell(value: object, number_format: NumberFormat | str | None) -> str | list[str]:

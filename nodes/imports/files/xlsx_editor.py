@@ -54,14 +54,14 @@ def edit_xlsx(data: bytes, sheets: Mapping[str, SheetCells]) -> bytes:
     The first edited row of a sheet holds column titles.
     """
     result = BytesIO()
-    with ZipFile(BytesIO(data)) as book, ZipFile(result, "w", ZIP_DEFLATED) as copy:
-        if sum(part.file_size for part in book.infolist()) > UNPACKED_BYTES_MAX:
+    with ZipFile(BytesIO(data)) as archive, ZipFile(result, "w", ZIP_DEFLATED) as copy:
+        if sum(part.file_size for part in archive.infolist()) > UNPACKED_BYTES_MAX:
             raise InvalidImportFile(Diagnostic("too_large"))
         try:
-            edits = {file: sheets[name] for name, file in xlsx_sheet_files(book) if name in sheets}
-            tables = {table: cells for file, cells in edits.items() for table in _table_files(book, file)}
-            for name in dict.fromkeys(book.namelist()):
-                with book.open(name) as source, copy.open(name, "w") as target:
+            edits = {file: sheets[name] for name, file in xlsx_sheet_files(archive) if name in sheets}
+            tables = {table: cells for file, cells in edits.items() for table in _table_files(archive, file)}
+            for name in dict.fromkeys(archive.namelist()):
+                with archive.open(name) as source, copy.open(name, "w") as target:
                     if name in edits:
                         target.write(_edit_sheet(source.read().decode(), edits[name]).encode())
                     elif name in tables:
@@ -103,11 +103,11 @@ def _with_wider_filter(xml: str, cells: SheetCells) -> str:
     return _FILTER_RANGE.sub(extend, xml)
 
 
-def _table_files(book: ZipFile, sheet: str) -> Iterator[str]:
+def _table_files(archive: ZipFile, sheet: str) -> Iterator[str]:
     """Yield the paths of the ranges that a sheet formats as tables."""
     folder, name = posixpath.split(sheet)
-    if (relations := f"{folder}/_rels/{name}.rels") in book.namelist():
-        for relation in fromstring(book.read(relations)):
+    if (relations := f"{folder}/_rels/{name}.rels") in archive.namelist():
+        for relation in fromstring(archive.read(relations)):
             if relation.get("Type", "").endswith("/table"):
                 yield posixpath.normpath(posixpath.join("/", folder, relation.get("Target", ""))).lstrip("/")
 
@@ -174,12 +174,12 @@ def values_as_xlsx(tables: Sequence[Table]) -> tuple[bytes, Sequence[str]]:
     from xlsxwriter.exceptions import XlsxInputError
 
     file = BytesIO()
-    with Workbook(file, {"in_memory": True}) as book:
+    with Workbook(file, {"in_memory": True}) as workbook:
         for table in tables:
             try:
-                sheet = book.add_worksheet(table.sheet)
+                sheet = workbook.add_worksheet(table.sheet)
             except XlsxInputError:
-                sheet = book.add_worksheet()
+                sheet = workbook.add_worksheet()
             for top, bottom, column in _merged_ranges(table.rows):
                 sheet.merge_range(top - 1, column, bottom - 1, column, "")
             for row in table.rows:
@@ -191,15 +191,15 @@ def values_as_xlsx(tables: Sequence[Table]) -> tuple[bytes, Sequence[str]]:
                             sheet.write_number(row.line - 1, column, int(text))
                         else:
                             sheet.write_string(row.line - 1, column, text)
-        names = [sheet.name for sheet in book.worksheets()]
+        names = [sheet.name for sheet in workbook.worksheets()]
     return file.getvalue(), names
 
 
 def _merged_ranges(rows: Sequence[Row]) -> Iterator[tuple[int, int, int]]:
     """Yield the first row, last row and column of each vertically merged cell."""
     tops: dict[int, int] = {}
-    for above, row in zip(rows, (*rows[1:], Row(0, ())), strict=True):
+    for previous_row, row in zip(rows, (*rows[1:], Row(0, ())), strict=True):
         for column in tops.keys() - set(row.merged):
-            yield tops.pop(column), above.line, column
+            yield tops.pop(column), previous_row.line, column
         for column in row.merged:
-            tops.setdefault(column, above.line)
+            tops.setdefault(column, previous_row.line)

@@ -49,8 +49,8 @@ def head_path(data: Path, node: str) -> Path:
 
 def record(signed_checkpoint: SignedCheckpoint) -> bytes:
     """Encode a checkpoint as a length-prefixed record."""
-    encoded = encode(signed_checkpoint)
-    return len(encoded).to_bytes(_LENGTH_BYTES, "big") + encoded
+    encoded_bytes = encode(signed_checkpoint)
+    return len(encoded_bytes).to_bytes(_LENGTH_BYTES, "big") + encoded_bytes
 
 
 def read(path: Path, bytes_max: int) -> CheckpointFileContents | None:
@@ -64,17 +64,17 @@ def read(path: Path, bytes_max: int) -> CheckpointFileContents | None:
     except FileNotFoundError:
         return None
     checkpoints: list[SignedCheckpoint] = []
-    at = 0
-    while at < len(content):
-        start = at + _LENGTH_BYTES
-        end = start + int.from_bytes(content[at:start], "big")
+    offset = 0
+    while offset < len(content):
+        start = offset + _LENGTH_BYTES
+        end = start + int.from_bytes(content[offset:start], "big")
         if not start < end <= min(len(content), start + CHECKPOINT_BYTES_MAX):
-            return CheckpointFileContents(tuple(checkpoints), at)
+            return CheckpointFileContents(tuple(checkpoints), offset)
         try:
             checkpoints.append(decode(content[start:end]))
         except RemoteProtocolError:
-            return CheckpointFileContents(tuple(checkpoints), at)
-        at = end
+            return CheckpointFileContents(tuple(checkpoints), offset)
+        offset = end
     return CheckpointFileContents(tuple(checkpoints), None)
 
 

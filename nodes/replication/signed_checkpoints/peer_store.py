@@ -76,7 +76,7 @@ class PeerCheckpointStore:
         """Return a node's valid stored checkpoints: the newest for each data directory that it has had."""
         return tuple(self._valid(node).values()) if node in self._stored else ()
 
-    def read(self, encoded: bytes, now_us: int) -> SignedCheckpoint | None:
+    def read(self, encoded_bytes: bytes, now_us: int) -> SignedCheckpoint | None:
         """Decode a checkpoint without checking its signature.
 
         Return None, and count the reason, if it is malformed, belongs to another cluster or exceeds the rate limit.
@@ -88,7 +88,7 @@ class PeerCheckpointStore:
             self.ignored[FLOOD] += 1
             return None
         try:
-            signed_checkpoint = decode(encoded)
+            signed_checkpoint = decode(encoded_bytes)
         except RemoteProtocolError:
             self.ignored[MALFORMED] += 1
             return None

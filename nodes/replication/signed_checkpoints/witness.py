@@ -69,4 +69,7 @@ class WitnessCheckpoints:
 
 
 def _messages(checkpoints: Iterable[SignedCheckpoint]) -> list[Checkpointed]:
-    return [Checkpointed(stored.checkpoint.cluster_id, encode(stored)) for stored in checkpoints]
+    return [
+        Checkpointed(stored_checkpoint.checkpoint.cluster_id, encode(stored_checkpoint))
+        for stored_checkpoint in checkpoints
+    ]

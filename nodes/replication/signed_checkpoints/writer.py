@@ -61,21 +61,21 @@ class CheckpointWriter:
             with self._changed:
                 self._changed.wait_for(lambda: self._appended or self._heads or self._stopping)
                 stopping = self._stopping
-                appended, self._appended = self._appended, deque()
-                heads, self._heads = self._heads, {}
+                appended_checkpoints, self._appended = self._appended, deque()
+                checkpoints_by_server, self._heads = self._heads, {}
             try:
-                self._store(appended, heads, durable=stopping)
+                self._store(appended_checkpoints, checkpoints_by_server, durable=stopping)
             except OSError:
                 self.failures += 1
 
     def _store(
         self,
-        appended: Iterable[SignedCheckpoint],
-        heads: dict[str, tuple[SignedCheckpoint, ...]],
+        appended_checkpoints: Iterable[SignedCheckpoint],
+        checkpoints_by_server: dict[str, tuple[SignedCheckpoint, ...]],
         *,
         durable: bool,
     ) -> None:
-        for node, checkpoints in heads.items():
+        for node, checkpoints in checkpoints_by_server.items():
             checkpoint_files.replace(checkpoint_files.head_path(self._data, node), checkpoints, durable=durable)
-        if records := b"".join(map(checkpoint_files.record, appended)):
+        if records := b"".join(map(checkpoint_files.record, appended_checkpoints)):
             checkpoint_files.append(checkpoint_files.history_path(self._data), records, durable=durable)

@@ -30,12 +30,12 @@ class SnapshotFiles(NamedTuple):
     def read(self, projection: Projection) -> Snapshot:
         """Read and verify the snapshot of a projection. Raises SnapshotUnusable."""
         try:
-            encoded = self.path(projection).read_bytes()
+            encoded_bytes = self.path(projection).read_bytes()
         except FileNotFoundError:
             raise SnapshotUnusable("there is no snapshot") from None
         except OSError as error:
             raise SnapshotUnusable(f"could not read the snapshot: {error.strerror}") from None
-        return decode(encoded, projection.layout, self.public_keys)
+        return decode(encoded_bytes, projection.layout, self.public_keys)
 
     def restore(self, projection: Projection, log: EventLog) -> None:
         """Load the snapshot into an empty projection, checking that it belongs to `log`. Raises SnapshotUnusable."""

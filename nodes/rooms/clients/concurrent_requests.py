@@ -208,33 +208,33 @@ class _ProgramCall:
         return self._retry_state.on_payload(payload, now.boot_us)
 
     def _handle_reply(self, reply: ProgramReply | NoAnswer) -> None:
-        res = reply.res if isinstance(reply, ProgramReply) else Res(reply.transaction_id, UNKNOWN)
-        self._is_in_doubt |= res.status == UNKNOWN
-        if res.status in (UNKNOWN, UNAVAILABLE) and res.code not in NOT_RETRIED and self._tries < ASKS_MAX:
+        response = reply.res if isinstance(reply, ProgramReply) else Res(reply.transaction_id, UNKNOWN)
+        self._is_in_doubt |= response.status == UNKNOWN
+        if response.status in (UNKNOWN, UNAVAILABLE) and response.code not in NOT_RETRIED and self._tries < ASKS_MAX:
             self.begin()
             return
         self.disconnect()
-        if res.status == UNAVAILABLE and self._is_in_doubt:
-            res = Res(res.transaction_id, UNKNOWN, None, res.reason)  # an earlier try may have succeeded
-        if res.status in DEFINITE:
-            self._runner.journal.saw(self._faculty.id, res, self._started_us)
-        self._runner.end(self, self._outcome(res))
-        if not self._runner.on_result(self._faculty.id, res):
+        if response.status == UNAVAILABLE and self._is_in_doubt:
+            response = Res(response.transaction_id, UNKNOWN, None, response.reason)  # an earlier try may have succeeded
+        if response.status in DEFINITE:
+            self._runner.journal.saw(self._faculty.id, response, self._started_us)
+        self._runner.end(self, self._outcome(response))
+        if not self._runner.on_result(self._faculty.id, response):
             self._runner.loop.stop()
 
-    def _outcome(self, res: Res) -> FinalReply:
+    def _outcome(self, response: Res) -> FinalReply:
         request, faculty = self._request, self._faculty
         return FinalReply(
             faculty_id=faculty.id,
             program=request.program,
-            transaction_id=res.transaction_id,
+            transaction_id=response.transaction_id,
             term=request.term,
             classrooms=request.classrooms,
             labs=request.labs,
             pattern=faculty.pattern,
-            status=res.status,
-            code=res.code,
-            epoch=res.receipt.epoch if res.receipt is not None else None,
+            status=response.status,
+            code=response.code,
+            epoch=response.receipt.epoch if response.receipt is not None else None,
             attempts=self._attempts,
             began_us=self._started_us,
             us=read_clock().boot_us - self._started_us,

@@ -120,10 +120,10 @@ def correction_request(command: CorrectPlacements) -> CorrectRequest | Placement
 
 def payload_of(request: Request) -> bytes:
     """Encode a request for sending."""
-    encoded = wire.encode(request, Encoding.MSGPACK)
+    encoded_bytes = wire.encode(request, Encoding.MSGPACK)
     # Only an array may have more values than that, and each value takes at least one byte.
-    is_large = isinstance(request, PlacementsRequest) and len(encoded) > SINGLE_NODES_MAX
-    return whole([encoded], Encoding.MSGPACK, lone_as_array=is_large)
+    is_large = isinstance(request, PlacementsRequest) and len(encoded_bytes) > SINGLE_NODES_MAX
+    return whole([encoded_bytes], Encoding.MSGPACK, lone_as_array=is_large)
 
 
 def _send_with_retries(

@@ -156,20 +156,22 @@ class _OrderedPipeline:
                 if isinstance(message, Res):
                     self._handle_result(faculty_id, message)
 
-    def _handle_result(self, faculty_id: int, res: Res) -> None:
-        sent_request = self._in_flight.pop(res.transaction_id, None)
+    def _handle_result(self, faculty_id: int, response: Res) -> None:
+        sent_request = self._in_flight.pop(response.transaction_id, None)
         if sent_request is None:
             return  # a duplicate reply to a resent request
         self._queue.finish(sent_request.position)
-        res = too_old_refusal(self._requests[sent_request.position].request, res) or res
-        if res.status == UNKNOWN:
+        response = too_old_refusal(self._requests[sent_request.position].request, response) or response
+        if response.status == UNKNOWN:
             self._in_doubt.add(sent_request.position)
-        elif res.status == UNAVAILABLE and sent_request.position in self._in_doubt:
-            res = Res(res.transaction_id, UNKNOWN, None, res.reason)  # an earlier attempt may have succeeded
-        is_retryable = res.status in (UNKNOWN, UNAVAILABLE) and res.code not in NOT_RETRIED
+        elif response.status == UNAVAILABLE and sent_request.position in self._in_doubt:
+            response = Res(
+                response.transaction_id, UNKNOWN, None, response.reason
+            )  # an earlier attempt may have succeeded
+        is_retryable = response.status in (UNKNOWN, UNAVAILABLE) and response.code not in NOT_RETRIED
         if is_retryable and self._should_continue and self._tries[sent_request.position] < ASKS_MAX:
             self._to_retry.append(sent_request.position)
-        elif not self._on_result(faculty_id, res):
+        elif not self._on_result(faculty_id, response):
             self._should_continue = False
 
 

@@ -137,25 +137,27 @@ class RequestRetryState:
             if isinstance(message, Res) and message.transaction_id == self.transaction_id:
                 elapsed_us = now_us - self._started_us
                 self._timeout.observe(elapsed_us)
-                res = too_old_refusal(self._request, message) or self._mark_unknown_after_retry(message)
-                return ProgramReply(res, elapsed_us, self._attempts)
+                response = too_old_refusal(self._request, message) or self._mark_unknown_after_retry(message)
+                return ProgramReply(response, elapsed_us, self._attempts)
         return None
 
-    def _mark_unknown_after_retry(self, res: Res) -> Res:
+    def _mark_unknown_after_retry(self, response: Res) -> Res:
         """Change the status UNAVAILABLE (not executed) to UNKNOWN (possibly executed) if there was an earlier attempt.
 
         UNAVAILABLE covers only the attempt it answers. An earlier one may have been accepted before the faculty
         restarted, or may still arrive.
         """
-        if res.status != UNAVAILABLE or self._attempts == 1:
-            return res
+        if response.status != UNAVAILABLE or self._attempts == 1:
+            return response
         reason = "an earlier attempt got no reply and may have been processed; retry with the same transaction id"
-        return Res(res.transaction_id, UNKNOWN, None, f"{reason}; {res.reason}" if res.reason else reason)
+        return Res(
+            response.transaction_id, UNKNOWN, None, f"{reason}; {response.reason}" if response.reason else reason
+        )
 
     def not_let_in(self, sentence: str, now_us: int) -> ProgramReply:
         """Return the result for a rejected key, with `sentence` as the reason. The request was not sent."""
-        res = Res(self.transaction_id, UNAVAILABLE, NOT_LET_IN, sentence)
-        return ProgramReply(res, now_us - self._started_us, self._attempts)
+        response = Res(self.transaction_id, UNAVAILABLE, NOT_LET_IN, sentence)
+        return ProgramReply(response, now_us - self._started_us, self._attempts)
 
     def not_reached(self, called: str, now_us: int) -> ProgramReply:
         """Return the result for a faculty that no attempt could connect to. The request was not sent."""

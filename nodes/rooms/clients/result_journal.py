@@ -60,9 +60,11 @@ class ResultJournal:
         if not _is_same_result(first, second):
             self._record_contradiction(faculty_id, second, f"differs from the first result ({first.status})")
 
-    def _record_contradiction(self, faculty_id: int, res: Res, problem: str) -> None:
+    def _record_contradiction(self, faculty_id: int, response: Res, problem: str) -> None:
         """Record a reply that the client should never have received."""
-        self.contradictions.append(f"faculty {faculty_id}, {res.transaction_id}: {problem}: {res.status} {res.reason}")
+        self.contradictions.append(
+            f"faculty {faculty_id}, {response.transaction_id}: {problem}: {response.status} {response.reason}"
+        )
 
 
 def _is_same_result(first: Res, second: Res) -> bool:

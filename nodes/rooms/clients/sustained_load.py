@@ -274,18 +274,18 @@ class _LoadProgram:
             if request is not None and isinstance(message, Res) and message.transaction_id == request.transaction_id:
                 self._handle_reply(message, now)
 
-    def _handle_reply(self, res: Res, now: ClockReading) -> None:
-        if res.code in NOT_RETRIED:
-            raise LoadRefused(res)
-        if res.status in (UNAVAILABLE, UNKNOWN):
+    def _handle_reply(self, response: Res, now: ClockReading) -> None:
+        if response.code in NOT_RETRIED:
+            raise LoadRefused(response)
+        if response.status in (UNAVAILABLE, UNKNOWN):
             self._retry_us = now.boot_us + PAUSE_US
         elif self._first_result is None:
-            self._load.journal.saw(self._faculty.id, res, self._started_us)
-            self._first_result, self._retry_us = res, now.boot_us
+            self._load.journal.saw(self._faculty.id, response, self._started_us)
+            self._first_result, self._retry_us = response, now.boot_us
             if self._load.rng.random() >= REPEAT_SHARE:
                 self._request = self._first_result = None
         else:
-            self._load.journal.saw_again(self._faculty.id, self._first_result, res)
+            self._load.journal.saw_again(self._faculty.id, self._first_result, response)
             self._request = self._first_result = None
 
 

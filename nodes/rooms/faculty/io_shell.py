@@ -322,10 +322,10 @@ class FacultyShell:
                     self._uplink.submit(transaction_id, server, message)
                 case RecordLatency():
                     self._record_timing(effect)
-                case RecordOutage(phase, us):
-                    self.metrics.observe_outage(phase, us)
-                case AnswerProgram(ReplyRoute() as route, res):
-                    self._answer(route, wire.encode(res, route.encoding))
+                case RecordOutage(phase, duration_us):
+                    self.metrics.observe_outage(phase, duration_us)
+                case AnswerProgram(ReplyRoute() as route, response):
+                    self._answer(route, wire.encode(response, route.encoding))
                 case AbandonTransaction(transaction_id):
                     self._uplink.abandon(transaction_id)
                 case ServerChanged(previous, current, epoch):
@@ -336,10 +336,10 @@ class FacultyShell:
                     program_registry.save_changes(self._faculty.data, programs)
 
     def _record_timing(self, latency: RecordLatency) -> None:
-        leg, us, transaction_id, program_id, ended_us, status, code = latency
-        self.metrics.observe(leg, us)
+        leg, duration_us, transaction_id, program_id, ended_us, status, code = latency
+        self.metrics.observe(leg, duration_us)
         transaction_key = self._faculty.id, program_id, transaction_id
-        self._latency_samples.append((leg, self._pattern, status, *transaction_key, ended_us, us, code))
+        self._latency_samples.append((leg, self._pattern, status, *transaction_key, ended_us, duration_us, code))
 
     def _flush_timings(self) -> None:
         """Write the samples of this loop iteration as one block."""

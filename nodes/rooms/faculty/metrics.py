@@ -32,13 +32,13 @@ class FacultyMetrics(Collector):
         self._outages = {phase: Histogram(FAILOVER_BOUNDS_US) for phase in OUTAGE_PHASES}
         self.ignored = dict.fromkeys(drop_reasons, 0)
 
-    def observe(self, leg: str, us: int) -> None:
+    def observe(self, leg: str, duration_us: int) -> None:
         """Record the duration of one stage of a transaction, such as request to proposal, in microseconds."""
-        self._legs[leg].observe(us)
+        self._legs[leg].observe(duration_us)
 
-    def observe_outage(self, phase: str, us: int) -> None:
+    def observe_outage(self, phase: str, duration_us: int) -> None:
         """Record the duration of one phase of a server outage, in microseconds."""
-        self._outages[phase].observe(us)
+        self._outages[phase].observe(duration_us)
 
     def collect(self) -> Iterator[Metric]:
         seconds = HistogramMetricFamily(
@@ -68,14 +68,14 @@ class FacultyMetrics(Collector):
         for code, count in self._core.refusals.items():
             refusals.add_metric([code], count)
         yield refusals
-        used = GaugeMetricFamily(
+        usage_gauge = GaugeMetricFamily(
             "aulario_bound_used_ratio",
             "Used fraction of each limit: programs (names ever registered) or in_flight (unfinished transactions).",
             labels=["bound"],
         )
         for bound, ratio in self._core.bounds_used().items():
-            used.add_metric([bound], ratio)
-        yield used
+            usage_gauge.add_metric([bound], ratio)
+        yield usage_gauge
         yield ignored_family((self._core.ignored | self.ignored).items())
         yield GaugeMetricFamily("aulario_inflight", "Transactions without a result.", value=self._core.in_flight)
         yield from self._collect_servers()
@@ -84,8 +84,10 @@ class FacultyMetrics(Collector):
         yield CounterMetricFamily(
             "aulario_server_changes", "Times this faculty switched to another server.", value=self._core.server_changes
         )
-        follows = float(self._core.follows is not None)
-        yield GaugeMetricFamily("aulario_server_followed", "1 while this faculty knows a live primary.", value=follows)
+        is_following = float(self._core.follows is not None)
+        yield GaugeMetricFamily(
+            "aulario_server_followed", "1 while this faculty knows a live primary.", value=is_following
+        )
         seconds = HistogramMetricFamily(
             "aulario_outage_seconds",
             "Outage duration, including switchovers, by phase: without_server (from the lost server's last "

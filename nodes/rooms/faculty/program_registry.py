@@ -76,14 +76,14 @@ class ProgramRegistry:
         self._unsaved_names.append(name)
         return program_id
 
-    def adopt(self, configured: Programs) -> None:
+    def adopt(self, configured_programs: Programs) -> None:
         """Add the configured programs, without changing ids that are already assigned.
 
         A name whose configured id is missing or already assigned gets the next free one.
         """
         assigned_ids = set(self._ids.values())
-        self._used_ids |= {key for key in configured if isinstance(key, int)}
-        for key, name in configured.items():
+        self._used_ids |= {key for key in configured_programs if isinstance(key, int)}
+        for key, name in configured_programs.items():
             if name in self._ids:
                 continue
             if isinstance(key, str) or key in assigned_ids:

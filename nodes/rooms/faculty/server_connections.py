@@ -51,9 +51,9 @@ class PersistentConnections(ABC):
             if server not in self.full:
                 outbox.setdefault(server, {})[transaction_id] = message
         for server, messages in outbox.items():
-            encoded = [wire.encode(message, Encoding.MSGPACK) for message in messages.values()]
+            encoded_messages = [wire.encode(message, Encoding.MSGPACK) for message in messages.values()]
             # A server drops an array with too many values, and each value takes at least one byte.
-            for payload in join(encoded, Encoding.MSGPACK, lone_as_array=True, bytes_max=ARRAY_NODES_MAX):
+            for payload in join(encoded_messages, Encoding.MSGPACK, lone_as_array=True, bytes_max=ARRAY_NODES_MAX):
                 if not self.send(server, payload):  # earlier payloads are resent too, which is idempotent
                     self.full.add(server)
                     break

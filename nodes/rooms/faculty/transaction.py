@@ -48,8 +48,10 @@ class Transaction:
     ) -> RecordLatency:
         """Return a `RecordLatency` for the stage `leg` of this transaction, lasting from `began_us` until now."""
         reserve = self.reserve
-        us = now.boot_us - began_us
-        return RecordLatency(leg, us, reserve.transaction_id, reserve.program_id, now.boot_us, status, code or "")
+        duration_us = now.boot_us - began_us
+        return RecordLatency(
+            leg, duration_us, reserve.transaction_id, reserve.program_id, now.boot_us, status, code or ""
+        )
 
 
 def may_be_pushed(transaction: Transaction, message: Proposal | Res) -> bool:

@@ -46,8 +46,8 @@ def _result_of(request: bytes) -> bytes:
     result: tuple[Any, ...] = (
         (DECODED, job_id, *decode_job(arguments[0])) if kind == DECODE else (ENCODED, job_id, encode_job(*arguments))
     )
-    packed: bytes = pack(result)
-    return packed
+    packed_bytes: bytes = pack(result)
+    return packed_bytes
 
 
 def main() -> None:

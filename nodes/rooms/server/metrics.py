@@ -113,20 +113,20 @@ class ServerMetrics(Collector):
     def on_measured(self, samples: Iterable[Measured]) -> None:
         """Record the latency and status of the proposals and results sent to clients."""
         legs, results = self._legs, self._results
-        for leg, pattern, status, faculty_id, _, _, _, us in samples:
-            legs[leg, pattern].observe(us)
+        for leg, pattern, status, faculty_id, _, _, _, duration_us in samples:
+            legs[leg, pattern].observe(duration_us)
             key = status, pattern, faculty_id
             if key in results:
                 results[key] += 1
             elif status:
                 self._count(*key)
 
-    def on_late(self, leg: str, pattern: str, us: int) -> None:
+    def on_late(self, leg: str, pattern: str, duration_us: int) -> None:
         """Record the latency of a reply saying that a proposal had expired.
 
         `on_expiry` has already counted the result.
         """
-        self._legs[leg, pattern].observe(us)
+        self._legs[leg, pattern].observe(duration_us)
 
     def on_expiry(self, pattern: str | None, faculty_id: int) -> None:
         """Count an expired proposal as a result.
@@ -271,7 +271,7 @@ def _bounds_used(application: RoomsMachine, terms: list[Term]) -> GaugeMetricFam
         (state.shares.largest_faculty(), bounds.programs_per_faculty_max),
         (len(state.programs), bounds.programs_ever_max),
     )
-    for bound, used, limit in (
+    for bound, used_amount, limit in (
         ("open_terms", len(terms), bounds.open_terms_max),
         ("terms_ever", state.terms_ever, bounds.terms_ever_max),
         ("transactions", len(state.sessions) + len(state.holds), bounds.transactions_max),
@@ -284,7 +284,7 @@ def _bounds_used(application: RoomsMachine, terms: list[Term]) -> GaugeMetricFam
         ("faculties", len(state.faculties), bounds.faculties_max),
         ("programs", *max(programs, key=lambda usage: usage[0] / usage[1])),
     ):
-        family.add_metric([bound], used / limit)
+        family.add_metric([bound], used_amount / limit)
     return family
 
 

@@ -128,8 +128,12 @@ def untagged(tagged_message: tuple[Any, ...]) -> Any:
 
 def decode_job(payload: bytes) -> tuple[str, bool, list[tuple[Any, ...]]]:
     """Decode and validate a request payload in a worker. Malformed client input never raises."""
-    decoded: wire.DecodedPayload[ServerRequest] = wire.decode_requests(payload)
-    return decoded.encoding.value, decoded.is_array, [tagged(message) for message in decoded.messages]
+    decoded_payload: wire.DecodedPayload[ServerRequest] = wire.decode_requests(payload)
+    return (
+        decoded_payload.encoding.value,
+        decoded_payload.is_array,
+        [tagged(message) for message in decoded_payload.messages],
+    )
 
 
 def encode_job(encoding: str, answers: tuple[tuple[Any, ...], ...]) -> bytes:

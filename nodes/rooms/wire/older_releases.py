@@ -81,12 +81,14 @@ def ignored_fields(request: AnyMessage, reply: AnyMessage) -> Sequence[str]:
     return [*names, "by_import"] if isinstance(request, ReleaseRequest) and request.by_import else names
 
 
-def _ignored_requirements(requested: Requirements, applied: Requirements) -> list[str]:
-    has_default_start = requested.hours and not requested.weeks and requested.since != WHOLE_TERM
-    effective = requested._replace(
-        since=requested.since if has_default_start else "",
-        skips_breaks=requested.skips_breaks and bool(requested.weeks),
-        term_start=requested.term_start if requested.weeks else "",
+def _ignored_requirements(requested_requirements: Requirements, applied: Requirements) -> list[str]:
+    has_default_start = (
+        requested_requirements.hours and not requested_requirements.weeks and requested_requirements.since != WHOLE_TERM
+    )
+    effective = requested_requirements._replace(
+        since=requested_requirements.since if has_default_start else "",
+        skips_breaks=requested_requirements.skips_breaks and bool(requested_requirements.weeks),
+        term_start=requested_requirements.term_start if requested_requirements.weeks else "",
         schedule=(),
     )
     return [name for name, value in effective._asdict().items() if value and not getattr(applied, name)]

@@ -46,35 +46,39 @@ class FacultyPlan(NamedTuple):
     stored: ClusterConfig
 
 
-def plan_faculties(names: Sequence[str], running: ClusterConfig, stored: ClusterConfig, root: Path) -> FacultyPlan:
+def plan_faculties(
+    names: Sequence[str], running_config: ClusterConfig, stored_config: ClusterConfig, root: Path
+) -> FacultyPlan:
     """Plan a faculty for each name that the running cluster does not know. Raise FacultiesNotAdded.
 
-    `stored` is the configuration in `aulario.toml`. A faculty that it lists but that is not running keeps its id.
+    `stored_config` is read from `aulario.toml`. A faculty that it lists but that is not running keeps its id.
     """
     if len(names) > NEW_FACULTIES_MAX:
         raise FacultiesNotAdded(
             f"cannot add {len(names)} faculties at once (the limit is {NEW_FACULTIES_MAX}); "
             "check that the column lists faculties, not teachers or courses"
         )
-    existing_count, free_ids = len(running.faculties), _free_ids(running, stored, root)
+    existing_count, free_ids = len(running_config.faculties), _free_ids(running_config, stored_config, root)
     try:
         for name in names:
             if fault := name_fault(name):
                 raise FacultiesNotAdded(f"invalid faculty name {name!r}: {fault}")
-            if _id_of(name, running) is not None:
+            if _id_of(name, running_config) is not None:
                 continue
-            faculty_id = _id_of(name, stored)
+            faculty_id = _id_of(name, stored_config)
             if faculty_id is None:
                 faculty_id = next(free_ids)
-                stored = _with_faculty(stored, additional_faculty(stored, root, faculty_id, FacultyName(name, {})))
-            faculty = stored.faculty(faculty_id)
-            if running.base_port != stored.base_port:
-                moved = default_faculty(faculty_id, root, running.base_port)
-                faculty = replace(faculty, endpoint=moved.endpoint, http=moved.http)
-            running = _with_faculty(running, faculty)
+                stored_config = _with_faculty(
+                    stored_config, additional_faculty(stored_config, root, faculty_id, FacultyName(name, {}))
+                )
+            faculty = stored_config.faculty(faculty_id)
+            if running_config.base_port != stored_config.base_port:
+                moved_faculty = default_faculty(faculty_id, root, running_config.base_port)
+                faculty = replace(faculty, endpoint=moved_faculty.endpoint, http=moved_faculty.http)
+            running_config = _with_faculty(running_config, faculty)
     except ConfigError as error:
         raise FacultiesNotAdded(f"the cluster has no ports left for the new faculties: {error.why}") from None
-    return FacultyPlan(running.faculties[existing_count:], running, stored)
+    return FacultyPlan(running_config.faculties[existing_count:], running_config, stored_config)
 
 
 def check_host(faculties: Sequence[FacultyConfig]) -> None:
@@ -101,12 +105,14 @@ def _with_faculty(config: ClusterConfig, faculty: FacultyConfig) -> ClusterConfi
     return replace(config, faculties=(*config.faculties, faculty))
 
 
-def _free_ids(running: ClusterConfig, stored: ClusterConfig, root: Path) -> Iterator[int]:
+def _free_ids(running_config: ClusterConfig, stored_config: ClusterConfig, root: Path) -> Iterator[int]:
     """Yield the ids that no faculty has had, in ascending order.
 
     The log keeps the first name of each id, so the id of a removed faculty, whose keys or data remain, is not reused.
     """
-    used = {faculty.id for faculty in (*running.faculties, *stored.faculties)}
+    used_ids = {faculty.id for faculty in (*running_config.faculties, *stored_config.faculties)}
     for faculty_id in count(1):
-        if not (faculty_id in used or (root / f"faculty-{faculty_id}").exists() or key_files(running, faculty_id)):
+        if not (
+            faculty_id in used_ids or (root / f"faculty-{faculty_id}").exists() or key_files(running_config, faculty_id)
+        ):
             yield faculty_id

@@ -49,8 +49,8 @@ class FacultyProvisioner:
 
         Raise EsError or OSError after undoing every step.
         """
-        stored = next_config(self._directory)
-        plan = plan_faculties(list(names.values()), self._config, stored, self._directory)
+        stored_config = next_config(self._directory)
+        plan = plan_faculties(list(names.values()), self._config, stored_config, self._directory)
         if not names.items() <= plan.running.faculty_names().items():
             raise FacultiesNotAdded("the cluster's faculties have changed since the preview; try again")
         if not plan.added:
@@ -58,7 +58,7 @@ class FacultyProvisioner:
         check_host(plan.added)
         undo = ExitStack()
         try:
-            self._extend_config_file(stored, plan.stored.faculties[len(stored.faculties) :], undo)
+            self._extend_config_file(stored_config, plan.stored.faculties[len(stored_config.faculties) :], undo)
             self._create_data_and_keys(plan, undo)
             undo.callback(write_running_config, self._directory, self._config)
             write_running_config(self._directory, plan.running)
@@ -77,14 +77,16 @@ class FacultyProvisioner:
             write_configuration(self._directory, [self._config, *chat], INTERVAL_S)
             os.kill(self._supervisor.pids()[PROGRAM], signal.SIGHUP)
 
-    def _extend_config_file(self, stored: ClusterConfig, added: Sequence[FacultyConfig], undo: ExitStack) -> None:
-        if not added:
+    def _extend_config_file(
+        self, stored_config: ClusterConfig, added_faculties: Sequence[FacultyConfig], undo: ExitStack
+    ) -> None:
+        if not added_faculties:
             return
         path = config_path(self._directory).resolve()  # a symbolic link must stay one
         old_content = path.read_bytes()
         if not os.access(path, os.W_OK):
             raise FacultiesNotAdded(f"{path} is read-only")
-        _replace_content(path, with_faculties(old_content, stored.faculties, added, self._directory))
+        _replace_content(path, with_faculties(old_content, stored_config.faculties, added_faculties, self._directory))
         undo.callback(_replace_content, path, old_content)
         next_config(self._directory)  # the next start must be able to load the file
 
@@ -100,8 +102,10 @@ class FacultyProvisioner:
                     program_registry.create(faculty.data)
         faculties = [principals.faculty(faculty.id) for faculty in plan.added]
         make_missing(config.keys, [*faculties, *(principals.program(faculty.id) for faculty in plan.added)])
-        if config.security == CURVE and (revoked := not_let_in(config.keys, faculties)):
-            raise FacultiesNotAdded(f"the key of {revoked[0]} was revoked; create one with `aulario keys rotate`")
+        if config.security == CURVE and (revoked_principals := not_let_in(config.keys, faculties)):
+            raise FacultiesNotAdded(
+                f"the key of {revoked_principals[0]} was revoked; create one with `aulario keys rotate`"
+            )
 
     def _start(self, plan: FacultyPlan, undo: ExitStack) -> None:
         """Start the new faculties and wait until each has found the primary."""

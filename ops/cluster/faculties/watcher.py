@@ -24,6 +24,6 @@ class FacultyWatcher:
             status = self._path.stat()
             version = status.st_ino, status.st_mtime_ns
             if version != self._version:
-                if (running := running_config(self._directory)) is not None:
-                    self._config.adopt_faculties(running)
+                if (current_config := running_config(self._directory)) is not None:
+                    self._config.adopt_faculties(current_config)
                 self._version = version

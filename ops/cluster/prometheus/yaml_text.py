@@ -20,9 +20,9 @@ def _block(value: Value) -> Iterator[str]:
             yield from _entry(f"{key}:", item)
     elif isinstance(value, Sequence) and not isinstance(value, str):
         for item in value:
-            first, *rest = _block(item)
+            first, *remainder = _block(item)
             yield f"- {first}"
-            yield from (f"  {line}" for line in rest)
+            yield from (f"  {line}" for line in remainder)
     else:
         yield json.dumps(value, ensure_ascii=False)
 

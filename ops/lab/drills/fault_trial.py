@@ -111,9 +111,9 @@ def set_scene(lab: DrillEnvironment, cluster: RunningCluster, rng: random.Random
     Raise `CommandExit` on timeout.
     """
     servers = await_ready(cluster)["servers"]
-    active = next(server for server in servers if server["active"])
+    active_server = next(server for server in servers if server["active"])
     backup = next(server["name"] for server in servers if not server["active"])
-    return FaultContext(lab, cluster, active["name"], backup, active["epoch"], rng)
+    return FaultContext(lab, cluster, active_server["name"], backup, active_server["epoch"], rng)
 
 
 def set_scene_at_full_load(
@@ -144,14 +144,14 @@ def set_scene_at_full_load(
 
 def await_ready(cluster: RunningCluster) -> dict[str, Any]:
     """Wait until the cluster is ready and return its status. Raise `CommandExit` on timeout or if a process exits."""
-    ready: dict[str, Any] = {}
+    ready_status: dict[str, Any] = {}
 
     def why_not() -> str | None:
-        ready.update(observe(cluster.config))
-        return unreadiness(ready)
+        ready_status.update(observe(cluster.config))
+        return unreadiness(ready_status)
 
     cluster.supervisor.await_ready(why_not, HEALED_WITHIN_S)
-    return ready
+    return ready_status
 
 
 @contextmanager

@@ -132,10 +132,10 @@ class PauseProcess:
         deadline_s = time.monotonic() + duration_s
 
         def is_over() -> bool:
-            over = time.monotonic() >= deadline_s
-            if over:
+            is_past_deadline = time.monotonic() >= deadline_s
+            if is_past_deadline:
                 os.killpg(group, signal.SIGCONT)
-            return over
+            return is_past_deadline
 
         try:
             yield is_over

@@ -105,10 +105,10 @@ class TcpRelay:
                 return
             server = socket.socket()
             with self._lock:
-                refused = self._is_cut or server.connect_ex(self._target) != 0
-                if not refused:
+                is_refused = self._is_cut or server.connect_ex(self._target) != 0
+                if not is_refused:
                     self._connections |= {client, server}
-            if refused:
+            if is_refused:
                 client.close()
                 server.close()
                 continue

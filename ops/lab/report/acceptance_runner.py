@@ -49,12 +49,14 @@ def cp1(stage: LoadDriver) -> AcceptanceResult:
     """Check that three programs of one faculty each get 7 classrooms and 2 labs."""
     results = _ask(stage, stage.config.faculties[0], _term("CP1"), (7, 2), (7, 2), (7, 2))
     events = _events(stage, results)
-    reserved = [item["Reserved"] for item in events if "Reserved" in item]
-    exact = sum((len(item["classrooms"]), len(item["labs"]), len(item["mobile"])) == (7, 2, 0) for item in reserved)
-    logged = sum("Confirmed" in item for item in events)
+    reserved_events = [item["Reserved"] for item in events if "Reserved" in item]
+    exact = sum(
+        (len(item["classrooms"]), len(item["labs"]), len(item["mobile"])) == (7, 2, 0) for item in reserved_events
+    )
+    logged_count = sum("Confirmed" in item for item in events)
     accepted = _accepted(results)
-    return AcceptanceResult("CP1", accepted == exact == logged == 3, "observed_CP1",
-                {"accepted": accepted, "exact": exact, "logged": logged})  # fmt: skip
+    return AcceptanceResult("CP1", accepted == exact == logged_count == 3, "observed_CP1",
+                {"accepted": accepted, "exact": exact, "logged": logged_count})  # fmt: skip
 
 
 def cp2(stage: LoadDriver) -> AcceptanceResult:
@@ -77,27 +79,27 @@ def cp2(stage: LoadDriver) -> AcceptanceResult:
 def cp3(stage: LoadDriver) -> AcceptanceResult:
     """Check that all 60 labs of a term can be allocated without using mobile labs."""
     results = _ask(stage, stage.config.faculties[0], _term("CP3"), *[(0, 10)] * 6)
-    reserved = [events["Reserved"] for events in _events(stage, results) if "Reserved" in events]
-    labs = sum(len(item["labs"]) for item in reserved)
-    mobile = sum(len(item["mobile"]) for item in reserved)
-    is_met = (_accepted(results), labs, mobile) == (6, 60, 0)
-    return AcceptanceResult("CP3", is_met, "observed_CP3", {"labs": labs, "mobile": mobile})
+    reserved_events = [events["Reserved"] for events in _events(stage, results) if "Reserved" in events]
+    labs = sum(len(item["labs"]) for item in reserved_events)
+    mobile_count = sum(len(item["mobile"]) for item in reserved_events)
+    is_met = (_accepted(results), labs, mobile_count) == (6, 60, 0)
+    return AcceptanceResult("CP3", is_met, "observed_CP3", {"labs": labs, "mobile": mobile_count})
 
 
 def cp4(stage: LoadDriver) -> AcceptanceResult:
     """Check lab exhaustion: mobile labs are used, then a request is denied with an alert, and a later one succeeds."""
     term, faculty = _term("CP4"), stage.config.faculties[0]
     results = [_ask(stage, faculty, term, rooms)[0] for rooms in ((0, 50), (0, 20), (300, 30), (30, 11), (40, 0))]
-    reserved = [events["Reserved"] for events in _events(stage, results) if "Reserved" in events]
-    mobile = sum(len(item["mobile"]) for item in reserved)
+    reserved_events = [events["Reserved"] for events in _events(stage, results) if "Reserved" in events]
+    mobile_count = sum(len(item["mobile"]) for item in reserved_events)
     alerts = [
         event["body"]["code"] for event in _exported(stage)
         if event["type"] == "AlertRaised" and event["body"]["term"] == term
     ]  # fmt: skip
     statuses = [item.status for item in results]
-    is_met = statuses == [ACCEPTED] * 3 + [DENIED, ACCEPTED] and mobile == 40 and bool(alerts)
+    is_met = statuses == [ACCEPTED] * 3 + [DENIED, ACCEPTED] and mobile_count == 40 and bool(alerts)
     return AcceptanceResult("CP4", is_met, "observed_CP4",
-                {"mobile": mobile, "denied": statuses[3], "alerts": ", ".join(alerts) or "-",
+                {"mobile": mobile_count, "denied": statuses[3], "alerts": ", ".join(alerts) or "-",
                  "after": statuses[4]})  # fmt: skip
 
 
@@ -148,7 +150,7 @@ def cp9(steps: Sequence[ConcurrencyStep], replies: Sequence[FinalReply], *, aliv
     A loss is documented if the program recorded the request as refused or unanswered, which the report then shows. A
     request that was sent and has no recorded outcome fails the case.
     """
-    requests = answered = lost = missing = worst_us = 0
+    requests = answered = lost_count = missing_count = worst_us = 0
     kept_answering = True
     for step in steps:
         results = [item for item in replies if (item.term or "").rpartition("-")[0] == step.term_prefix]
@@ -156,14 +158,24 @@ def cp9(steps: Sequence[ConcurrencyStep], replies: Sequence[FinalReply], *, aliv
         kept_answering &= definite > 0
         requests += sent_count
         answered += definite
-        lost += len(results) - definite
-        missing += max(sent_count - len(results), 0)
+        lost_count += len(results) - definite
+        missing_count += max(sent_count - len(results), 0)
         if results:
             worst_us = max(worst_us, round(nearest_rank(sorted(item.us for item in results), 99)))
-    return AcceptanceResult("CP9", alive and kept_answering and not missing,
-                "observed_CP9_losses" if lost or missing else "observed_CP9",
-                {"in_flight": max(step.in_flight for step in steps), "answered": answered, "requests": requests,
-                 "lost": lost, "missing": missing, "p99": round(worst_us / 1_000), "alive": alive})  # fmt: skip
+    return AcceptanceResult(
+        "CP9",
+        alive and kept_answering and not missing_count,
+        "observed_CP9_losses" if lost_count or missing_count else "observed_CP9",
+        {
+            "in_flight": max(step.in_flight for step in steps),
+            "answered": answered,
+            "requests": requests,
+            "lost": lost_count,
+            "missing": missing_count,
+            "p99": round(worst_us / 1_000),
+            "alive": alive,
+        },
+    )
 
 
 def cp10(stage: LoadDriver, directory: Path, on_step: StepObserver = _ignore_step) -> AcceptanceResult:

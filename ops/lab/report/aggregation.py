@@ -86,10 +86,10 @@ def _cells_of_run(run: RunRecord, requests: Iterable[RequestLatency]) -> list[Re
     loads = list(dict.fromkeys(item.load for item in run.rounds))
     cells = []
     for load in loads:
-        matching = [item for item in run.rounds if item.load == load]
-        seconds = sum(item.ended_us - item.began_us for item in matching) / 1e6
-        load_requests = [request for item in matching for request in by_term.get(item.term, ())]
-        cells.append(RequestGroup(load, load.pattern, len(matching), seconds, load_requests))
+        matching_rounds = [item for item in run.rounds if item.load == load]
+        seconds = sum(item.ended_us - item.began_us for item in matching_rounds) / 1e6
+        load_requests = [request for item in matching_rounds for request in by_term.get(item.term, ())]
+        cells.append(RequestGroup(load, load.pattern, len(matching_rounds), seconds, load_requests))
     return cells
 
 
@@ -99,7 +99,10 @@ def _cells_by_pattern(requests: Iterable[RequestLatency]) -> list[RequestGroup]:
     for request in requests:
         if request.pattern is not None:
             by_pattern.setdefault(request.pattern, []).append(request)
-    return [RequestGroup(None, pattern, 1, None, matching) for pattern, matching in sorted(by_pattern.items())]
+    return [
+        RequestGroup(None, pattern, 1, None, matching_requests)
+        for pattern, matching_requests in sorted(by_pattern.items())
+    ]
 
 
 def _key(cell: RequestGroup) -> Plain:
@@ -114,7 +117,7 @@ def _load_statistics(cell: RequestGroup) -> Plain:
     requests = cell.requests
     statuses = Counter(request.status for request in requests)
     satisfied = statuses[ACCEPTED]
-    refused = statuses[UNAVAILABLE] + statuses[INVALID]
+    refused_count = statuses[UNAVAILABLE] + statuses[INVALID]
     waits_us = [request.program_us if request.program_us is not None else request.faculty_us for request in requests]
     return {
         **_key(cell),
@@ -124,8 +127,8 @@ def _load_statistics(cell: RequestGroup) -> Plain:
         "unsatisfied": len(requests) - satisfied,
         "denied": statuses[DENIED],
         "canceled": statuses[CANCELED],
-        "refused": refused,
-        "unanswered": len(requests) - satisfied - statuses[DENIED] - statuses[CANCELED] - refused,
+        "refused": refused_count,
+        "unanswered": len(requests) - satisfied - statuses[DENIED] - statuses[CANCELED] - refused_count,
         "per_second": round(len(requests) / cell.seconds, 1) if cell.seconds else None,
         "server": _summary(request.server_sol_res_us for request in requests),
         "faculty": _summary(request.faculty_sol_res_us for request in requests),
@@ -145,8 +148,8 @@ def _summary(durations_us: Iterable[int | None]) -> Plain | None:
 
 def _distribution(durations_us: Iterable[int | None]) -> list[float]:
     """Return the 1st to 100th percentiles of the durations, in milliseconds."""
-    ordered = sorted(us for us in durations_us if us is not None)
-    return [nearest_rank(ordered, percent) / 1_000 for percent in range(1, 101)] if ordered else []
+    sorted_durations = sorted(duration_us for duration_us in durations_us if duration_us is not None)
+    return [nearest_rank(sorted_durations, percent) / 1_000 for percent in range(1, 101)] if sorted_durations else []
 
 
 def _legs(cell: RequestGroup) -> Iterator[Plain]:
@@ -202,17 +205,19 @@ def _case(case: AcceptanceResult, run: RunRecord) -> Plain:
 
 def _steps(run: RunRecord, requests: Sequence[RequestLatency]) -> Iterator[Plain]:
     for step in run.steps:
-        matching = [request for request in requests if (request.term or "").rpartition("-")[0] == step.term_prefix]
-        statuses = Counter(request.status for request in matching)
+        matching_requests = [
+            request for request in requests if (request.term or "").rpartition("-")[0] == step.term_prefix
+        ]
+        statuses = Counter(request.status for request in matching_requests)
         answered = statuses[ACCEPTED] + statuses[DENIED] + statuses[CANCELED]
         seconds = (step.ended_us - step.began_us) / 1e6
         yield {
             "in_flight": step.in_flight,
-            "requests": len(matching),
+            "requests": len(matching_requests),
             "answered": answered,
-            "refused": len(matching) - answered,
-            "per_second": round(len(matching) / seconds, 1),
-            "program": _summary(request.program_us for request in matching),
+            "refused": len(matching_requests) - answered,
+            "per_second": round(len(matching_requests) / seconds, 1),
+            "program": _summary(request.program_us for request in matching_requests),
         }
 
 

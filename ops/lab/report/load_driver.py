@@ -81,10 +81,10 @@ class LoadDriver:
 
     def primary(self) -> dict[str, Any]:
         """Return the status of the primary, or raise `CommandExit` if there is none."""
-        active = [server for server in observe(self.config)["servers"] if server["active"]]
-        if not active:
+        active_servers = [server for server in observe(self.config)["servers"] if server["active"]]
+        if not active_servers:
             raise CommandExit("the cluster has no primary server", UNREACHABLE)
-        return dict(active[0])
+        return dict(active_servers[0])
 
     def replaceable_primary(self) -> dict[str, Any]:
         """Wait until the backup is in sync and could take over, then return the status of the primary."""

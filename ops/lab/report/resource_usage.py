@@ -92,8 +92,8 @@ class UsageSampler:
 
 def processor_s(pid: int) -> float:
     """Return the CPU time that a process has used, in seconds at clock-tick resolution, or 0 if it has exited."""
-    used = _read_usage(pid)
-    return 0.0 if used is None else used[0] / _TICKS_A_SECOND
+    usage = _read_usage(pid)
+    return 0.0 if usage is None else usage[0] / _TICKS_A_SECOND
 
 
 def _read_usage(pid: int) -> tuple[int, int] | None:

@@ -134,8 +134,8 @@ def _cp7(stage: LoadDriver, rounds: list[LoadRound]) -> AcceptanceResult:
     requests = sum(answered[item.term] for item in rounds)
     filled = len({item.load for item in rounds if answered[item.term]})
     loads = len({item.load for item in rounds})
-    expected = len(rounds) * workloads.FACULTIES * workloads.FACULTIES
-    return AcceptanceResult("CP7", filled == loads and requests == expected, "observed_CP7",
+    expected_count = len(rounds) * workloads.FACULTIES * workloads.FACULTIES
+    return AcceptanceResult("CP7", filled == loads and requests == expected_count, "observed_CP7",
                 {"filled": filled, "loads": loads, "requests": requests})  # fmt: skip
 
 

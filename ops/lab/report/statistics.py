@@ -20,22 +20,26 @@ class LatencySummary(NamedTuple):
     p99_ms: float
 
 
-def nearest_rank(ordered: Sequence[int], percent: int) -> int:
+def nearest_rank(sorted_durations: Sequence[int], percent: int) -> int:
     """Return the smallest value in the sorted list that at least `percent` percent of the values do not exceed."""
-    assert ordered, "cannot compute a percentile of an empty list"
-    return ordered[-(-percent * len(ordered) // 100) - 1]
+    assert sorted_durations, "cannot compute a percentile of an empty list"
+    return sorted_durations[-(-percent * len(sorted_durations) // 100) - 1]
 
 
 def summarise(durations_us: Iterable[int | None]) -> LatencySummary | None:
     """Summarize the durations, ignoring None values. Return None if there are no measurements."""
-    ordered = sorted(us for us in durations_us if us is not None)
-    if not ordered:
+    sorted_durations = sorted(duration_us for duration_us in durations_us if duration_us is not None)
+    if not sorted_durations:
         return None
-    percentiles = (_ms(nearest_rank(ordered, percent)) for percent in PERCENTS)
+    percentiles = (_ms(nearest_rank(sorted_durations, percent)) for percent in PERCENTS)
     return LatencySummary(
-        len(ordered), round(sum(ordered) / len(ordered) / 1_000, 3), _ms(ordered[0]), _ms(ordered[-1]), *percentiles
+        len(sorted_durations),
+        round(sum(sorted_durations) / len(sorted_durations) / 1_000, 3),
+        _ms(sorted_durations[0]),
+        _ms(sorted_durations[-1]),
+        *percentiles,
     )
 
 
-def _ms(us: int) -> float:
-    return us / 1_000
+def _ms(duration_us: int) -> float:
+    return duration_us / 1_000

@@ -32,8 +32,8 @@ def load_name(load: Plain) -> str:
 
 def load_title(load: Plain, words: Words) -> str:
     """Return a workload's column title in the latency table."""
-    asks = words["as_asked"] if load["classrooms"] is None else words["each_asks"].format(**load)
-    return f"{words[load['pattern']]}: {asks}"
+    request_text = words["as_asked"] if load["classrooms"] is None else words["each_asks"].format(**load)
+    return f"{words[load['pattern']]}: {request_text}"
 
 
 def table3(figures: Plain, words: Words) -> ReportTable:
@@ -202,6 +202,8 @@ def _by_program(figures: Plain, load: Plain, outcome: str, words: Words) -> str:
     counts = [row[outcome] for program in figures["programs"] for row in program["loads"] if _key(row) == _key(load)]
     if not counts:
         return NOTHING
-    least, most = min(counts), max(counts)
-    count_text = words["each"].format(count=least) if least == most else words["between"].format(least=least, most=most)
+    least, maximum = min(counts), max(counts)
+    count_text = (
+        words["each"].format(count=least) if least == maximum else words["between"].format(least=least, most=maximum)
+    )
     return words["in_all"].format(counts=count_text, total=load[outcome])

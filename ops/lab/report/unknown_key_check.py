@@ -38,9 +38,13 @@ def cp11(stage: LoadDriver) -> AcceptanceResult:
     while not all(counts := counted()) and time.monotonic() < deadline_s:
         time.sleep(POLL_S)
     answers = sum(attempt.is_answered for attempt in attempts)
-    refused = sum(count > 0 for count in counts)
-    return AcceptanceResult("CP11", refused == len(attempts) and not answers, "observed_CP11",
-                {"sockets": len(attempts), "refused": refused, "answers": answers, "counted": sum(counts)})  # fmt: skip
+    refused_count = sum(count > 0 for count in counts)
+    return AcceptanceResult(
+        "CP11",
+        refused_count == len(attempts) and not answers,
+        "observed_CP11",
+        {"sockets": len(attempts), "refused": refused_count, "answers": answers, "counted": sum(counts)},
+    )
 
 
 def refusals(http: str) -> dict[str, int]:

@@ -71,7 +71,7 @@ def strike(stage: LoadDriver) -> PrimaryKill:
     results = stage.ask(requests, STRUCK_IN_FLIGHT, on_result)
     stage.heal(primary["name"])
     first_reply_us = first_result_after_failover(results, primary["epoch"], killed_us)
-    terms = list(dict.fromkeys(pending.request.term or "" for pending in requests))
+    terms = list(dict.fromkeys(pending_request.request.term or "" for pending_request in requests))
     return PrimaryKill(primary["name"], primary["epoch"], killed_us, first_reply_us, terms)
 
 

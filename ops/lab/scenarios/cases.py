@@ -92,9 +92,9 @@ def cp11(driver: LoadDriver, timeline: Timeline, _directory: Path) -> Outcome:
     timeline.record("allowed_key")
     allowed = _request_rooms(driver)
     timeline.flush()
-    logged = timeline.count("refused")
-    is_met = result.is_met and logged == result.told["sockets"] and allowed == ACCEPTED
-    return Outcome(is_met, "cp11", {**result.told, "logged": logged, "allowed": allowed})
+    logged_count = timeline.count("refused")
+    is_met = result.is_met and logged_count == result.told["sockets"] and allowed == ACCEPTED
+    return Outcome(is_met, "cp11", {**result.told, "logged": logged_count, "allowed": allowed})
 
 
 SCENARIOS: Final[Mapping[str, Callable[[LoadDriver, Timeline, Path], Outcome]]] = {

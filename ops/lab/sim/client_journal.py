@@ -179,12 +179,14 @@ class ClientJournal:
                     raise InvariantViolation(
                         "I5", f"the reply to {reply_id!r} named an event that belongs to {entry.request_id!r}"
                     )
-                expected = reported_events.pop(batch.first_seq + entry.offset, None)
-                if expected is None:
+                expected_event = reported_events.pop(batch.first_seq + entry.offset, None)
+                if expected_event is None:
                     continue
-                logged = (entry.type, (entry.body[0], transaction_id_of(entry.request_id)))
-                if logged != expected:
-                    raise InvariantViolation("I5", f"a reply named the event {expected}, but the log has {logged}")
+                logged_event = (entry.type, (entry.body[0], transaction_id_of(entry.request_id)))
+                if logged_event != expected_event:
+                    raise InvariantViolation(
+                        "I5", f"a reply named the event {expected_event}, but the log has {logged_event}"
+                    )
         if reported_events or operator_replies:
             raise InvariantViolation(
                 "I5", f"replies referred to events that are not in the log: {reported_events or operator_replies}"

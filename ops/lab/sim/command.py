@@ -130,10 +130,10 @@ def sim(
 
 
 def _select_loads(loads: tuple[str, ...], *, one_round_trip: bool) -> tuple[str, ...]:
-    available = tuple(ONE_ROUND_TRIP_LOADS if one_round_trip else LOADS)
-    if not set(loads) <= set(available):
-        raise click.UsageError(f"--one-round-trip applies only to the workloads {', '.join(available)}")
-    return loads or available
+    load_names = tuple(ONE_ROUND_TRIP_LOADS if one_round_trip else LOADS)
+    if not set(loads) <= set(load_names):
+        raise click.UsageError(f"--one-round-trip applies only to the workloads {', '.join(load_names)}")
+    return loads or load_names
 
 
 def _select_seeds(seed: int | None, first: int | None, count: int | None) -> range:

@@ -200,22 +200,22 @@ class EndToEndLoad:
 
     def _on_reply(self, program: SimulatedProgram, reply: ProgramReply) -> None:
         program.retry_state = None
-        res, rng = reply.res, self.random
-        self.cluster.counts[f"programs told {res.status}"] += 1
-        self.journal.told(program.faculty.id, program.request, res)
+        response, rng = reply.res, self.random
+        self.cluster.counts[f"programs told {response.status}"] += 1
+        self.journal.told(program.faculty.id, program.request, response)
         if program.rival is None:
             program.is_done = True
             return
-        is_in_doubt = ((program.faculty.id, res.transaction_id), program.request) in self.journal.in_doubt
+        is_in_doubt = ((program.faculty.id, response.transaction_id), program.request) in self.journal.in_doubt
         chance = rng.random()
-        if res.status == UNKNOWN or (res.status == UNAVAILABLE and (is_in_doubt or chance < 0.5)):
+        if response.status == UNKNOWN or (response.status == UNAVAILABLE and (is_in_doubt or chance < 0.5)):
             self.cluster.after(rng.randint(*PAUSE_US), self._ask, program)
             return
         program.is_done = True
         next_step: Callable[[SimulatedProgram], None] = self._begin
-        if res.status not in (UNAVAILABLE, INVALID) and chance < 0.3:
+        if response.status not in (UNAVAILABLE, INVALID) and chance < 0.3:
             next_step = self._repeat if chance < 0.2 else self._send_conflict
-        self.cluster.after(rng.randint(*(PAUSE_US if res.status == UNAVAILABLE else THINK_US)), next_step, program)
+        self.cluster.after(rng.randint(*(PAUSE_US if response.status == UNAVAILABLE else THINK_US)), next_step, program)
 
     def _repeat(self, program: SimulatedProgram) -> None:
         """Send the same request with the same id, which must return the same result."""
@@ -300,9 +300,9 @@ class EndToEndLoad:
 def _without_accept(payload: bytes) -> bytes:
     """Return a faculty's payload as a server sees it that does not know the field `acepta`."""
     messages, encoding, _ = wire.decode_requests(payload)
-    encoded = []
+    encoded_messages = []
     for message in messages:
         assert isinstance(message, Reserve | Answer)
         plain_message = message._replace(accept=False) if isinstance(message, Reserve) else message
-        encoded.append(wire.encode(plain_message, encoding))
-    return whole(encoded, encoding)
+        encoded_messages.append(wire.encode(plain_message, encoding))
+    return whole(encoded_messages, encoding)

@@ -105,27 +105,27 @@ class FacultyJournal(ClientJournal):
         else:
             self.check(self.reserves[transaction], message, self.proposals[transaction][1])
 
-    def told(self, faculty_id: int, request: ProgramRequest, res: Res) -> None:
+    def told(self, faculty_id: int, request: ProgramRequest, response: Res) -> None:
         """Check the reply that a program received, which may be a result, a refusal or UNKNOWN."""
-        transaction = faculty_id, res.transaction_id
+        transaction = faculty_id, response.transaction_id
         is_known = transaction in self.results
-        if res.status == UNKNOWN:
+        if response.status == UNKNOWN:
             self.left_in_doubt(transaction, request)
-        elif res.status == commands.UNAVAILABLE:
+        elif response.status == commands.UNAVAILABLE:
             if (transaction, request) not in self.in_doubt and not is_known:
-                self._check_untouched(transaction, request, res)
-        elif res.status == commands.INVALID:
-            if res.code != commands.CONFLICT or len(self.requests[transaction]) == 1:
-                raise InvariantViolation("I5", f"{request} got an unexpected {res}")
+                self._check_untouched(transaction, request, response)
+        elif response.status == commands.INVALID:
+            if response.code != commands.CONFLICT or len(self.requests[transaction]) == 1:
+                raise InvariantViolation("I5", f"{request} got an unexpected {response}")
             self.conflicts.add((transaction, request))
         elif not is_known:
-            raise InvariantViolation("I5", f"a program received {res}, but no server sent it")
+            raise InvariantViolation("I5", f"a program received {response}, but no server sent it")
         else:
-            self._check_res(transaction, res)
+            self._check_res(transaction, response)
             self.in_doubt.discard((transaction, request))
             if self.decided_requests.setdefault(transaction, request) != request:
                 raise InvariantViolation(
-                    "A10", f"{request} got {res}, which belongs to {self.decided_requests[transaction]}"
+                    "A10", f"{request} got {response}, which belongs to {self.decided_requests[transaction]}"
                 )
         if self.decided_requests.get(transaction) == request and (transaction, request) in self.conflicts:
             raise InvariantViolation("A10", f"{request} received both a result and a conflict error")
@@ -134,23 +134,25 @@ class FacultyJournal(ClientJournal):
         """Record that a program got no definite reply, so the request may or may not have taken effect."""
         self.in_doubt.add((transaction, request))
 
-    def _check_untouched(self, transaction: Transaction, request: ProgramRequest, res: Res) -> None:
+    def _check_untouched(self, transaction: Transaction, request: ProgramRequest, response: Res) -> None:
         if transaction in self.proposals and len(self.requests[transaction]) == 1:
-            raise InvariantViolation("I5", f"{res} says that nothing happened, but rooms had been proposed")
+            raise InvariantViolation("I5", f"{response} says that nothing happened, but rooms had been proposed")
         self.untouched.add((transaction, request))
 
-    def _check_res(self, transaction: Transaction, res: Res) -> None:
-        if res.status == commands.UNAVAILABLE:
-            if res.code not in (commands.BUSY, commands.LIMIT_REACHED, NOT_ACTIVE):
-                raise InvariantViolation("I5", f"{res} has a code that is invalid for its status")
+    def _check_res(self, transaction: Transaction, response: Res) -> None:
+        if response.status == commands.UNAVAILABLE:
+            if response.code not in (commands.BUSY, commands.LIMIT_REACHED, NOT_ACTIVE):
+                raise InvariantViolation("I5", f"{response} has a code that is invalid for its status")
             return
-        seq = None if res.receipt is None else res.receipt.seq
-        result = Result(*res[:7])
+        seq = None if response.receipt is None else response.receipt.seq
+        result = Result(*response[:7])
         self.check(self._command_of(transaction, result), result, seq)
-        if res.receipt is not None:
-            first_receipt = self.receipts.setdefault(res.receipt.seq, res.receipt)
-            if res.receipt[:3] != first_receipt[:3] or not 1 <= res.receipt.copies <= 2:
-                raise InvariantViolation("I5", f"{res} has an invalid receipt or one that differs from {first_receipt}")
+        if response.receipt is not None:
+            first_receipt = self.receipts.setdefault(response.receipt.seq, response.receipt)
+            if response.receipt[:3] != first_receipt[:3] or not 1 <= response.receipt.copies <= 2:
+                raise InvariantViolation(
+                    "I5", f"{response} has an invalid receipt or one that differs from {first_receipt}"
+                )
 
     def _command_of(self, transaction: Transaction, answer: Any) -> Reserve | Answer:
         """Return the command that caused a reply: an answer to a proposal, or a conflicting or original request."""

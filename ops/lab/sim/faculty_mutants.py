@@ -36,7 +36,7 @@ def _retry_under_a_new_id(self: FacultyCore, now: ClockReading) -> list[Effect]:
     return _retry(self, now)
 
 
-def _invent_result(self: FacultyCore, transaction_id: str, why: str | None = None) -> Res:  # noqa: ARG001 - signature
+def _invent_result(self: FacultyCore, transaction_id: str, reason: str | None = None) -> Res:  # noqa: ARG001 - signature
     return Res(transaction_id, DENIED, NOT_ENOUGH_ROOMS, "no rooms were found in time")
 
 
@@ -70,14 +70,14 @@ def _push_to_the_oldest(
         _push_expiry(self, batch, seq, oldest_key[1], faculty_id)
 
 
-def _trust_refusal(self: RequestRetryState, res: Res) -> Res:  # noqa: ARG001 - patched signature
-    return res
+def _trust_refusal(self: RequestRetryState, response: Res) -> Res:  # noqa: ARG001 - patched signature
+    return response
 
 
 def _copies_of_all(
     me: Member,
     seq: int,
-    required: Collection[Member],  # noqa: ARG001 - patched signature
+    required_members: Collection[Member],  # noqa: ARG001 - patched signature
     acked: Mapping[Member, int],
 ) -> int:
     return 1 + sum(1 for member, acknowledged in acked.items() if member != me and acknowledged >= seq)

@@ -52,17 +52,17 @@ def _wall_ts(self: LogClock, now: ClockReading) -> int:  # noqa: ARG001 - patche
 
 
 def _rooms_without_mobile(
-    term: Term, classrooms: tuple[int, ...], labs: tuple[int, ...], mobile: tuple[int, ...], hours: Hours
+    term: Term, classrooms: tuple[int, ...], labs: tuple[int, ...], mobile_labs: tuple[int, ...], hours: Hours
 ) -> RoomSet:
-    return RoomSet(term.catalog.mask(classrooms + labs), len(classrooms), len(labs), len(mobile), hours)
+    return RoomSet(term.catalog.mask(classrooms + labs), len(classrooms), len(labs), len(mobile_labs), hours)
 
 
 def _first_parts_of(
-    term: Term, classrooms: tuple[int, ...], labs: tuple[int, ...], mobile: tuple[int, ...], hours: Hours
+    term: Term, classrooms: tuple[int, ...], labs: tuple[int, ...], mobile_labs: tuple[int, ...], hours: Hours
 ) -> RoomSet:
-    bits = (term.catalog.bits[position] for position in classrooms + labs + mobile)
+    bits = (term.catalog.bits[position] for position in classrooms + labs + mobile_labs)
     rooms = sum(rooms & -rooms for rooms in bits)
-    return RoomSet(rooms, len(classrooms) + len(mobile), len(labs), len(mobile), hours)
+    return RoomSet(rooms, len(classrooms) + len(mobile_labs), len(labs), len(mobile_labs), hours)
 
 
 def _check_nothing(*arguments: object) -> None:
@@ -73,11 +73,11 @@ def _every_shared_room(self: Timetable, hours: Hours) -> int:  # noqa: ARG001 - 
     return self.rooms
 
 
-def _leave_at_every_hour(self: Timetable, rooms: int, hours: Hours) -> int:  # noqa: ARG001 - patched signature
+def _leave_at_every_hour(self: Timetable, room_mask: int, hours: Hours) -> int:  # noqa: ARG001 - patched signature
     for by_slot in self._taken.values():
-        by_slot.update({slot: occupied_rooms & ~rooms for slot, occupied_rooms in by_slot.items()})
-    self.rooms &= ~rooms
-    return rooms
+        by_slot.update({slot: occupied_rooms & ~room_mask for slot, occupied_rooms in by_slot.items()})
+    self.rooms &= ~room_mask
+    return room_mask
 
 
 def _free_or_shared(self: corrections.FreeRooms, *_: object) -> int:

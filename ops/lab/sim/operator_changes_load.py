@@ -100,11 +100,13 @@ class OperatorChangesLoad(RoomsLoad):
             and self.journal.reserves[transaction].term == term
             for room in (*result.classrooms, *result.labs, *result.mobile)
         ]
-        closes = tuple(rng.sample(JOINED.ids, rng.random() < 0.3))
+        rooms_to_close = tuple(rng.sample(JOINED.ids, rng.random() < 0.3))
         reopens = tuple(rng.sample(JOINED.ids, rng.randint(0, 4)))
         changes = tuple(rng.sample(possible_changes[-6:], min(len(possible_changes), 6, rng.randint(0, 2))))
         transaction_id = f"correct-{self._operator_commands}"
-        return Correct(transaction_id, term, REGISTRAR, "flood", closes=closes, reopens=reopens, changes=changes)
+        return Correct(
+            transaction_id, term, REGISTRAR, "flood", closes=rooms_to_close, reopens=reopens, changes=changes
+        )
 
     def _dated_correction(self) -> CorrectPlacements:
         """Return a random correction that applies from a day on or on one day. Some amend instead of moving."""

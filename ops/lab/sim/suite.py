@@ -71,11 +71,11 @@ class SeededSchedule(NamedTuple):
 
     def options(self) -> str:
         """Return the `aulario sim` options that run this schedule."""
-        without = f" --without {','.join(map(str, sorted(self.without)))}" if self.without else ""
-        calm = f" --calm {','.join(sorted(self.calm))}" if self.calm else ""
+        without_option = f" --without {','.join(map(str, sorted(self.without)))}" if self.without else ""
+        calm_option = f" --calm {','.join(sorted(self.calm))}" if self.calm else ""
         draw = f" --draw {self.draw}" if self.draw else ""
         mode = " --one-round-trip" if self.one_round_trip else ""
-        return f"--load {self.load} --seed {self.seed}{mode}{without}{calm}{draw}"
+        return f"--load {self.load} --seed {self.seed}{mode}{without_option}{calm_option}{draw}"
 
 
 class ScheduleFailure(NamedTuple):

@@ -41,9 +41,9 @@ class AllocationFilter(NamedTuple):
     search: str | None = None
     whole_term: bool = False
 
-    def first_day(self, history: RequestHistory, at: LogPoint | None) -> date | None:
+    def first_day(self, history: RequestHistory, log_point: LogPoint | None) -> date | None:
         """Return the day from which to describe running terms, or None for the whole term."""
-        return None if self.whole_term else viewed_day(history, at)
+        return None if self.whole_term else viewed_day(history, log_point)
 
     def check(self, history: RequestHistory) -> None:
         """Raise CommandExit if the log does not know the term, room or program, which is probably mistyped."""
@@ -98,10 +98,10 @@ def filter_options(command: Command) -> Command:
     """Add the filter options to a command, passed together as the parameter `selected`."""
 
     def run(*arguments: Any, **options: Any) -> Any:
-        selected = AllocationFilter._make(map(options.pop, AllocationFilter._fields))
-        return command(*arguments, selected=selected, **options)
+        allocation_filter = AllocationFilter._make(map(options.pop, AllocationFilter._fields))
+        return command(*arguments, selected=allocation_filter, **options)
 
-    wrapped: Any = update_wrapper(run, command)
+    wrapper: Any = update_wrapper(run, command)
     for option in reversed(_OPTIONS):
-        wrapped = option(wrapped)
-    return wrapped  # type: ignore[no-any-return]
+        wrapper = option(wrapper)
+    return wrapper  # type: ignore[no-any-return]

@@ -19,55 +19,55 @@ from projections.rooms.domain.requirements import DatedSpan, Requirements, dated
 from projections.rooms.domain.term_calendar import TermCalendar
 
 
-def times_typed(when: str | None, weeks: Weeks, cluster: ClusterOptions, term: str | None) -> Hours:
+def times_typed(times_text: str | None, weeks: Weeks, cluster: ClusterOptions, term: str | None) -> Hours:
     """Parse `--when` into the format of `Requirements.times`, and print its interpretation to stderr.
 
     Dates are looked up in the term's calendar, which needs a log on this machine. Raise UsageError or CommandExit.
     """
-    if when is None:
+    if times_text is None:
         return ()
-    if not _names_dates(when, weeks):
-        return in_weeks(hours_typed(when, weeks), weeks)
+    if not _names_dates(times_text, weeks):
+        return in_weeks(hours_typed(times_text, weeks), weeks)
     from ops.rooms.options.term_dates import read_calendar
 
     calendar = read_calendar(cluster, term)
-    return resolve_dates(Requirements(dates=_parse_dates(when, calendar, needs_calendar=True)), calendar).times
+    return resolve_dates(Requirements(dates=_parse_dates(times_text, calendar, needs_calendar=True)), calendar).times
 
 
 def dates_typed(
-    when: str, weeks: Weeks, calendar: Callable[[], TermCalendar | None]
+    times_text: str, weeks: Weeks, calendar: Callable[[], TermCalendar | None]
 ) -> tuple[tuple[DatedSpan, ...], TermCalendar | None]:
     """Parse the dates in `--when`, and return them with the term's calendar. Return no dates for weekly times.
 
     If `calendar` raises CommandExit, because this machine has no log, the dates must include their years.
     """
-    if not _names_dates(when, weeks):
+    if not _names_dates(times_text, weeks):
         return (), None
     try:
         term_calendar = calendar()
     except CommandExit as error:
-        if not re.search(r"\d{4}", when):
+        if not re.search(r"\d{4}", times_text):
             raise CommandExit(f"{error}; or give each date with its year, as in 2026-10-14", error.exit_code) from None
-        return _parse_dates(when, None, needs_calendar=False), None
-    return _parse_dates(when, term_calendar, needs_calendar=True), term_calendar
+        return _parse_dates(times_text, None, needs_calendar=False), None
+    return _parse_dates(times_text, term_calendar, needs_calendar=True), term_calendar
 
 
-def _names_dates(when: str, weeks: Weeks) -> bool:
+def _names_dates(times_text: str, weeks: Weeks) -> bool:
     from nodes.imports.single_date import names_date
 
-    has_dates = names_date(when)
+    has_dates = names_date(times_text)
     if has_dates and weeks:
         raise click.UsageError("--weeks cannot be combined with a date in --when")
     return has_dates
 
 
-def _parse_dates(when: str, calendar: TermCalendar | None, *, needs_calendar: bool) -> tuple[DatedSpan, ...]:
+def _parse_dates(times_text: str, calendar: TermCalendar | None, *, needs_calendar: bool) -> tuple[DatedSpan, ...]:
     from nodes.imports.single_date import UnbookableDate, parse_dates
 
-    with _usage_errors(when):
+    with _usage_errors(times_text):
         if calendar is None and needs_calendar:
             raise UnbookableDate("undated_term")
-        dates = parse_dates(when, calendar)
+        dates = parse_dates(times_text, calendar)
     day = date.fromisoformat(dates[0][0])
     if str(day) == dates[-1][0]:
         times = ", ".join(f"{DAYS[day.weekday()]} {clock(start)}-{clock(end)}" for _, start, end in dates)
@@ -78,7 +78,7 @@ def _parse_dates(when: str, calendar: TermCalendar | None, *, needs_calendar: bo
 
 
 @contextmanager
-def _usage_errors(when: str) -> Iterator[None]:
+def _usage_errors(times_text: str) -> Iterator[None]:
     from nodes.imports.single_date import UnbookableDate
     from nodes.imports.time_parser import TimeParseError
     from ops.text.translations import texts_of
@@ -86,7 +86,7 @@ def _usage_errors(when: str) -> Iterator[None]:
     try:
         yield
     except TimeParseError as error:
-        raise click.UsageError(f"--when {when}: {error}") from None
+        raise click.UsageError(f"--when {times_text}: {error}") from None
     except UnbookableDate as error:
         problem = texts_of("en")(f"single_date.{error.code}", **error.values)
-        raise click.UsageError(f"--when {when}: {problem}") from None
+        raise click.UsageError(f"--when {times_text}: {problem}") from None

@@ -51,10 +51,10 @@ def option_group(name: str, group: Any, *options: Callable[[Any], Any]) -> Calla
             values = group(*(keywords.pop(field) for field in group._fields))
             command(*arguments, **keywords, **{name: values})
 
-        wrapped: Any = update_wrapper(run, command)
+        wrapper: Any = update_wrapper(run, command)
         for option in reversed(options):
-            wrapped = option(wrapped)
-        return wrapped  # type: ignore[no-any-return]
+            wrapper = option(wrapper)
+        return wrapper  # type: ignore[no-any-return]
 
     return decorate
 

@@ -7,16 +7,16 @@ import click
 from projections.rooms.domain.meeting_times import Hours, Weeks, hours_in_short, week_texts, weeks_of
 
 
-def hours_typed(when: str | None, weeks: Weeks = 0, *, option: str = "--when", is_quiet: bool = False) -> Hours:
+def hours_typed(times_text: str | None, weeks: Weeks = 0, *, option: str = "--when", is_quiet: bool = False) -> Hours:
     """Parse `--when` and print its interpretation to stderr. Return () if it is absent; raise UsageError if invalid."""
-    if when is None:
+    if times_text is None:
         return ()
     from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 
     try:
-        hours = MeetingTimeParser([when]).read(when)
+        hours = MeetingTimeParser([times_text]).read(times_text)
     except TimeParseError as error:
-        raise click.UsageError(f"{option} {when}: {error}") from None
+        raise click.UsageError(f"{option} {times_text}: {error}") from None
     label = f"weeks {', '.join(week_texts(weeks))}" if weeks else "every week"
     if not is_quiet:
         click.echo(f"{label}   {hours_in_short(hours)}", err=True)

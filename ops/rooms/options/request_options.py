@@ -124,10 +124,10 @@ class RequestOptions(NamedTuple):
 
     def _requirements(self, cluster: ClusterOptions, term: str | None, days: DayOptions) -> Requirements:
         self._validate_requirements(days)
-        when, weeks = self.when or "", weeks_typed(self.weeks)
-        if days.first and days.first == days.last and _starts_with_time(when):
-            when, days = f"{days.first} {when}", DayOptions()
-        dates, calendar = dates_typed(when, weeks, lambda: _calendar(cluster, term)) if when else ((), None)
+        times_text, weeks = self.when or "", weeks_typed(self.weeks)
+        if days.first and days.first == days.last and _starts_with_time(times_text):
+            times_text, days = f"{days.first} {times_text}", DayOptions()
+        dates, calendar = dates_typed(times_text, weeks, lambda: _calendar(cluster, term)) if times_text else ((), None)
         hours = () if dates else hours_typed(self.when, weeks, is_quiet=bool(days.first or days.last))
         requirements = Requirements(
             seats=self.seats or 0, needs=self.needs, wishes=self.wishes, hours=hours, group=self.group or "",
@@ -143,10 +143,10 @@ class RequestOptions(NamedTuple):
             raise click.UsageError(str(error)) from None
 
 
-def _starts_with_time(when: str) -> bool:
+def _starts_with_time(times_text: str) -> bool:
     from nodes.imports.time_parser import starts_with_time  # slow to import
 
-    return starts_with_time(when)
+    return starts_with_time(times_text)
 
 
 def _calendar(cluster: ClusterOptions, term: str | None) -> TermCalendar | None:

@@ -40,13 +40,13 @@ def read_calendar(cluster: ClusterOptions, term: str | None, *, quiet: bool = Tr
     None selects the default term. Raise CommandExit if there is no log or the term is unknown.
     """
     config = config_of_log(cluster)
-    configured = {} if config is None else configured_calendars(config)
-    upcoming_terms = () if config is None else (config.term, *(config.terms or ()), *configured)
+    term_calendars = {} if config is None else configured_calendars(config)
+    upcoming_terms = () if config is None else (config.term, *(config.terms or ()), *term_calendars)
 
     def read(history: RequestHistory) -> TermCalendar | None:
-        name = default_term(cluster, history.terms) if term is None else term
-        if name not in upcoming_terms:
-            require_term(name, history.terms)
-        return calendar_of(history, name, configured)
+        term_name = default_term(cluster, history.terms) if term is None else term
+        if term_name not in upcoming_terms:
+            require_term(term_name, history.terms)
+        return calendar_of(history, term_name, term_calendars)
 
     return from_longest_log(cluster, RequestHistory(), read, quiet=quiet)

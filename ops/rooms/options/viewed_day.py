@@ -15,9 +15,13 @@ whole_term_option = click.option(
 )
 
 
-def viewed_day(history: RequestHistory, at: LogPoint | None = None) -> date:
+def viewed_day(history: RequestHistory, log_point: LogPoint | None = None) -> date:
     """Return today or, for a log that was read up to an earlier point, the date of that point."""
-    if at is None or not history.seq:
+    if log_point is None or not history.seq:
         return today()
-    ts_us = int(with_zone(at.time).timestamp()) * 1_000_000 if isinstance(at, TimePoint) else history.ts_us(history.seq)
+    ts_us = (
+        int(with_zone(log_point.time).timestamp()) * 1_000_000
+        if isinstance(log_point, TimePoint)
+        else history.ts_us(history.seq)
+    )
     return min(local(ts_us).date(), today())

@@ -34,12 +34,18 @@ class WriteBackOptions(NamedTuple):
     sheets: Sequence[str]
     first_day: date | None
 
-    def check(self, selected: AllocationFilter, output: str) -> None:
+    def check(self, allocation_filter: AllocationFilter, output: str) -> None:
         """Raise click.UsageError if the options contradict each other."""
         if self.path is None:
             if any(self):
                 raise click.UsageError("--columns, --sheet, --all-sheets and --from need --into")
-        elif selected.program or selected.room or selected.search or selected.include_ended or output != TABLE:
+        elif (
+            allocation_filter.program
+            or allocation_filter.room
+            or allocation_filter.search
+            or allocation_filter.include_ended
+            or output != TABLE
+        ):
             raise click.UsageError("--into cannot be combined with --program, --room, --search, --all or -o")
 
 
@@ -47,8 +53,8 @@ def into_options(command: Command) -> Command:
     """Add `--into` and the options for reading its file, passed together as the parameter `into`."""
 
     def run(*arguments: Any, **options: Any) -> Any:
-        into = WriteBackOptions._make(map(options.pop, WriteBackOptions._fields))
-        return command(*arguments, into=into, **options)
+        write_back_options = WriteBackOptions._make(map(options.pop, WriteBackOptions._fields))
+        return command(*arguments, into=write_back_options, **options)
 
     file = click.option(
         "--into", "path", type=click.Path(exists=True, dir_okay=False, path_type=Path), metavar="FILE",
@@ -59,14 +65,14 @@ def into_options(command: Command) -> Command:
         callback=lambda _context, _option, moment: moment and moment.date(),
         help="With --into: the first day of a term without dates.",
     )  # fmt: skip
-    wrapped: Any = update_wrapper(run, command)
-    return file(columns_option(sheet_option(first_day(wrapped))))  # type: ignore[no-any-return]
+    wrapper: Any = update_wrapper(run, command)
+    return file(columns_option(sheet_option(first_day(wrapper))))  # type: ignore[no-any-return]
 
 
 def print_copy(
     into: WriteBackOptions,
     history: RequestHistory,
-    selected: AllocationFilter,
+    allocation_filter: AllocationFilter,
     cluster: ClusterOptions,
     today: date | None,
 ) -> None:
@@ -77,10 +83,10 @@ def print_copy(
     from ops.rooms.services.write_back import ReadOptions, file_with_rooms
 
     assert into.path is not None
-    term, config = selected.term or default_term(cluster, history.terms), config_of_log(cluster)
+    term, config = allocation_filter.term or default_term(cluster, history.terms), config_of_log(cluster)
     require_term(term, history.terms)
     faculties = {**history.faculties, **{faculty.id: faculty.name for faculty in (config.faculties if config else ())}}
-    options = ReadOptions(selected.faculty_id, into.columns, into.sheets, into.first_day)
+    options = ReadOptions(allocation_filter.faculty_id, into.columns, into.sheets, into.first_day)
     requests = TermRequests(history, term, today)
     try:
         result = file_with_rooms(into.path.read_bytes(), requests, faculties, options, texts_of("en"))

@@ -76,14 +76,16 @@ def release_command(
     may be None unless `needs_calendar`; the servers then check the dates. Raises InvalidCorrection.
     """
     faculty_id, transaction_id = key
-    since, first = str(scope.today or ""), str(scope.first or "")
+    since_date, first = str(scope.today or ""), str(scope.first or "")
     if rooms:
-        command = base._replace(since=since, first=first) if booking is None else scope.limit(base, booking.calendar)
+        command = (
+            base._replace(since=since_date, first=first) if booking is None else scope.limit(base, booking.calendar)
+        )
         return command._replace(changes=tuple(Change(faculty_id, transaction_id, room, "") for room in rooms))
     release = Release(transaction_id, faculty_id, base.actor, base.reason)
     if booking is None:
         assert not needs_calendar(scope)
-        return release._replace(since=since, first=first)
+        return release._replace(since=since_date, first=first)
     scope.check(base.term, booking.calendar)
     if not needs_calendar(scope):
         return release._replace(since=scope.limit(base, booking.calendar).since, first=first)

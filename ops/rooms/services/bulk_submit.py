@@ -168,7 +168,9 @@ class BulkSubmission:
     @property
     def last_seq(self) -> int:
         """The newest event that a reply has named, or 0."""
-        return max(self._changed_seq, *(res.receipt.seq for res in self.results.values() if res.receipt), 0)
+        return max(
+            self._changed_seq, *(response.receipt.seq for response in self.results.values() if response.receipt), 0
+        )
 
     def _unresolved(self, requests: Iterable[ImportedRequest]) -> Sequence[ImportedRequest]:
         return [request for request in requests if _is_unresolved(self.results.get(request.transaction_id))]
@@ -250,7 +252,7 @@ class BulkSubmission:
                 return False
             for allocation in replaced_allocations:
                 successors = [self.results.get(row.wish.transaction_id) for row in rows if allocation in row.former]
-                if all(res is not None and res.status == ACCEPTED for res in successors):
+                if all(response is not None and response.status == ACCEPTED for response in successors):
                     self._release(allocation.transaction_id, allocation.faculty_id)
             self._replacements.popleft()
         return not self._replacements
@@ -311,10 +313,10 @@ class BulkSubmission:
         """Send a faculty's first request, to fail early with CommandExit if the faculty is unreachable."""
         faculty, answer_ms = self._target.config.faculty(request.faculty_id), self._target.config.timing.answer_ms
         security = self._security(faculty.id)
-        res, _ = ask_faculty(self._request(request), faculty.id, faculty.endpoint, answer_ms, security, sockets)
-        if res.code in (NOT_REACHED, NOT_LET_IN):
-            raise CommandExit(f"{res.reason}", UNREACHABLE)
-        self._record(faculty.id, res)
+        response, _ = ask_faculty(self._request(request), faculty.id, faculty.endpoint, answer_ms, security, sockets)
+        if response.code in (NOT_REACHED, NOT_LET_IN):
+            raise CommandExit(f"{response.reason}", UNREACHABLE)
+        self._record(faculty.id, response)
 
     def _request(self, request: ImportedRequest) -> ProgramRequest:
         request = self._originals.get(request.transaction_id, request)
@@ -336,28 +338,31 @@ class BulkSubmission:
         """Return whether a faculty's requests share one connection to the server and bypass its worker pool."""
         return faculty.pattern == "async" and self._target.config.workers_for == "lbb"
 
-    def _record(self, faculty_id: int, res: Res) -> bool:
+    def _record(self, faculty_id: int, response: Res) -> bool:
         """Record a result and return whether to continue submitting."""
-        self._unanswered_count = self._unanswered_count + 1 if _is_unresolved(res) else 0
-        self.results[res.transaction_id] = res
+        self._unanswered_count = self._unanswered_count + 1 if _is_unresolved(response) else 0
+        self.results[response.transaction_id] = response
         self._progress(len(self.results))
-        request, previewed_result = self._requests[res.transaction_id], self.previewed_results.get(res.transaction_id)
-        if res.status == ACCEPTED and request.fit is not None and request.fit.hours:
-            if lacks_hours(request.fit, res.fit):
+        request, previewed_result = (
+            self._requests[response.transaction_id],
+            self.previewed_results.get(response.transaction_id),
+        )
+        if response.status == ACCEPTED and request.fit is not None and request.fit.hours:
+            if lacks_hours(request.fit, response.fit):
                 self.takes_whole_week = True
             else:
                 self._supports_hours.add(faculty_id)
-        is_new = res.transaction_id not in self._originals
-        if res.status == ACCEPTED and is_new and (note := ignored_note(self._request(request), res)):
-            self.ignored_notes[res.transaction_id] = note
-        is_amended = res.transaction_id in self.amended
+        is_new = response.transaction_id not in self._originals
+        if response.status == ACCEPTED and is_new and (note := ignored_note(self._request(request), response)):
+            self.ignored_notes[response.transaction_id] = note
+        is_amended = response.transaction_id in self.amended
         if (
             previewed_result
-            and not _is_unresolved(res)
-            and _comparable_rooms(res, is_amended) != _comparable_rooms(previewed_result, is_amended)
+            and not _is_unresolved(response)
+            and _comparable_rooms(response, is_amended) != _comparable_rooms(previewed_result, is_amended)
         ):
             self.mismatches.append(
-                PreviewMismatch(request, previewed_result, res, self._planned_rooms.get(res.transaction_id))
+                PreviewMismatch(request, previewed_result, response, self._planned_rooms.get(response.transaction_id))
             )
         return not self._should_halt
 
@@ -366,9 +371,13 @@ def _comparable_rooms(result: Result | Res, is_amended: bool) -> tuple[object, .
     return result.status, result.classrooms, result.labs, result.mobile, is_amended and set(rooms_now(result))
 
 
-def _is_unresolved(res: Res | None) -> bool:
+def _is_unresolved(response: Res | None) -> bool:
     """Return whether a request has no final result yet, so that a retry could change its outcome."""
-    return res is None or res.status == UNKNOWN or (res.status == UNAVAILABLE and res.code not in NOT_RETRIED)
+    return (
+        response is None
+        or response.status == UNKNOWN
+        or (response.status == UNAVAILABLE and response.code not in NOT_RETRIED)
+    )
 
 
 def preview_import(

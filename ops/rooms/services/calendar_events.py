@@ -191,11 +191,11 @@ def _series_events(
             else:
                 yield CalendarEvent(f"{series.uid}-{_compact(day)}", day, time, rooms)
     for (uid, rooms), days in dates.items():
-        start, until = min(days), last if is_open_ended else max(days)
+        start, end_date = min(days), last if is_open_ended else max(days)
         weekdays, meeting_days = sorted({day.weekday() for day in days}), set(days)
-        between = (start + timedelta(offset) for offset in range((min(until, calendar.last) - start).days + 1))
-        excluded = [day for day in between if day.weekday() in weekdays and day not in meeting_days]
-        yield CalendarEvent(uid, start, time, rooms, Recurrence(weekdays, until, excluded))
+        days_between = (start + timedelta(offset) for offset in range((min(end_date, calendar.last) - start).days + 1))
+        excluded_days = [day for day in days_between if day.weekday() in weekdays and day not in meeting_days]
+        yield CalendarEvent(uid, start, time, rooms, Recurrence(weekdays, end_date, excluded_days))
 
 
 def _current_and_cancelled(
@@ -206,15 +206,15 @@ def _current_and_cancelled(
     cancelled: dict[str, CalendarEvent] = {}
     for version, events in zip(section.versions, events_by_version, strict=True):
         previous, current = current, {}
-        stamp = max(version.stamp, section.term_stamp)
+        change_stamp = max(version.stamp, section.term_stamp)
         for uid, day, time, rooms, recurrence, *_ in events:
-            event = CalendarEvent(uid, day, time, rooms, recurrence, summary=version.summary, stamp=stamp)
+            event = CalendarEvent(uid, day, time, rooms, recurrence, summary=version.summary, stamp=change_stamp)
             old_event = previous.pop(uid, None)
             is_unchanged = old_event is not None and old_event[:-1] == event[:-1]  # all but the stamp
             current[uid] = old_event if old_event and is_unchanged else event
             cancelled.pop(uid, None)
         for uid, event in previous.items():
-            cancelled[uid] = event._replace(is_cancelled=True, stamp=stamp)
+            cancelled[uid] = event._replace(is_cancelled=True, stamp=change_stamp)
     return [*current.values(), *cancelled.values()]
 
 

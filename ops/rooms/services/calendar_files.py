@@ -115,8 +115,8 @@ class _EventWriter:
             yield self._start_and_end(event.day, rule.until, None)  # every day in a row is one long event
         else:
             yield self._start_and_end(event.day, event.day, event.time)
-            until = rule.until if event.time is None else datetime.combine(rule.until, time(23, 59, 59))
-            yield _property("RRULE", _Rule(freq="WEEKLY", byday=[DAYS[day] for day in rule.weekdays], until=until))
+            end_time = rule.until if event.time is None else datetime.combine(rule.until, time(23, 59, 59))
+            yield _property("RRULE", _Rule(freq="WEEKLY", byday=[DAYS[day] for day in rule.weekdays], until=end_time))
             if rule.excluded:
                 starts = [day if event.time is None else self._interval(day, event.time)[0] for day in rule.excluded]
                 yield _property("EXDATE", vDDDLists(starts))
@@ -139,8 +139,8 @@ class _EventWriter:
 
 
 def _version_properties(changed_s: int, sequence: int) -> bytes:
-    changed = datetime.fromtimestamp(changed_s, UTC)
-    return _property("DTSTAMP", vDDDTypes(changed)) + _property("SEQUENCE", vInt(sequence))
+    changed_at = datetime.fromtimestamp(changed_s, UTC)
+    return _property("DTSTAMP", vDDDTypes(changed_at)) + _property("SEQUENCE", vInt(sequence))
 
 
 def _uid_property(uid: str) -> bytes:
@@ -154,7 +154,7 @@ def _text_property(name: str, text: str) -> bytes:
 
 def _property(name: str, value: Any) -> bytes:
     line = Contentline.from_parts(name, value.params, value)
-    encoded: bytes = line.encode()
-    if len(encoded) > _LINE_BYTES_MAX:  # folding is slow even if it changes nothing
-        encoded = line.to_ical()
-    return encoded + b"\r\n"
+    encoded_bytes: bytes = line.encode()
+    if len(encoded_bytes) > _LINE_BYTES_MAX:  # folding is slow even if it changes nothing
+        encoded_bytes = line.to_ical()
+    return encoded_bytes + b"\r\n"

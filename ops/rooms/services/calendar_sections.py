@@ -108,21 +108,23 @@ def select_for_feed(history: RequestHistory, kind: str, name: str) -> tuple[Term
 def feed_terms(history: RequestHistory) -> list[str]:
     """Return the terms that feeds show: the open ones that have dates."""
     return [
-        name for name, term in history.terms.items() if term.closed_seq is None and term.calendar_at(history.seq)
-    ]  # fmt: skip
+        term_name
+        for term_name, term in history.terms.items()
+        if term.closed_seq is None and term.calendar_at(history.seq)
+    ]
 
 
 def find_subject(history: RequestHistory, kind: str, text: str, term_names: Iterable[str]) -> str | None:
     """Return the name of a room or building of these terms, or of a program, ignoring spelling variants."""
-    terms = [history.terms[name] for name in term_names]
+    terms = [history.terms[term_name] for term_name in term_names]
     if kind == PROGRAM:
         rows = (row for term in terms for row in _confirmed_rows(history, term, term.given))
-        names = {*history.programs.values(), *(name for row in rows for name in _programs(history, row))}
+        names = {*history.programs.values(), *(term_name for row in rows for term_name in _programs(history, row))}
     else:
         names = {room.id if kind == ROOM else room.building for term in terms for room in term.catalog.offered}
     if text in names:
         return text
-    return min((name for name in names if spelling(name) == spelling(text)), default=None)
+    return min((term_name for term_name in names if spelling(term_name) == spelling(text)), default=None)
 
 
 def _confirmed_rows(history: RequestHistory, term: TermRoomHistory, positions: Iterable[int]) -> list[int]:
@@ -157,7 +159,7 @@ def _section(history: RequestHistory, term: TermRoomHistory, row: int) -> Calend
     )
 
 
-def _version(booking: Booking, catalog: Catalog, stamp: ChangeStamp) -> SectionVersion:
+def _version(booking: Booking, catalog: Catalog, change_stamp: ChangeStamp) -> SectionVersion:
     """Describe a booking with the room names of `catalog`, which is the current one."""
     requirements = booking.requirements
     placements = []
@@ -171,5 +173,5 @@ def _version(booking: Booking, catalog: Catalog, stamp: ChangeStamp) -> SectionV
         is_all_week=not requirements.hours,
         placements=tuple(placements),
         summary=f"{names}: {requirements.title}" if requirements.title else names,
-        stamp=stamp,
+        stamp=change_stamp,
     )

@@ -56,19 +56,19 @@ def dry_run(state: Fold, command: BookingCommand, today: date | None = None) -> 
     answer, effects = preview_change(machine, command, today)
     reported_keys = _always_reported(command)
     effects = [effect for effect in effects if not effect.is_empty or effect.key in reported_keys]
-    unplaced = {effect.key: effect.unplaced for effect in effects if effect.unplaced is not None}
-    if not unplaced or not isinstance(command, CorrectPlacements):
+    unplaced_by_section = {effect.key: effect.unplaced for effect in effects if effect.unplaced is not None}
+    if not unplaced_by_section or not isinstance(command, CorrectPlacements):
         return DryRun(answer, effects, {})
     if isinstance(decision := machine.decide(command, now_us=0), Accepted):
         machine.evolve(decision.events[0], state.seq + 1, 0)
     term, alternatives = machine.inventory.terms[command.term], {}
     free_rooms, catalog = FreeRooms(term), term.catalog
-    for faculty_id, transaction_id in unplaced.keys() & {change[:2] for change in command.changes}:
-        missing = unplaced[faculty_id, transaction_id]
+    for faculty_id, transaction_id in unplaced_by_section.keys() & {change[:2] for change in command.changes}:
+        missing_times = unplaced_by_section[faculty_id, transaction_id]
         _, placements = machine.inventory.placements((faculty_id, request_id_of(transaction_id)))
-        free = free_rooms.free_during(missing.times, missing.hours) & catalog.open_to(faculty_id)
+        free_mask = free_rooms.free_during(missing_times.times, missing_times.hours) & catalog.open_to(faculty_id)
         allows_labs = bool(placements) and all(placement.as_lab for placement in placements)
-        rooms = (catalog.rooms[position] for position in positions_in(free))
+        rooms = (catalog.rooms[position] for position in positions_in(free_mask))
         usable = sorted((room for room in rooms if allows_labs or room.kind != LAB), key=lambda room: -room.seats)
         alternatives[faculty_id, transaction_id] = usable[:ALTERNATIVES_MAX]
     return DryRun(answer, effects, alternatives)
@@ -107,8 +107,8 @@ def as_previewed(command: CorrectPlacements, preview: DryRun) -> CorrectPlacemen
 
 def _exact_amendment(effect: BookingEffect) -> Amendment:
     old_values, values = effect.old_requirements._asdict(), effect.requirements._asdict()
-    changed = {name: value for name, value in values.items() if value != old_values[name]}
-    return Amendment(*effect.key, **changed or {"seats": effect.requirements.seats})
+    changed_values = {name: value for name, value in values.items() if value != old_values[name]}
+    return Amendment(*effect.key, **changed_values or {"seats": effect.requirements.seats})
 
 
 def with_alternative(command: CorrectPlacements, effect: BookingEffect, room: str) -> CorrectPlacements:

@@ -47,8 +47,10 @@ class CorrectionScope(NamedTuple):
         first, last, hours, _ = self
         if first and last and calendar and not amends:  # the form that older servers understand too
             return command._replace(at=calendar.periods(first, last, hours))
-        since, first_text, last_text = self._texts(calendar)
-        return command._replace(at=(Period(hours),) if hours else None, since=since, first=first_text, last=last_text)
+        since_date, first_text, last_text = self._texts(calendar)
+        return command._replace(
+            at=(Period(hours),) if hours else None, since=since_date, first=first_text, last=last_text
+        )
 
     def resolve(self, calendar: TermCalendar | None) -> DateScope:
         """Return the times to which the servers apply a valid scope."""

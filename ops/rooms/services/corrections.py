@@ -58,9 +58,9 @@ class CorrectionBuilder:
         occupants = occupants_of(self.sections, overlapping_rooms, self.date_scope)
         return [occupant for occupant in occupants if occupant.when.stored.overlaps(Times.of(meeting_at))]
 
-    def move(self, room: str, to: str | None, meeting_at: Hours = ()) -> CorrectPlacements:
-        """Move the occupants of a room to `to` or, if that is None, to rooms that the servers choose."""
-        return self.base._replace(changes=self._departures(room, to and self.named(to), meeting_at))
+    def move(self, room: str, destination: str | None, meeting_at: Hours = ()) -> CorrectPlacements:
+        """Move the occupants of a room to `destination` or, if that is None, to rooms that the servers choose."""
+        return self.base._replace(changes=self._departures(room, destination and self.named(destination), meeting_at))
 
     def swap(self, room: str, other: str) -> CorrectPlacements:
         changes = *self._departures(room, self.named(other)), *self._departures(other, self.named(room))
@@ -73,9 +73,9 @@ class CorrectionBuilder:
     def reopen(self, rooms: Sequence[str]) -> CorrectPlacements:
         return self.base._replace(reopens=tuple(map(self.named, rooms)))
 
-    def _departures(self, room: str, to: str | None, meeting_at: Hours = ()) -> tuple[Change, ...]:
+    def _departures(self, room: str, destination: str | None, meeting_at: Hours = ()) -> tuple[Change, ...]:
         if occupants := self.occupants([room], meeting_at):
-            return _changes(occupants, to)
+            return _changes(occupants, destination)
         if self.date_scope.is_default:
             raise InvalidCorrection("unused_from_today", {"room": room})
         if self.date_scope.times == ALWAYS:
@@ -90,9 +90,9 @@ class CorrectionBuilder:
         days = (
             occurrence.day
             for section in self.sections
-            for name, when in section.placements
+            for name, dated_times in section.placements
             if parts & self.parts_of(name)
-            for occurrence in when._replace(stored=when.stored & hours).occurrences()
+            for occurrence in dated_times._replace(stored=dated_times.stored & hours).occurrences()
         )
         return nearest_day(days, first)
 
@@ -102,8 +102,10 @@ def nearest_day(days: Iterable[date], requested_day: date) -> date | None:
     return min(days, key=lambda day: (day < requested_day, abs(day - requested_day)), default=None)
 
 
-def _changes(occupants: Iterable[Occupant], to: str | None) -> tuple[Change, ...]:
-    return tuple(Change(section.faculty_id, section.transaction_id, room, to) for section, room, _ in occupants)
+def _changes(occupants: Iterable[Occupant], destination: str | None) -> tuple[Change, ...]:
+    return tuple(
+        Change(section.faculty_id, section.transaction_id, room, destination) for section, room, _ in occupants
+    )
 
 
 def room_search(base: CorrectPlacements, key: SectionKey) -> CorrectPlacements:
@@ -141,4 +143,4 @@ def conflicts(history: RequestHistory, command: CorrectPlacements, seq: int) -> 
 
 
 def _state(section: PlacedSection) -> object:
-    return section.fit, [(room, when.stored) for room, when in section.placements]
+    return section.fit, [(room, dated_times.stored) for room, dated_times in section.placements]

@@ -43,14 +43,14 @@ class _Reopening:
         self._ids = ids = term.catalog_at(self._seq).ids
         self._rooms = term.catalog_at(self._seq).rooms
         parts, scope = set[str]().union(*map(corrections.parts_of, rooms)), corrections.date_scope.times
-        closed = {ids[room]: times for room, times in term.closures_at(self._seq).items()}
-        self._unavailable = {room: times - scope if room in parts else times for room, times in closed.items()}
+        closed_times = {ids[room]: times for room, times in term.closures_at(self._seq).items()}
+        self._unavailable = {room: times - scope if room in parts else times for room, times in closed_times.items()}
         for section in corrections.sections:
-            for room, when in section.placements:
-                self._occupy(room, when.times)
+            for room, dated_times in section.placements:
+                self._occupy(room, dated_times.times)
         # For each event that closed one of the rooms: the times of that closure which end now, by room.
         self._lifted: dict[int, dict[str, Times]] = {}
-        ending_times = {room: closed.get(room, NEVER) & scope for room in parts}
+        ending_times = {room: closed_times.get(room, NEVER) & scope for room in parts}
         for seq, position, _, times, is_closure in reversed(term.closure_changes):
             if seq <= self._seq and (room := ids[position]) in parts:
                 if is_closure:
@@ -64,9 +64,9 @@ class _Reopening:
         if not seqs or 0 < history.ended[row] <= self._seq:
             return
         key, all_times = (history.asker_of(row).faculty_id, history.transaction_id(row)), Times.of(history.hours(row))
-        for room, to, times, _ in self._moves(row, seqs):
-            assert to is not None, "a section returns to a room"
-            change = PlacementChange(*key, "" if room is None else self._ids[room], self._ids[to])
+        for room, destination, times, _ in self._moves(row, seqs):
+            assert destination is not None, "a section returns to a room"
+            change = PlacementChange(*key, "" if room is None else self._ids[room], self._ids[destination])
             if times == all_times:
                 yield change.simplified()
             else:
@@ -75,42 +75,46 @@ class _Reopening:
 
     def _moves(self, row: int, closing_seqs: Sequence[int]) -> Iterator[Move]:
         history = self._history
-        remaining = history.placements(row, self._seq)
+        remaining_placements = history.placements(row, self._seq)
         for seq in closing_seqs:
-            before, after = history.placements(row, seq - 1), history.placements(row, seq)
-            for room, old_times, as_lab in before:
-                lost_times = self._still_suitable(row, seq, room, old_times - _times(after, room))
+            old_placements, new_placements = history.placements(row, seq - 1), history.placements(row, seq)
+            for room, old_times, as_lab in old_placements:
+                lost_times = self._still_suitable(row, seq, room, old_times - _times(new_placements, room))
                 times = self._returning(row, seq, room, lost_times)
                 moves = []
-                for other in remaining:
-                    if other.as_lab == as_lab and (common := (other.times - _times(before, other.room)) & times):
-                        moves.append(Move(other.room, room, common))
-                        times -= common
+                for other in remaining_placements:
+                    if other.as_lab == as_lab and (
+                        common_times := (other.times - _times(old_placements, other.room)) & times
+                    ):
+                        moves.append(Move(other.room, room, common_times))
+                        times -= common_times
                 gained_times = union(
-                    placement.times - _times(before, placement.room)
-                    for placement in after
+                    placement.times - _times(old_placements, placement.room)
+                    for placement in new_placements
                     if placement.as_lab == as_lab
                 )
-                if unplaced := times - (gained_times & union(placement.times for placement in remaining)):
-                    moves.append(Move(None, room, unplaced))
-                remaining = moved(remaining, [move._replace(to=None) for move in moves])
+                if times_without_room := times - (
+                    gained_times & union(placement.times for placement in remaining_placements)
+                ):
+                    moves.append(Move(None, room, times_without_room))
+                remaining_placements = moved(remaining_placements, [move._replace(to=None) for move in moves])
                 self._occupy(self._ids[room], union(move.times for move in moves))
                 yield from moves
 
     def _still_suitable(self, row: int, seq: int, room: int, times: Times) -> Times:
         """Return those meetings at `times` that have neither changed nor outgrown a room since event `seq`."""
-        then, now = (self._history.wish_at(row, moment).fit or ANY for moment in (seq, self._seq))
-        times &= unchanged_meetings(then.times, now.times)
+        old_requirements, now = (self._history.wish_at(row, moment).fit or ANY for moment in (seq, self._seq))
+        times &= unchanged_meetings(old_requirements.times, now.times)
         seats, calendar = self._rooms[room].seats, self._corrections.calendar
 
         def has_outgrown(old_enrollment: int, enrollment: int) -> bool:
             return 0 < seats < enrollment and enrollment > old_enrollment
 
-        if calendar is None or not (then.earlier_seats or now.earlier_seats):
-            return NEVER if has_outgrown(then.seats, now.seats) else times
+        if calendar is None or not (old_requirements.earlier_seats or now.earlier_seats):
+            return NEVER if has_outgrown(old_requirements.seats, now.seats) else times
         days = {occurrence.day for occurrence in calendar.occurrences(times)}
         return times - whole_days(
-            (day for day in days if has_outgrown(then.seats_on(day), now.seats_on(day))), calendar
+            (day for day in days if has_outgrown(old_requirements.seats_on(day), now.seats_on(day))), calendar
         )
 
     def _returning(self, row: int, seq: int, room: int, lost_times: Times) -> Times:

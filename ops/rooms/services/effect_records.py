@@ -54,7 +54,10 @@ def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
     translate = texts_of("en")
 
     def changed(groups: Iterable[Meetings]) -> tuple[ChangedMeetings, ...]:
-        return tuple(ChangedMeetings(room, summary_of(when, translate), _meeting_texts(when)) for room, when in groups)
+        return tuple(
+            ChangedMeetings(room, summary_of(dated_times, translate), _meeting_texts(dated_times))
+            for room, dated_times in groups
+        )
 
     return [
         SectionEffect(
@@ -62,8 +65,8 @@ def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
             transaction_id=effect.transaction_id,
             name=effect.name,
             moves=[
-                MovedMeetings(room, to, dates_in_words(when, translate), _meeting_texts(when))
-                for room, to, when in effect.room_changes
+                MovedMeetings(room, destination, dates_in_words(dated_times, translate), _meeting_texts(dated_times))
+                for room, destination, dated_times in effect.room_changes
             ],
             unplaced=effect.unplaced is not None,
             over_capacity=list(effect.over_capacity),
@@ -87,5 +90,5 @@ def effect_fields(effects: Iterable[BookingEffect]) -> list[dict[str, Any]]:
     return sections
 
 
-def _meeting_texts(when: DatedTimes) -> tuple[str, ...]:
-    return tuple(dated_span_text((str(day), start, end)) for day, start, end in when.occurrences())
+def _meeting_texts(dated_times: DatedTimes) -> tuple[str, ...]:
+    return tuple(dated_span_text((str(day), start, end)) for day, start, end in dated_times.occurrences())

@@ -8,16 +8,16 @@ from typing import Any
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
 
 
-def times_fields(when: DatedTimes) -> dict[str, Any]:
+def times_fields(dated_times: DatedTimes) -> dict[str, Any]:
     """Return `times`, a list of weekly hours and weeks as in `log export`, and `days`, every date that they touch."""
-    days = dict.fromkeys(str(occurrence.day) for occurrence in when.occurrences())
-    return {"times": [period.texts() for period in when.periods], "days": list(days)}
+    days = dict.fromkeys(str(occurrence.day) for occurrence in dated_times.occurrences())
+    return {"times": [period.texts() for period in dated_times.periods], "days": list(days)}
 
 
-def placement_fields(placements: Iterable[RoomPlacement], unplaced: DatedTimes | None) -> list[dict[str, Any]]:
+def placement_fields(placements: Iterable[RoomPlacement], unplaced_dates: DatedTimes | None) -> list[dict[str, Any]]:
     """Return an object for each room, and one whose `room` is None for the times without a room."""
-    entries = [*placements, *([] if unplaced is None else [(None, unplaced)])]
-    return [{"room": room, **times_fields(when)} for room, when in entries]
+    entries = [*placements, *([] if unplaced_dates is None else [(None, unplaced_dates)])]
+    return [{"room": room, **times_fields(dated_times)} for room, dated_times in entries]
 
 
 def filled(**fields: Any) -> dict[str, Any]:
@@ -25,9 +25,9 @@ def filled(**fields: Any) -> dict[str, Any]:
     return {name: value for name, value in fields.items() if value}
 
 
-def used_columns(rows: Sequence[Mapping[str, Any]], optional: Iterable[str]) -> list[str]:
+def used_columns(rows: Sequence[Mapping[str, Any]], optional_columns: Iterable[str]) -> list[str]:
     """Return those optional columns that have a value in any row."""
-    return [name for name in optional if any(row.get(name) for row in rows)]
+    return [name for name in optional_columns if any(row.get(name) for row in rows)]
 
 
 def spread_details(rows: Iterable[dict[str, Any]]) -> list[str]:

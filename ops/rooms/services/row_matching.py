@@ -99,10 +99,10 @@ class TermRequests:
         """
         matched: dict[str, TermRequest] = {}
         matched_keys, ambiguous = set[tuple[str, int]](), set[str]()
-        pending = [(row, _name(row), self._candidates(row)) for row in map(self.resolved, rows)]
+        pending_rows = [(row, _name(row), self._candidates(row)) for row in map(self.resolved, rows)]
 
         def assign(matches: Callable[[ImportedRequest, TermRequest], bool], *, confirmed: bool) -> None:
-            for row, name, candidates in pending:
+            for row, name, candidates in pending_rows:
                 if row.transaction_id in matched or row.transaction_id in ambiguous:
                     continue
                 unmatched = [

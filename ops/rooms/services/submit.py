@@ -50,9 +50,9 @@ def ask_faculty(
     return reply.res, reply.elapsed_us
 
 
-def lacks_hours(requested: Requirements | None, granted: Requirements | None) -> bool:
+def lacks_hours(requested_requirements: Requirements | None, grant: Requirements | None) -> bool:
     """Return whether the result lacks the requested meeting times, because an older faculty or server ignored them."""
-    return bool((requested or ANY).hours and not (granted or ANY).hours)
+    return bool((requested_requirements or ANY).hours and not (grant or ANY).hours)
 
 
 def ignored_note(request: ProgramRequest, reply: Res | Proposal) -> str | None:

@@ -9,10 +9,10 @@ from projections.rooms.domain.term_calendar import Break, TermCalendar
 from projections.rooms.history.store import RequestHistory
 
 
-def calendar_of(history: RequestHistory, term: str, configured: Mapping[str, TermCalendar]) -> TermCalendar | None:
+def calendar_of(history: RequestHistory, term: str, term_calendars: Mapping[str, TermCalendar]) -> TermCalendar | None:
     """Return a term's current dates or, if it is not open yet, the configured dates that it will get."""
     term_history = history.terms.get(term)
-    return configured.get(term) if term_history is None else term_history.calendar_at(history.seq)
+    return term_calendars.get(term) if term_history is None else term_history.calendar_at(history.seq)
 
 
 def calendar_fields(calendar: TermCalendar | None) -> dict[str, Any]:

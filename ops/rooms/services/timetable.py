@@ -74,8 +74,8 @@ def timetable_row(
     The row has `also` if the section has further names, and `dates` if the term has dates and the meeting is not in its
     room every week.
     """
-    when = meeting_dates(history, meeting, seq)
-    dates = limits_in_words(when, translate) if when.calendar and meeting.weeks else ""
+    dated_times = meeting_dates(history, meeting, seq)
+    dates = limits_in_words(dated_times, translate) if dated_times.calendar and meeting.weeks else ""
     return {**row_of(meeting), **filled(also="; ".join(further_names(history, meeting)), dates=dates)}
 
 

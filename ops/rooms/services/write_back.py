@@ -141,9 +141,11 @@ def _result(
     if requirements.hours != section.fit.hours or (
         requirements.weeks and section.fit.weeks and requirements.weeks != section.fit.weeks
     ):
-        when = section.when
+        dated_times = section.when
         times = (
-            meetings_in_words(when, translate) if is_scheduled(when.hours) else hours_in_words(when.hours, translate)
+            meetings_in_words(dated_times, translate)
+            if is_scheduled(dated_times.hours)
+            else hours_in_words(dated_times.hours, translate)
         )
         notes.insert(0, translate("copy.other_times", times=times))
     seats = section.fit.seats if section.fit.also else max(section.fit.seats, requirements.seats)
@@ -166,17 +168,17 @@ def _usual_rooms(section: PlacedSection, count: int) -> Sequence[str]:
     return [placement.room for placement in placements]
 
 
-def _meeting_count(when: DatedTimes) -> int:
-    if when.calendar is not None:
-        return len(when.occurrences())
-    return sum(len(list(meetings(period.hours))) * (period.weeks.bit_count() or 53) for period in when.periods)
+def _meeting_count(dated_times: DatedTimes) -> int:
+    if dated_times.calendar is not None:
+        return len(dated_times.occurrences())
+    return sum(len(list(meetings(period.hours))) * (period.weeks.bit_count() or 53) for period in dated_times.periods)
 
 
 def _exceptions(section: PlacedSection, usual_rooms: Sequence[str], translate: Translations) -> Iterator[str]:
     """Describe the dates on which a section meets in another room, or has none."""
-    for room, when in section.placements:
-        if room not in usual_rooms and when.times:
-            yield f"{dates_in_words(when, translate)}: {room}"
+    for room, dated_times in section.placements:
+        if room not in usual_rooms and dated_times.times:
+            yield f"{dates_in_words(dated_times, translate)}: {room}"
     dates = "" if section.unplaced is None else dates_in_words(section.unplaced, translate)
     if dates:
         yield translate("copy.unplaced_on", dates=dates)

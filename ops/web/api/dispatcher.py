@@ -99,8 +99,8 @@ class Dispatcher:
         if "GET" in matches:
             matches["HEAD"] = matches["GET"]
         if method not in matches:
-            allowed = ", ".join(matches)
-            raise ApiError(405, f"this route accepts {allowed}", headers={"Allow": allowed})
+            allowed_methods = ", ".join(matches)
+            raise ApiError(405, f"this route accepts {allowed_methods}", headers={"Allow": allowed_methods})
         return matches[method]
 
     def _authenticate(self, request: Request) -> Call:

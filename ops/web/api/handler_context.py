@@ -57,13 +57,13 @@ class ApiContext:
         if time.time() - read_us / 1_000_000 > STALE_S:
             raise unavailable("the web server cannot read the log")
 
-    def term(self, name: str | None) -> str:
+    def term(self, term_name: str | None) -> str:
         """Return an opened or configured term, by default the current one. Raises a 404."""
-        if name is None:
+        if term_name is None:
             return self.room_maps.default_term
-        if name not in self.room_maps.terms():
-            raise not_found("term", name)
-        return name
+        if term_name not in self.room_maps.terms():
+            raise not_found("term", term_name)
+        return term_name
 
 
 class Call(NamedTuple):

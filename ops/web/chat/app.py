@@ -33,9 +33,9 @@ TRY_LATER: Final = 1013
 """WebSocket close code "Try Again Later", sent when too many pages are open."""
 
 
-def part(shared: SharedChatState) -> WebApp:
+def part(chat_state: SharedChatState) -> WebApp:
     """Return the chat's pages, which `aulario web` serves if the cluster has a chat."""
-    people, open_pages = ChatUserSessions(shared.place), OpenPageLimiter()
+    people, open_pages = ChatUserSessions(chat_state.place), OpenPageLimiter()
     sockets: Sockets
     message_reader: MessageHistoryReader
 
@@ -81,7 +81,9 @@ def part(shared: SharedChatState) -> WebApp:
             await sessions.turn_away(websocket, sessions.LOAD_ANEW if principal is None else TRY_LATER)
             return
         try:
-            conversation = WebSocketSession(websocket, principal, shared, sockets, message_reader, texts_in(websocket))
+            conversation = WebSocketSession(
+                websocket, principal, chat_state, sockets, message_reader, texts_in(websocket)
+            )
             await conversation.run(lambda: signed_in(websocket) is not None)
         finally:
             open_pages.close(principal)
@@ -90,10 +92,10 @@ def part(shared: SharedChatState) -> WebApp:
     async def running(_pages: live_updates.LiveUpdateHub) -> AsyncIterator[None]:
         nonlocal sockets, message_reader
         with open_sockets() as sockets:
-            message_reader = MessageHistoryReader(shared.place.config, sockets)
-            shared.announcer.start(sockets)
+            message_reader = MessageHistoryReader(chat_state.place.config, sockets)
+            chat_state.announcer.start(sockets)
             yield
-            await shared.announcer.stop()
+            await chat_state.announcer.stop()
             await message_reader.close()
 
     return WebApp(

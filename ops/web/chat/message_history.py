@@ -34,9 +34,9 @@ class MessageHistoryReader:
     async def latest(self, group: str) -> Sequence[MessageRecord]:
         """Return a group's last LATEST_MAX messages. Raises RequestFailed or KeysError."""
         messages: list[MessageRecord] = []
-        after: int | None = self._starts.get(group, 0)
-        while after is not None:
-            records, after = await self._storage().read(group, after)
+        after_number: int | None = self._starts.get(group, 0)
+        while after_number is not None:
+            records, after_number = await self._storage().read(group, after_number)
             messages = [*messages, *records][-LATEST_MAX:]
         if len(messages) == LATEST_MAX:
             self._starts[group] = messages[0].number - 1
@@ -59,9 +59,9 @@ class MessageHistoryReader:
         """Make one attempt to read a group's messages from the stores. Raises RequestFailed or KeysError."""
         storage, last = self._storage(), max(numbers)
         messages: list[MessageRecord] = []
-        after: int | None = min(numbers) - 1
-        while after is not None and after < last:
-            records, after = await storage.read(group, after)
+        after_number: int | None = min(numbers) - 1
+        while after_number is not None and after_number < last:
+            records, after_number = await storage.read(group, after_number)
             messages += [record for record in records if record.number in numbers]
         return messages
 

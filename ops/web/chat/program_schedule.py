@@ -90,13 +90,13 @@ class ProgramScheduleCache:
 
     def _next_occurrence(self, term: str, meeting: Meeting) -> Meeting | None:
         """Return None if a meeting is not in this room the next time that its hour comes."""
-        when, (today, minute) = meeting_dates(self._history, meeting), self._now
-        ahead = _days_ahead(meeting, today, minute)
-        if term not in self._terms[ahead or 0]:
+        dated_times, (today, minute) = meeting_dates(self._history, meeting), self._now
+        days_ahead = _days_ahead(meeting, today, minute)
+        if term not in self._terms[days_ahead or 0]:
             return None
-        if when.calendar is None or ahead is None:
+        if dated_times.calendar is None or days_ahead is None:
             return meeting
-        takes_place = today + timedelta(ahead) in {occurrence.day for occurrence in when.occurrences()}
+        takes_place = today + timedelta(days_ahead) in {occurrence.day for occurrence in dated_times.occurrences()}
         return meeting._replace(weeks=0) if takes_place else None
 
     def _refresh(self) -> None:
@@ -116,7 +116,7 @@ class ProgramScheduleCache:
     def _read_meetings(self, today: date) -> None:
         history, by_program = self._history, defaultdict(list)
         self._read_seq = history.seq
-        self._terms = [self._map_builder.terms_on(today + timedelta(ahead)) for ahead in range(len(DAYS) + 1)]
+        self._terms = [self._map_builder.terms_on(today + timedelta(days_ahead)) for days_ahead in range(len(DAYS) + 1)]
         for term in dict.fromkeys(chain.from_iterable(self._terms)):
             if term in history.terms and history.terms[term].closed_seq is None:
                 for meeting in week_of(history, term, today=today):
@@ -136,24 +136,24 @@ def _from_now(
     by_day: defaultdict[int | None, list[Meeting]] = defaultdict(list)
     for meeting in meetings:
         by_day[_days_ahead(meeting, today, minute)].append(meeting)
-    for ahead in (0, None, *range(1, len(DAYS) + 1)):
-        if ahead in by_day:
-            yield ScheduleDay(_heading(today, ahead, translate), _lines(history, by_day[ahead], translate))
+    for days_ahead in (0, None, *range(1, len(DAYS) + 1)):
+        if days_ahead in by_day:
+            yield ScheduleDay(_heading(today, days_ahead, translate), _lines(history, by_day[days_ahead], translate))
 
 
 def _days_ahead(meeting: Meeting, today: date, minute: int) -> int | None:
     """Return the number of days until a weekly meeting, or None for a room that is held all week."""
-    ahead = None if meeting.day is None else (meeting.day - today.weekday()) % len(DAYS)
-    return len(DAYS) if ahead == 0 and meeting.end <= minute else ahead
+    days_ahead = None if meeting.day is None else (meeting.day - today.weekday()) % len(DAYS)
+    return len(DAYS) if days_ahead == 0 and meeting.end <= minute else days_ahead
 
 
-def _heading(today: date, ahead: int | None, translate: Translations) -> str:
+def _heading(today: date, days_ahead: int | None, translate: Translations) -> str:
     """Return a day's heading, such as `Today, Monday 4` or `Monday 11`."""
-    if ahead is None:
+    if days_ahead is None:
         return translate("chat.rooms.all_week")
-    meeting_day = today + timedelta(ahead)
+    meeting_day = today + timedelta(days_ahead)
     day = f"{translate.table('days')[DAYS[meeting_day.weekday()]]} {meeting_day.day}"
-    return day.capitalize() if ahead else translate("chat.rooms.today", day=day)
+    return day.capitalize() if days_ahead else translate("chat.rooms.today", day=day)
 
 
 def _split_days(days: Iterable[ScheduleDay]) -> tuple[Sequence[ScheduleDay], Sequence[ScheduleDay]]:

@@ -184,13 +184,13 @@ class RoomAnnouncer:
             else lifecycle.rooms
         )
         schedule = schedule_of(self._follower.history, lifecycle.number, event.seq)
-        rooms, when = self._room_names(lifecycle.term, room_ids), booked_in_words(schedule.when, translate)
+        rooms, dated_times = self._room_names(lifecycle.term, room_ids), booked_in_words(schedule.when, translate)
         key, day = event.type, release_day(event, self._follower.history, translate)
         if day:
             key = "released_from"
         elif is_unsatisfiable(event, self._follower.history):
             key = "unsatisfiable"
-        line = translate(f"chat.told.{key}", program=_titled_name(lifecycle), rooms=rooms, when=when, day=day)
+        line = translate(f"chat.told.{key}", program=_titled_name(lifecycle), rooms=rooms, when=dated_times, day=day)
         reason = reason_in_words(lifecycle.ended, translate) if event.type == "Released" and lifecycle.ended else ""
         return {lifecycle.program: self._message(lifecycle.term, [line], reason, translate)}
 
@@ -203,8 +203,10 @@ class RoomAnnouncer:
         for revision in revisions_at(self._follower.history, event.seq):
             lifecycle = self._follower.requests.story(revision.request)
             assert lifecycle is not None, "a corrected allocation must have a request"
-            for room, to, when in revision.moves:
-                groups[lifecycle.program][room, to, dates_in_words(when, translate)].append(lifecycle.group)
+            for room, destination, dated_times in revision.moves:
+                groups[lifecycle.program][room, destination, dates_in_words(dated_times, translate)].append(
+                    lifecycle.group
+                )
             if revision.before.times != revision.after.times:
                 rescheduled[lifecycle.program] += self._new_times(lifecycle, revision, translate)
         messages = {}
@@ -214,14 +216,16 @@ class RoomAnnouncer:
                 for move, sections in groups[program].items()
             ]
             lines = changes[:CHANGES_MAX]
-            if omitted := len(changes) - len(lines):
-                lines.append(translate("reason.more", count=omitted))
+            if omitted_count := len(changes) - len(lines):
+                lines.append(translate("reason.more", count=omitted_count))
             messages[program] = self._message(term, lines, reason, translate)
         return messages
 
-    def _move(self, term: str, sections: str, room: str, to: str | None, dates: str, translate: Translations) -> str:
-        key = "given_back" if to is None else "moved" if room else "placed"
-        old, new = self._room_names(term, [room]), self._room_names(term, [to] if to else [])
+    def _move(
+        self, term: str, sections: str, room: str, destination: str | None, dates: str, translate: Translations
+    ) -> str:
+        key = "given_back" if destination is None else "moved" if room else "placed"
+        old, new = self._room_names(term, [room]), self._room_names(term, [destination] if destination else [])
         line = translate(f"chat.told.{key}", program=sections, room=old, to=new)
         return f"{line}, {dates}" if dates else line
 
@@ -241,8 +245,8 @@ class RoomAnnouncer:
         effect = effect_between(booking_at(history, row, revision.seq - 1), booking_at(history, row, revision.seq))
         for key, meetings in (("cancelled", effect.removed), ("rescheduled", effect.added)):
             rooms_by_times = defaultdict[str, list[str]](list)
-            for room, when in meetings:
-                rooms_by_times[summary_of(when, translate)] += [room] if room else []
+            for room, dated_times in meetings:
+                rooms_by_times[summary_of(dated_times, translate)] += [room] if room else []
             for times, room_ids in rooms_by_times.items():
                 rooms = self._room_names(term, room_ids) or translate("placements.no_room")
                 yield translate(f"chat.told.{key}", program=section, rooms=rooms, when=times)

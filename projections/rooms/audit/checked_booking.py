@@ -39,8 +39,8 @@ class CheckedBooking:
         return set(self._weeks_by_meeting())
 
     def seats_on(self, day: date) -> int:
-        for until, seats in self.request.earlier_seats:
-            if day.isoformat() < until:
+        for end_date, seats in self.request.earlier_seats:
+            if day.isoformat() < end_date:
                 return seats
         return self.request.seats
 

@@ -246,8 +246,8 @@ class RoomsChecker:
                 record = record_of(entry)
                 try:
                     self._apply(record, entry, batch)
-                except (KeyError, IndexError) as missing:
-                    self._report("reference", f"{entry.type} refers to {missing}, which no earlier event defines")
+                except (KeyError, IndexError) as error:
+                    self._report("reference", f"{entry.type} refers to {error}, which no earlier event defines")
                 if len(self.violations) >= VIOLATIONS_MAX:
                     break
             elif entry.application == kernel.APPLICATION and entry.type == "OutageExtended":
@@ -297,7 +297,11 @@ class RoomsChecker:
             return self._opened_seq == self.seq - 1  # configured dates apply only when a term opens
         if type(record) is events.Corrected and entry.version > 1 and not events.is_operator(entry.actor):
             term = self._terms[record.number]
-            arrivals = [(change[0], term.rooms.order[to]) for change in record.changes if (to := change[3]) is not None]
+            arrivals = [
+                (change[0], term.rooms.order[destination])
+                for change in record.changes
+                if (destination := change[3]) is not None
+            ]
             items = (*record.changes, *record.amendments, *record.dismissed)
             return (
                 all(entry.actor == events.faculty_actor(item[0]) for item in items)
@@ -377,21 +381,21 @@ class RoomsChecker:
         term = self._terms[correction.number]
         order, parts = term.rooms.order, term.rooms.parts
         moves_by_transaction: dict[Transaction, dict[str, str | None]] = {}
-        for faculty_id, request_id, position, to in map(events.Moved._make, correction.changes):
+        for faculty_id, request_id, position, destination in map(events.Moved._make, correction.changes):
             moves = moves_by_transaction.setdefault((faculty_id, transaction_id_of(request_id)), {})
-            moves[order[position]] = None if to is None else order[to]
+            moves[order[position]] = None if destination is None else order[destination]
         for transaction in moves_by_transaction:
             term.free_rooms_of(transaction, term.confirmed[transaction])
-        reopened, closed = (
+        reopened_rooms, closed_rooms = (
             {part for position in positions for part in parts.get(order[position], (order[position],))}
             for positions in (correction.reopened, correction.closed)
         )
-        term.free |= term.closed & reopened
-        term.closed -= reopened
-        for room in closed - term.free - term.closed:
+        term.free |= term.closed & reopened_rooms
+        term.closed -= reopened_rooms
+        for room in closed_rooms - term.free - term.closed:
             self._report("double-grant", f"room {room} is closed while in use")
-        term.free -= closed
-        term.closed |= closed
+        term.free -= closed_rooms
+        term.closed |= closed_rooms
         for transaction, rooms in moves_by_transaction.items():
             previous = term.confirmed[transaction]
             if not rooms.keys() <= {*previous.classrooms, *previous.labs, *previous.mobile}:
@@ -428,8 +432,8 @@ class RoomsChecker:
     def _is_lab(self, term: _Term, room: str) -> bool:
         return term.rooms.parts.get(room, (room,))[0] in term.rooms.labs
 
-    def _close_term(self, closed: events.TermClosed, batch: Batch) -> None:
-        term = self._terms.pop(closed.number)
+    def _close_term(self, closed_event: events.TermClosed, batch: Batch) -> None:
+        term = self._terms.pop(closed_event.number)
         for transaction in (*term.held, *term.ended):
             if self._term_by_transaction.get(transaction) is term:
                 del self._term_by_transaction[transaction]
@@ -481,12 +485,12 @@ class RoomsChecker:
             self._dated_occupancy(term)
         return request
 
-    def _release(self, term: _Term, transaction: Transaction, released: events.Released, batch: Batch) -> None:
+    def _release(self, term: _Term, transaction: Transaction, released_event: events.Released, batch: Batch) -> None:
         if transaction not in term.confirmed:
             self._report("one-outcome", f"{name_of(transaction)} is released but not confirmed")
             return
-        if released.since or released.at is not None:
-            self._dated_occupancy(term).release_from(transaction, released)
+        if released_event.since or released_event.at is not None:
+            self._dated_occupancy(term).release_from(transaction, released_event)
         else:
             term.free_rooms_of(transaction, term.confirmed[transaction])
         term.confirmed.take(transaction)
@@ -496,41 +500,41 @@ class RoomsChecker:
         self,
         term: _Term,
         transaction: Transaction,
-        reserved: events.Reserved,
+        reserved_event: events.Reserved,
         request: tuple[Any, ...],
         deadline_us: int,
     ) -> None:
-        catalog, positions = term.rooms, reserved.classrooms + reserved.labs + reserved.mobile
+        catalog, positions = term.rooms, reserved_event.classrooms + reserved_event.labs + reserved_event.mobile
         if positions and min(positions) < 0:
             raise IndexError(f"room index {min(positions)}")
         rooms = tuple(map(catalog.order.__getitem__, positions))
-        labs_from, mobile_from = len(reserved.classrooms), len(positions) - len(reserved.mobile)
+        labs_from, mobile_from = len(reserved_event.classrooms), len(positions) - len(reserved_event.mobile)
         allocation = _Allocation(
             term.number, rooms[:labs_from], rooms[labs_from:mobile_from], rooms[mobile_from:], deadline_us,
-            _slots_of(reserved.hours), _weeks_of(reserved.weeks), request, len(rooms),
+            _slots_of(reserved_event.hours), _weeks_of(reserved_event.weeks), request, len(rooms),
         )  # fmt: skip
         self._occupy(term, transaction, allocation)
         if term.dated is not None:
             term.dated.add(transaction, allocation.booking())
         classrooms, labs = labs_from, len(positions) - labs_from
-        if classrooms != reserved.asked_classrooms or labs != reserved.asked_labs:
-            is_fewer = classrooms <= reserved.asked_classrooms and labs <= reserved.asked_labs
-            if not (reserved.partial and is_fewer):
+        if classrooms != reserved_event.asked_classrooms or labs != reserved_event.asked_labs:
+            is_fewer = classrooms <= reserved_event.asked_classrooms and labs <= reserved_event.asked_labs
+            if not (reserved_event.partial and is_fewer):
                 self._report("conservation", f"{name_of(transaction)} is granted the wrong number of rooms")
-        if reserved.seats or reserved.needs:
-            needs = set(map(spelling, reserved.needs))
+        if reserved_event.seats or reserved_event.needs:
+            needs = set(map(spelling, reserved_event.needs))
             for room in rooms:
-                if catalog.seats[room] < reserved.seats or not needs <= catalog.labels[room]:
+                if catalog.seats[room] < reserved_event.seats or not needs <= catalog.labels[room]:
                     self._report("conservation", f"room {room} does not have what {name_of(transaction)} needs")
         if catalog.owners:
             for room in allocation.single_rooms():
-                if room in catalog.owners and reserved.faculty_id not in catalog.owners[room]:
+                if room in catalog.owners and reserved_event.faculty_id not in catalog.owners[room]:
                     self._report("conservation", f"room {room} of {name_of(transaction)} is kept for other faculties")
         term.held.put(transaction, allocation)
 
     def _occupy(self, term: _Term, transaction: Transaction, allocation: _Allocation) -> None:
         """Assign an allocation its rooms, which must be free. A joined room occupies each of its parts."""
-        parts, labs, free = term.rooms.parts, term.rooms.labs, term.free
+        parts, labs, free_mask = term.rooms.parts, term.rooms.labs, term.free
         for rooms, single_rooms, as_labs in (
             (allocation.classrooms + allocation.mobile, allocation.single_classrooms, False),
             (allocation.labs, allocation.single_labs, True),
@@ -541,8 +545,8 @@ class RoomsChecker:
                     self._report("conservation", f"room {room} is granted as the wrong kind of room")
                 if term.dated is not None and room in term.rooms.kinds:
                     continue
-                if room in free:
-                    free.remove(room)
+                if room in free_mask:
+                    free_mask.remove(room)
                 elif not term.can_share(room, allocation):
                     self._report("double-grant", f"room {room} is granted to {name_of(transaction)} but not free")
                 if allocation.slots:
@@ -576,14 +580,14 @@ class RoomsChecker:
     def _check_conservation(self, term: _Term) -> None:
         if term.dated is not None:
             return  # it keeps no set of free rooms that could disagree with the allocations
-        held, confirmed, labs = term.held, term.confirmed, len(term.rooms.labs)
+        held_rooms, confirmed_rooms, labs = term.held, term.confirmed, len(term.rooms.labs)
         unused_rooms = term.free | term.closed | term.shared.keys() if term.closed or term.shared else term.free
         free_labs = len(unused_rooms & term.rooms.labs)
-        used_labs = held.labs + confirmed.labs
+        used_labs = held_rooms.labs + confirmed_rooms.labs
         if free_labs + used_labs != labs:
             self._report("conservation", f"{free_labs} free labs and {used_labs} in use do not add up to {labs}")
         classrooms, free_classrooms = len(term.rooms.kinds) - labs, len(unused_rooms) - free_labs
-        used_classrooms = held.classrooms + confirmed.classrooms
+        used_classrooms = held_rooms.classrooms + confirmed_rooms.classrooms
         if free_classrooms + used_classrooms != classrooms:
             self._report(
                 "conservation",

@@ -45,16 +45,16 @@ def misstated_days(booking: CheckedBooking, term_calendar: CheckedCalendar | Non
     calendar = term_calendar or _senders_calendar(request)
     first, last = (date.fromisoformat(day) if day else None for day in (request.first or request.since, request.last))
     listed_dates = [(date.fromisoformat(day), start, end) for day, start, end in request.dates]
-    expected = times_of(request.hours, request.weeks)
+    expected_times = times_of(request.hours, request.weeks)
     if stated_days := [day for day in (first, last, *(day for day, _, _ in listed_dates)) if day is not None]:
         if calendar is None or not all(day in calendar for day in stated_days):
             return "states a day that is not within its term"
         if listed_dates and booking.skips_breaks:
             return "lists its dates, but skips breaks"
-        expected = 0 if listed_dates else expected & calendar.days(first, last)
+        expected_times = 0 if listed_dates else expected_times & calendar.days(first, last)
         for meeting in listed_dates:
-            expected |= calendar.meeting(*meeting)
-    return None if booking.times == expected else "has a schedule that differs from the days that it states"
+            expected_times |= calendar.meeting(*meeting)
+    return None if booking.times == expected_times else "has a schedule that differs from the days that it states"
 
 
 def changed_past(old: CheckedBooking, new: CheckedBooking, scope: int, calendar: CheckedCalendar) -> str | None:
@@ -71,13 +71,13 @@ def changed_past(old: CheckedBooking, new: CheckedBooking, scope: int, calendar:
     old_past_times, new_past = old.times & old_days, new.times & new_days
     if not old_past_times:
         return None
-    changed = old_past_times & ~new_past
+    changed_times = old_past_times & ~new_past
     if (old.weeks, old.request.first, old.request.dates) == (new.weeks, new.request.first, new.request.dates):
-        changed |= new_past & ~old_past_times
+        changed_times |= new_past & ~old_past_times
     for room in old.rooms.keys() | new.rooms.keys():
-        changed |= (old.rooms.get(room, 0) ^ new.rooms.get(room, 0)) & old_past_times
-    for day in calendar.dates(old_past_times | changed):
-        if calendar.on_day(changed, day) or old.seats_on(day) != new.seats_on(day):
+        changed_times |= (old.rooms.get(room, 0) ^ new.rooms.get(room, 0)) & old_past_times
+    for day in calendar.dates(old_past_times | changed_times):
+        if calendar.on_day(changed_times, day) or old.seats_on(day) != new.seats_on(day):
             return f"is amended from {first_day} on, but its meeting on {day} changes"
     return None
 

@@ -41,8 +41,8 @@ class DatedOccupancy:
 
     def relist(self, names: Mapping[str, str], parts: Mapping[str, Sequence[str]], singles: Iterable[str]) -> None:
         """Apply a new catalog with these renames, joined rooms and single rooms."""
-        closed = {names.get(room, room): times for room, times in self._closed.items()}
-        self._closed, self.parts = {room: closed[room] for room in singles if room in closed}, parts
+        closed_times = {names.get(room, room): times for room, times in self._closed.items()}
+        self._closed, self.parts = {room: closed_times[room] for room in singles if room in closed_times}, parts
         self._users.clear()
         for transaction, booking in self.bookings.items():
             booking.rooms = {names.get(room, room): times for room, times in booking.rooms.items()}
@@ -127,10 +127,10 @@ class DatedOccupancy:
             for transaction, old in unamended.items():
                 problem = date_rules.changed_past(old, self.bookings[transaction], scope, self.calendar)
                 self._check("past", transaction, problem)
-        closed = self._apply_closures(corrected, scope, order)
+        closed_rooms = self._apply_closures(corrected, scope, order)
         changed_transactions = {*unamended, *changes}
         self._check_rooms(
-            {*closed, *(room for transaction in changed_transactions for room in self._index(transaction))}
+            {*closed_rooms, *(room for transaction in changed_transactions for room in self._index(transaction))}
         )
         return changed_transactions
 
@@ -147,23 +147,23 @@ class DatedOccupancy:
 
     def _apply_closures(self, corrected: events.Corrected, scope: int, order: Sequence[str]) -> list[str]:
         """Close and reopen rooms, and return the single rooms that may now be closed while in use."""
-        closed, reopened = (
+        closed_rooms, reopened_rooms = (
             [single_room for position in positions for single_room in self._singles(order[position])]
             for positions in (corrected.closed, corrected.reopened)
         )
-        self._closed |= {room: self._closed.get(room, 0) | scope for room in closed}
-        self._closed |= {room: self._closed.get(room, 0) & ~scope for room in reopened}
-        for position, closes, hours, weeks in corrected.closures:
+        self._closed |= {room: self._closed.get(room, 0) | scope for room in closed_rooms}
+        self._closed |= {room: self._closed.get(room, 0) & ~scope for room in reopened_rooms}
+        for position, is_closing, hours, weeks in corrected.closures:
             for room in self._singles(order[position]):
                 times, closed_times = times_of(hours, weeks), self._closed.get(room, 0)
-                self._closed[room] = closed_times | times if closes else closed_times & ~times
-                closed.append(room)
-        return closed
+                self._closed[room] = closed_times | times if is_closing else closed_times & ~times
+                closed_rooms.append(room)
+        return closed_rooms
 
     def _move(self, transaction: Transaction, changes: Sequence[Any], scope: int, order: Sequence[str]) -> None:
         booking, arrivals = self.bookings[transaction], []
         rooms_before, as_labs = dict(booking.rooms), set(booking.as_labs)
-        for position, to, *optional_fields in changes:
+        for position, destination, *optional_fields in changes:
             hours, weeks, as_lab = optional_fields or ((), 0, False)
             times = booking.touched_by(times_of(hours, weeks) if hours or weeks else scope)
             if position is not None:
@@ -173,8 +173,8 @@ class DatedOccupancy:
                     self._report("one-outcome", f"{name_of(transaction)} is moved out of rooms that it does not have")
                     continue
                 booking.rooms[room] &= ~times
-            if to is not None:
-                arrivals.append((order[to], times, as_lab))
+            if destination is not None:
+                arrivals.append((order[destination], times, as_lab))
         booking.set_rooms(booking.rooms)
         for room, times, as_lab in arrivals:
             if as_lab and room not in booking.rooms:
@@ -199,13 +199,13 @@ class DatedOccupancy:
 
     def _check_rooms(self, singles: Iterable[str]) -> None:
         for single_room in sorted(singles):
-            closed, occupied_times = self._closed.get(single_room, 0), 0
+            closed_times, occupied_times = self._closed.get(single_room, 0), 0
             self._users[single_room] &= self.bookings.keys()
             for transaction in sorted(self._users[single_room]):
                 booking = self.bookings[transaction]
                 for room in (room for room in booking.rooms if single_room in self._singles(room)):
                     times = self._in_use(booking, booking.rooms[room])
-                    if times & closed:
+                    if times & closed_times:
                         self._report("double-grant", f"room {single_room} is closed while in use")
                     if times & occupied_times:
                         self._report(

@@ -48,27 +48,27 @@ def release(state: WriteModel, command: Release, today: date | None = None) -> D
     needs_reason = command.actor != faculty_actor(command.faculty_id)
     if not is_name(command.reason) and (needs_reason or command.reason):
         return ReadResult(bad_name_result(command.transaction_id, "reason", command.reason))
-    released = events.Released(command.faculty_id, command.reason)
+    released_event = events.Released(command.faculty_id, command.reason)
     if len(command) > _RELEASED_FIELDS:
         try:
-            released = _dated_release(state.term_numbered(outcome.term), outcome, command, today)
+            released_event = _dated_release(state.term_numbered(outcome.term), outcome, command, today)
         except InvalidDates as error:
             return ReadResult(invalid(command.transaction_id, commands.BAD_FIELD, cut(str(error))))
-    return Accepted((event_of(released, command.actor, request_id),), reply)
+    return Accepted((event_of(released_event, command.actor, request_id),), reply)
 
 
 def _dated_release(term: Term, outcome: TransactionOutcome, command: Release, today: date | None) -> events.Released:
     """Return the event of a release that leaves earlier meetings alone, if there were any. Raises InvalidDates."""
-    released = events.Released(command.faculty_id, command.reason, by_import=command.by_import)
+    released_event = events.Released(command.faculty_id, command.reason, by_import=command.by_import)
     scope = date_scope(term.calendar, command.since, command.first).for_request(outcome.fit, term.calendar)
     if scope.first is None or not requested_times(term.calendar, outcome.hours) - scope.times:
-        return released
+        return released_event
     # The sender's clock may be ahead of the primary's around midnight.
     if today is not None and scope.first > (today + timedelta(days=1) if scope.is_default else today):
         raise InvalidDates(
             f"a release cannot begin after today, {today}; cancel the meetings from {scope.first} on instead"
         )
-    return released._replace(since=str(scope.first), at=scope.times.periods())
+    return released_event._replace(since=str(scope.first), at=scope.times.periods())
 
 
 def close_term(state: WriteModel, command: CloseTerm) -> Decision:

@@ -62,11 +62,11 @@ def _with_seats(requirements: Requirements, seats: int, scope: DateScope) -> Req
     first = str(scope.first) if scope.first else ""
     end = str(scope.last + timedelta(days=1)) if scope.last else _NEVER_ENDS
     old_steps = [*requirements.earlier_seats, (_NEVER_ENDS, requirements.seats)]
-    steps = [(until, count) for until, count in old_steps if until < first]
+    steps = [(end_date, count) for end_date, count in old_steps if end_date < first]
     if first:
-        steps.append((first, next(count for until, count in old_steps if until >= first)))
+        steps.append((first, next(count for end_date, count in old_steps if end_date >= first)))
     steps.append((end, seats))
-    steps += [(until, count) for until, count in old_steps if until > end]
+    steps += [(end_date, count) for end_date, count in old_steps if end_date > end]
     changes = tuple(step for step, next_step in pairwise(steps) if step[1] != next_step[1])
     return requirements._replace(seats=steps[-1][1], earlier_seats=changes)
 
@@ -83,15 +83,15 @@ def _with_replaced_meetings(
     if calendar is None:
         raise InvalidDates("the term has no dates yet; set them first")
     is_series, old_spans = is_weekly(old.times), spans_of(old.times)
-    remaining = outside(old_spans, scope.times)
-    if not occupied(calendar, Times.of_spans(remaining), is_series):
+    remaining_spans = outside(old_spans, scope.times)
+    if not occupied(calendar, Times.of_spans(remaining_spans), is_series):
         if not dates:
             raise InvalidDates("this would cancel every meeting; release the allocation instead")
         return resolve_dates(_without_dates(old)._replace(dates=tuple(dates)), term_calendar)
     removed = listed_dates(calendar, within(old_spans, scope.times), is_series)
     if not removed and (scope.last is not None or not dates):
         raise InvalidDates("there is no meeting on these dates")
-    spans = (*remaining, *dated_spans(dates, calendar))
+    spans = (*remaining_spans, *dated_spans(dates, calendar))
     if len(set(listed_dates(calendar, spans, False))) < len(listed_dates(calendar, spans, False)):
         raise InvalidDates("the request already meets at one of the new times")
     if not is_series:
@@ -104,7 +104,7 @@ def _with_replaced_meetings(
         last = str(scope.first - timedelta(days=1))
         new = new._replace(last=min(old.last or last, last))
     else:
-        regular_days = {day for day, *_ in set(listed_dates(calendar, remaining, True)) - set(old.dates)}
+        regular_days = {day for day, *_ in set(listed_dates(calendar, remaining_spans, True)) - set(old.dates)}
         new = new._replace(cancelled=tuple(sorted({*old.cancelled, *(day for day, _, _ in removed)} - regular_days)))
     return with_schedule(new, spans, True)
 
@@ -122,39 +122,41 @@ def _with_changed_series(
     old: Requirements, amendment: Amendment, scope: DateScope, term_calendar: TermCalendar | None
 ) -> Requirements:
     """Change the weekly hours, the weeks, or the first or last day."""
-    changed = {
+    changed_fields = {
         name: value
         for name, value in amendment.values.items()
         if name in _SERIES_FIELDS and value != getattr(old, name)
     }
     calendar = counting_calendar(old, term_calendar)
-    target = _target_series(old, changed, amendment)
+    target = _target_series(old, changed_fields, amendment)
     if calendar is None or not old.hours or not target.hours:
         if scope.times != ALWAYS:
             raise InvalidDates("a request for all week can get meeting times, or lose them, only for the whole term")
-        plain = _without_dates(target)._replace(skips_breaks=target.skips_breaks)
-        return resolve_dates(plain._replace(first=amendment.first or "", last=amendment.last or ""), term_calendar)
-    if scope.last is not None or (old.dates and not is_weekly(old.times) and changed.keys() <= {"hours"}):
+        undated_requirements = _without_dates(target)._replace(skips_breaks=target.skips_breaks)
+        return resolve_dates(
+            undated_requirements._replace(first=amendment.first or "", last=amendment.last or ""), term_calendar
+        )
+    if scope.last is not None or (old.dates and not is_weekly(old.times) and changed_fields.keys() <= {"hours"}):
         return _with_hours_on_some_dates(old, amendment, scope, calendar)
     if scope.first is not None and scope.times != calendar.days(scope.first):
         raise InvalidDates("a series can be changed from a day on, but not for some hours only")
-    states_start = bool(changed.get("weeks") or changed.get("first"))
+    states_start = bool(changed_fields.get("weeks") or changed_fields.get("first"))
     return _rescheduled(
         old, target, scope, calendar, has_new_hours=amendment.hours is not None, states_start=states_start
     )
 
 
-def _target_series(old: Requirements, changed: Mapping[str, Any], amendment: Amendment) -> Requirements:
+def _target_series(old: Requirements, changed_fields: Mapping[str, Any], amendment: Amendment) -> Requirements:
     """Return the series that the amendment describes. New weeks replace an earlier first and last day."""
     target, is_series = old, is_weekly(old.times)
-    if "weeks" in changed:
+    if "weeks" in changed_fields:
         target = target._replace(first=amendment.first or "", last=amendment.last or "")
-        is_series = not changed["weeks"]  # what weeks mean unless the sender says otherwise
-    if changed.get("weeks") or changed.get("first"):
+        is_series = not changed_fields["weeks"]  # what weeks mean unless the sender says otherwise
+    if changed_fields.get("weeks") or changed_fields.get("first"):
         target = target._replace(since="")
     if amendment.skips_breaks is not None:
         is_series = amendment.skips_breaks
-    return target._replace(**changed, skips_breaks=is_series, dates=old.dates if is_weekly(old.times) else ())
+    return target._replace(**changed_fields, skips_breaks=is_series, dates=old.dates if is_weekly(old.times) else ())
 
 
 def _with_hours_on_some_dates(
@@ -198,7 +200,7 @@ def _rescheduled(
         changed = within(regular, booked)
     else:  # the series may already have other hours from a later day on
         changed = (*within(old_spans, scope.times & new_days), *within(regular, booked & added_days))
-    unchanged = outside(old_spans, scope.times)
+    unchanged_spans = outside(old_spans, scope.times)
     moved_spans = {meeting: span_on(parse_date(meeting[0]), *meeting[1:], calendar) for meeting in target.dates}
     regular_times = Times.of_spans(within(regular, booked))
     moved = {meeting: span for meeting, span in moved_spans.items() if not regular_times.overlaps(Times((span,)))}
@@ -206,10 +208,10 @@ def _rescheduled(
     breaks = occupied(calendar, ALWAYS) - class_days
     # One flag covers all meetings, so those that stay must not start or stop meeting in breaks.
     if was_series and not is_series:
-        unchanged = outside(unchanged, breaks)
-    elif is_series and not was_series and within(unchanged, breaks):
+        unchanged_spans = outside(unchanged_spans, breaks)
+    elif is_series and not was_series and within(unchanged_spans, breaks):
         changed, is_series = outside(changed, breaks), False
-    spans = (*unchanged, *changed, *moved.values())
+    spans = (*unchanged_spans, *changed, *moved.values())
     if not spans:
         raise InvalidDates(f"there would be no meeting{target.when}")
     if not is_series and target.dates:

@@ -97,8 +97,12 @@ def _changes_by_id(catalog: Catalog, changes: Iterable[Sequence[Any]]) -> tuple[
         return "" if room is None else catalog.ids[room]
 
     return tuple(
-        PlacementChange(faculty_id, transaction_id_of(request_id), name(room), name(to), hours, weeks).simplified()
-        for faculty_id, request_id, room, to, hours, weeks, _ in (events.PlacementMoved(*change) for change in changes)
+        PlacementChange(
+            faculty_id, transaction_id_of(request_id), name(room), name(destination), hours, weeks
+        ).simplified()
+        for faculty_id, request_id, room, destination, hours, weeks, _ in (
+            events.PlacementMoved(*change) for change in changes
+        )
     )
 
 
@@ -198,8 +202,8 @@ class _Correction:
             current_closures = map(self._term.closed_times, positions_in(catalog.bits[room]))
             return any(times - closure if closes else times & closure for closure in current_closures)
 
-        closed = tuple(room for room in rooms_to_close if has_effect(room, True, scope))
-        reopened = tuple(room for room in rooms_to_reopen if has_effect(room, False, scope))
+        closed_rooms = tuple(room for room in rooms_to_close if has_effect(room, True, scope))
+        reopened_rooms = tuple(room for room in rooms_to_reopen if has_effect(room, False, scope))
         room_closures = [
             closure
             for closure in room_closures
@@ -208,8 +212,8 @@ class _Correction:
         return events.Corrected(
             number=self._term.number,
             changes=(),
-            closed=closed,
-            reopened=reopened,
+            closed=closed_rooms,
+            reopened=reopened_rooms,
             reason=command.reason,
             at=self._periods(),
             closures=tuple(room_closures),
@@ -268,8 +272,12 @@ class _Correction:
                 self._requested.add(Step(section, move, is_open=True, is_optional=True))
         if section.is_rescheduled and not exact:
             for old_room, times, as_lab in missing_rooms(free_rooms, section):
-                preferred = old_room if old_room is not None and self._requested.may_take(section, old_room) else None
-                self._requested.add(Step(section, Move(None, None, times, as_lab), is_open=True, preferred=preferred))
+                preferred_room = (
+                    old_room if old_room is not None and self._requested.may_take(section, old_room) else None
+                )
+                self._requested.add(
+                    Step(section, Move(None, None, times, as_lab), is_open=True, preferred=preferred_room)
+                )
 
     def _needs_larger_room(self, free_rooms: FreeRooms, section: AffectedAllocation, move: Move) -> bool:
         """Return whether an amendment is a reason to leave a room that is too small. New details are not."""
@@ -281,10 +289,10 @@ class _Correction:
         room, times, hours = move.room, move.times, section.fit.times
         assert room is not None
         is_forbidden = not self._requested.may_take(section, room) and section.extends(room, times)
-        free = free_rooms.free_in_term(times, hours) & ~self._term.taken_by_neighbors(
+        free_mask = free_rooms.free_in_term(times, hours) & ~self._term.taken_by_neighbors(
             self._gain(free_rooms, section, room, times)
         )
-        if not self._command.exact and (is_forbidden or self._catalog.bits[room] & ~free):
+        if not self._command.exact and (is_forbidden or self._catalog.bits[room] & ~free_mask):
             self._requested.add(Step(section, move, is_open=True, preferred=None if is_forbidden else room))
             return False
         if is_forbidden:
@@ -301,26 +309,26 @@ class _Correction:
         """Yield the decided moves in their shortest stored form."""
         times_by_move: dict[tuple[AffectedAllocation, int | None, int | None, bool], Times] = {}
         for step in self._requested.steps:
-            for room, to, times, as_lab in step.result:
-                if room != to:
-                    key = step.section, room, to, as_lab and room is None
+            for room, destination, times, as_lab in step.result:
+                if room != destination:
+                    key = step.section, room, destination, as_lab and room is None
                     times_by_move[key] = times_by_move.get(key, NEVER) | times
-        for (section, room, to, as_lab), times in times_by_move.items():
-            if self._needs_own_times(section, Move(room, to, times)):
+        for (section, room, destination, as_lab), times in times_by_move.items():
+            if self._needs_own_times(section, Move(room, destination, times)):
                 yield from (
-                    events.PlacementMoved(*section.key, room, to, *period, as_lab)
+                    events.PlacementMoved(*section.key, room, destination, *period, as_lab)
                     for period in meeting_periods(section.fit.times, times)
                 )
             elif room is None:
-                yield events.PlacementMoved(*section.key, room, to, as_lab=as_lab)
+                yield events.PlacementMoved(*section.key, room, destination, as_lab=as_lab)
             else:
-                yield events.Moved(*section.key, room, to)
+                yield events.Moved(*section.key, room, destination)
 
     def _needs_own_times(self, section: AffectedAllocation, move: Move) -> bool:
         """Return whether a move cannot be stated without times, both in the log and when a page sends it back."""
-        room, to, times, _ = move
+        room, destination, times, _ = move
         hours, scopes = section.fit.times, {self._requested.scope, section.scope}
-        if any(times != move_during(section.placements, hours, room, to, scope).times for scope in scopes):
+        if any(times != move_during(section.placements, hours, room, destination, scope).times for scope in scopes):
             return True
         # A limited change without times is refused if it concerns only breaks or weeks outside the term.
         return section.scope != ALWAYS and not DatedTimes(times, hours, self._term.calendar).times
@@ -379,9 +387,9 @@ class _Correction:
         self._check_free(free_rooms, self._catalog.bits[room], room, times, hours)
         free_rooms.take_during(self._catalog.bits[room], times, hours)
 
-    def _check_free(self, free_rooms: FreeRooms, rooms: int, position: int, times: Times, hours: Hours) -> None:
-        """Refuse the correction, naming the occupant of the room at `position`, unless `rooms` are free at `times`."""
-        blocked_rooms = rooms & ~free_rooms.free_in_term(times, hours)
+    def _check_free(self, free_rooms: FreeRooms, room_mask: int, position: int, times: Times, hours: Hours) -> None:
+        """Refuse the correction, naming the occupant at `position`, unless the masked rooms are free at `times`."""
+        blocked_rooms = room_mask & ~free_rooms.free_in_term(times, hours)
         if not blocked_rooms:
             return
         room, wanted_times = self._catalog.ids[position], free_rooms.in_effect(times, hours)

@@ -29,15 +29,15 @@ def changed_past_day(
     )
     if not old_past_times:
         return None
-    changed = [old_past_times - new_past]
+    changed_times = [old_past_times - new_past]
     if (old.weeks, old.first, old.dates) == (new.weeks, new.first, new.dates):
-        changed.append(new_past - old_past_times)
+        changed_times.append(new_past - old_past_times)
     old_rooms, new_rooms = (
         {room: times & old_past_times for room, times, _ in rooms} for rooms in (section.original, result.placements)
     )
     for room in old_rooms.keys() | new_rooms.keys():
         old_times, new_times = old_rooms.get(room, NEVER), new_rooms.get(room, NEVER)
-        changed += (old_times - new_times, new_times - old_times)
-    days = [day for day, _, _ in calendar.occurrences(union(changed))]
+        changed_times += (old_times - new_times, new_times - old_times)
+    days = [day for day, _, _ in calendar.occurrences(union(changed_times))]
     days += [day for day, _, _ in calendar.occurrences(old_past_times) if old.seats_on(day) != new.seats_on(day)]
     return min(days, default=None)

@@ -26,7 +26,9 @@ def slip_in(state: WriteModel, command: Reserve, term: Term | None) -> Result | 
     """Return a refusal if the request looks like a mistake, otherwise None. `term` is None if it is not open yet."""
     if term is None:
         normalized_name = term_spelling(command.term)
-        similar_term = next((name for name in state.terms if term_spelling(name) == normalized_name), None)
+        similar_term = next(
+            (term_name for term_name in state.terms if term_spelling(term_name) == normalized_name), None
+        )
         if similar_term is None:
             return None
         reason = f"the term (semester) {command.term} is spelled like the existing term {similar_term}"
@@ -56,12 +58,12 @@ def _latest_request(
                 (outcome.asked_classrooms, outcome.asked_labs, outcome.fit.identity),
             )
     for hold in state.holds.of_term(term):
-        reserved = hold.reserved
-        if (reserved.faculty_id, reserved.program_id) == program and hold.seq > latest_seq:
+        reserved_event = hold.reserved
+        if (reserved_event.faculty_id, reserved_event.program_id) == program and hold.seq > latest_seq:
             latest_seq = hold.seq
             latest_request = (
                 transaction_id_of(hold.request_id),
-                (reserved.asked_classrooms, reserved.asked_labs, (fit_of(reserved) or ANY).identity),
+                (reserved_event.asked_classrooms, reserved_event.asked_labs, (fit_of(reserved_event) or ANY).identity),
             )
     return latest_request
 
@@ -92,8 +94,8 @@ def _unknown_label_reason(catalog: Catalog, label: str) -> str:
     return DetailedReason.of(text, ReasonCode.UNKNOWN_LABEL, values)
 
 
-def _nearest_match_reason(catalog: Catalog, kind: str, rooms: int, requirements: Requirements) -> str:
-    labelled_rooms = suited(catalog, requirements._replace(seats=0)) & rooms
+def _nearest_match_reason(catalog: Catalog, kind: str, room_mask: int, requirements: Requirements) -> str:
+    labelled_rooms = suited(catalog, requirements._replace(seats=0)) & room_mask
     if not labelled_rooms:
         return cut(f"no {kind} has {requirements._replace(seats=0)}")
     largest_capacity = max(catalog.rooms[position].seats for position in positions_in(labelled_rooms))

@@ -75,15 +75,15 @@ class ReplacementSearch:
         if new_room is not None or not self._may_split:
             yield move._replace(to=new_room)
             return
-        preferred = step.preferred
+        preferred_room = step.preferred
         for span in spans_of(step.section.fit.times or WHOLE_DAYS):
             meeting = move.times & Times((span,))
             if not meeting:
                 continue
-            if (new_room := self._take(step, meeting, preferred)) is None:
+            if (new_room := self._take(step, meeting, preferred_room)) is None:
                 yield from self._place_by_date(step, meeting)
             else:
-                preferred = new_room if step.preferred is None else preferred
+                preferred_room = new_room if step.preferred is None else preferred_room
                 yield move._replace(to=new_room, times=meeting)
 
     def _place_by_date(self, step: Step, meeting: Times) -> Iterator[Move]:
@@ -96,11 +96,11 @@ class ReplacementSearch:
         if self._date_searches > DATE_SEARCHES_MAX:
             advice = "correct fewer rooms, sections or dates at a time"
             raise CorrectionRefused(commands.BAD_FIELD, f"too many meetings need a room date by date; {advice}")
-        preferred, new_room, remaining_times = step.preferred, None, meeting
+        preferred_room, new_room, remaining_times = step.preferred, None, meeting
         for week in each_week(weeks):
             times = meeting.on_days((week,) * 7)
-            new_room, remaining_times = self._take(step, times, preferred), remaining_times - times
-            preferred = new_room if step.preferred is None and new_room is not None else preferred
+            new_room, remaining_times = self._take(step, times, preferred_room), remaining_times - times
+            preferred_room = new_room if step.preferred is None and new_room is not None else preferred_room
             yield step.move._replace(to=new_room, times=times)
         if remaining_times:  # breaks and weeks outside the term, which matter only if the calendar changes
             yield step.move._replace(to=new_room, times=remaining_times)
@@ -117,18 +117,20 @@ class ReplacementSearch:
     def _free_rooms(self, step: Step, times: Times) -> int:
         return self._allowed_rooms(step, self._scratch.free_during(times, step.section.fit.times))
 
-    def _allowed_rooms(self, step: Step, rooms: int) -> int:
-        free_rooms = rooms & ~self._excluded
+    def _allowed_rooms(self, step: Step, room_mask: int) -> int:
+        free_rooms = room_mask & ~self._excluded
         allowed_rooms = self._catalog.open_to(step.section.key[0])
         return free_rooms & (
             allowed_rooms if step.preferred is None else allowed_rooms | self._catalog.bits[step.preferred]
         )
 
-    def _take(self, step: Step, times: Times, preferred: int | None) -> int | None:
+    def _take(self, step: Step, times: Times, preferred_room: int | None) -> int | None:
         """Take the preferred room if it is free, unless it is too small and a larger one is free; else the best."""
         catalog, free_rooms, as_lab = self._catalog, self._free_rooms(step, times), step.move.as_lab
         requirements = replacement_fit(catalog, step)
-        new_room = preferred if preferred is not None and not catalog.bits[preferred] & ~free_rooms else None
+        new_room = (
+            preferred_room if preferred_room is not None and not catalog.bits[preferred_room] & ~free_rooms else None
+        )
         if new_room is None or catalog.rooms[new_room].seats < requirements.seats:
             free_rooms &= catalog.open_to(step.section.key[0])
             if (

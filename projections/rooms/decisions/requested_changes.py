@@ -82,8 +82,8 @@ class AffectedAllocation:
         """The meetings outside the correction's scope, such as past ones, which an amendment must leave alone."""
         if self.scope == ALWAYS:
             return NEVER
-        unchanged = unchanged_meetings(self.stored.hours, self.fit.times)
-        return unchanged - whole_meetings(self.fit.times, self.scope)
+        unchanged_times = unchanged_meetings(self.stored.hours, self.fit.times)
+        return unchanged_times - whole_meetings(self.fit.times, self.scope)
 
     def seats_during(self, times: Times) -> int:
         return seats_during(self.fit, times, self.calendar)
@@ -261,11 +261,11 @@ class RequestedChanges:
             raise CorrectionRefused(commands.BAD_FIELD, "a change (cambios) needs an old room (de) or a new one (a)")
         move = self._departure(section, change)
         if change.to:
-            move = move._replace(to=(to := position_of(catalog, change.to)))
-            if change.room and not move.as_lab and catalog.rooms[to].kind == LAB:
+            move = move._replace(to=(destination := position_of(catalog, change.to)))
+            if change.room and not move.as_lab and catalog.rooms[destination].kind == LAB:
                 message = f"cannot replace classroom {change.room} with {change.to}, which is a lab"
                 raise CorrectionRefused(commands.BAD_FIELD, message)
-            self.check_allowed(section, to)
+            self.check_allowed(section, destination)
         if move.room is not None:
             if (vacated_times := section.leaving.get(move.room, NEVER)) and vacated_times & move.times:
                 message = "two changes (cambios) name the same room of one transaction"
@@ -315,10 +315,10 @@ class RequestedChanges:
         levels = coverage(placed_times for placed_times, _ in rooms)
         classroom_levels = coverage(placed_times for placed_times, as_lab in rooms if not as_lab)
         for step in additions:
-            _, to, times, _ = step.move
+            _, destination, times, _ = step.move
             if _times_with_rooms(levels, _granted_count(section)) & times:
                 raise CorrectionRefused(commands.OVERTAKEN, f"{section.label} lacks no room at these times now")
-            is_lab = to is not None and self._term.catalog.rooms[to].kind == LAB
+            is_lab = destination is not None and self._term.catalog.rooms[destination].kind == LAB
             if is_lab and classrooms == _granted_count(section):
                 raise CorrectionRefused(commands.BAD_FIELD, f"{section.label} needs a classroom, not a lab")
             times_with_all_classrooms = _times_with_rooms(classroom_levels, classrooms)
@@ -339,6 +339,6 @@ def _granted_count(section: AffectedAllocation) -> int:
     return len(section.stored.classrooms + section.stored.labs + section.stored.mobile)
 
 
-def _times_with_rooms(levels: list[Times], rooms: int) -> Times:
+def _times_with_rooms(levels: list[Times], room_count: int) -> Times:
     """Return the times with at least this many rooms, given the result of `coverage`."""
-    return [ALWAYS, *levels][rooms] if rooms <= len(levels) else NEVER
+    return [ALWAYS, *levels][room_count] if room_count <= len(levels) else NEVER

@@ -150,8 +150,10 @@ def _with_resolved_dates(command: Reserve, requirements: Requirements, calendar:
 def _unsatisfiable_events(state: WriteModel, command: Reserve, term: Term, request_id: str | bytes) -> list[Event]:
     actor = faculty_actor(command.faculty_id)
     request = command.faculty_id, command.program_id, term.number, command.classrooms, command.labs, command.partial
-    denied = events.Denied(*request, BY_FIT.number, commands.NO_SUCH_ROOM, *events.requirement_fields(command.fit))
-    return [*_registrations(state, command, actor, request_id), event_of(denied, actor, request_id)]
+    denied_event = events.Denied(
+        *request, BY_FIT.number, commands.NO_SUCH_ROOM, *events.requirement_fields(command.fit)
+    )
+    return [*_registrations(state, command, actor, request_id), event_of(denied_event, actor, request_id)]
 
 
 def answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
@@ -233,11 +235,11 @@ def _end_hold(state: WriteModel, hold: Hold, transaction_id: str, accept: bool, 
     if not accept:
         rejected = event_of(events.Rejected(faculty_id), faculty_actor(faculty_id), hold.request_id)
         return Accepted((rejected,), rejected_result(transaction_id))
-    confirmed = event_of(events.Confirmed(faculty_id), faculty_actor(faculty_id), hold.request_id)
+    confirmed_event = event_of(events.Confirmed(faculty_id), faculty_actor(faculty_id), hold.request_id)
     names = hold.term.catalog.names
-    reserved = hold.reserved
-    rooms = names(reserved.classrooms), names(reserved.labs), names(reserved.mobile)
-    return Accepted((confirmed,), accepted_result(transaction_id, *rooms, events.fit_of(reserved)))
+    reserved_event = hold.reserved
+    rooms = names(reserved_event.classrooms), names(reserved_event.labs), names(reserved_event.mobile)
+    return Accepted((confirmed_event,), accepted_result(transaction_id, *rooms, events.fit_of(reserved_event)))
 
 
 def _propose(
@@ -278,14 +280,16 @@ def _propose(
     request_fields = faculty_id, command.program_id, term.number, classrooms, labs, command.partial, policy_number
     reply: Proposal | Result
     if selection is None:
-        denied = events.Denied(*request_fields, commands.NOT_ENOUGH_ROOMS, *events.requirement_fields(requirements))
-        new_events.append(event_of(denied, actor, request_id))
+        denied_event = events.Denied(
+            *request_fields, commands.NOT_ENOUGH_ROOMS, *events.requirement_fields(requirements)
+        )
+        new_events.append(event_of(denied_event, actor, request_id))
         reply = denied_result(command.transaction_id, catalog, faculty_id, labs, requirements or ANY)
     else:
-        reserved = events.Reserved._make(
+        reserved_event = events.Reserved._make(
             (*request_fields, hold_ms, *selection, *events.requirement_fields(requirements))
         )
-        new_events.append(event_of(reserved, actor, request_id))
+        new_events.append(event_of(reserved_event, actor, request_id))
         names = catalog.names
         rooms = names(selection.classrooms), names(selection.labs), names(selection.mobile)
         if accept:
@@ -307,15 +311,15 @@ def _select_rooms(
 ) -> tuple[RoomSelection | None, int, tuple[str, ...]]:
     """Return the rooms for a request or None for a denial, the number of the deciding policy, and its shortages."""
     catalog, classrooms, labs, requirements = term.catalog, command.classrooms, command.labs, command.fit
-    free = term.free_at(() if requirements is None else requirements.times) & catalog.open_to(command.faculty_id)
+    free_mask = term.free_at(() if requirements is None else requirements.times) & catalog.open_to(command.faculty_id)
     selection, policy_number = None, PLANNED
     if (room := command.planned) is not None:
-        selection = planned_room(catalog, free, classrooms, labs, requirements or ANY, room)
+        selection = planned_room(catalog, free_mask, classrooms, labs, requirements or ANY, room)
     if selection is None:
         policy = settings.policy if requirements is None else BY_FIT
-        selection = choose(policy, catalog, free, classrooms, labs, command.partial, requirements)
+        selection = choose(policy, catalog, free_mask, classrooms, labs, command.partial, requirements)
         policy_number = policy.number
-    return selection, policy_number, _shortages(command, selection, free & catalog.labs)
+    return selection, policy_number, _shortages(command, selection, free_mask & catalog.labs)
 
 
 def _room_count(selection: RoomSelection | None) -> int:

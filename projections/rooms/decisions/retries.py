@@ -32,9 +32,9 @@ _IDENTITY_FIELDS: Final = tuple(map(name_on_wire, (*Requirements._fields[:FLAT_F
 
 
 def repeat_hold(state: WriteModel, command: Reserve, hold: Hold, now_us: int) -> Decision:
-    reserved = hold.reserved
-    requirements = events.fit_of(reserved)
-    if differing := _differing_fields(command, hold.term, reserved, requirements or ANY):
+    reserved_event = hold.reserved
+    requirements = events.fit_of(reserved_event)
+    if differing := _differing_fields(command, hold.term, reserved_event, requirements or ANY):
         return _conflict_result(command, differing)
     deadline_us = state.holds.deadline_us(hold)
     if now_us >= deadline_us:
@@ -43,9 +43,9 @@ def repeat_hold(state: WriteModel, command: Reserve, hold: Hold, now_us: int) ->
     return ReadResult(
         Proposal(
             command.transaction_id,
-            names(reserved.classrooms),
-            names(reserved.labs),
-            names(reserved.mobile),
+            names(reserved_event.classrooms),
+            names(reserved_event.labs),
+            names(reserved_event.mobile),
             deadline_us,
             requirements,
         ),
@@ -64,19 +64,26 @@ def repeat_finished(state: WriteModel, command: Reserve, outcome: TransactionOut
 
 
 def _differing_fields(
-    command: Reserve, term: Term, first_request: Reserved | TransactionOutcome, stored: Requirements
+    command: Reserve, term: Term, first_request: Reserved | TransactionOutcome, stored_requirements: Requirements
 ) -> list[str]:
     """Return the wire names of the values in which a request differs from the first one with its transaction id."""
-    requested = as_retry_of(stored, command.fit or ANY, term.calendar)
+    requested_requirements = as_retry_of(stored_requirements, command.fit or ANY, term.calendar)
     old = (
         first_request.program_id,
         term.name,
         first_request.asked_classrooms,
         first_request.asked_labs,
         first_request.partial,
-        *stored.identity,
+        *stored_requirements.identity,
     )
-    new = (command.program_id, command.term, command.classrooms, command.labs, command.partial, *requested.identity)
+    new = (
+        command.program_id,
+        command.term,
+        command.classrooms,
+        command.labs,
+        command.partial,
+        *requested_requirements.identity,
+    )
     values = zip((*_COMPARED_FIELDS, *_IDENTITY_FIELDS), old, new, strict=True)
     return [field for field, old_value, new_value in values if old_value != new_value]
 

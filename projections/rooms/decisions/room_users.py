@@ -63,9 +63,9 @@ class Collision(NamedTuple):
 
 def collisions(state: WriteModel, term: Term, calendar: TermCalendar) -> Iterator[Collision]:
     """Yield the collisions that a term would have with this calendar. Two closures do not collide."""
-    elsewhere = users_in_other_terms(state, term, calendar)
+    other_term_users = users_in_other_terms(state, term, calendar)
     for room, users in users_by_room(state, term, calendar).items():
         for index, user in enumerate(users):
-            for other in (*users[:index], *elsewhere.get(room, ())):
+            for other in (*users[:index], *other_term_users.get(room, ())):
                 if (user.transaction or other.transaction) and user.times.overlaps(other.times):
                     yield Collision(room, user, other)

@@ -26,8 +26,8 @@ class FreeRooms:
 
     def free_at(self, hours: Hours) -> int:
         """Return the rooms that are free at the given times, or all week if `hours` is empty."""
-        free = self.free | self.timetable.free_at(hours) if hours else self.free
-        return free & ~self.taken_by_neighbors(Times.of(hours), hours) if self._term.neighbors else free
+        free_mask = self.free | self.timetable.free_at(hours) if hours else self.free
+        return free_mask & ~self.taken_by_neighbors(Times.of(hours), hours) if self._term.neighbors else free_mask
 
     def taken_by_neighbors(self, times: Times, hours: Hours) -> int:
         """Return the rooms that terms with overlapping dates use at these times."""

@@ -110,8 +110,8 @@ class _Booking(NamedTuple):
 
 
 def _bookings_by_week(state: WriteModel, term: Term) -> Iterator[_Booking]:
-    confirmed = (*state.confirmed(term), *state.without_rooms(term))
-    requests = [(transaction, outcome.fit) for transaction, outcome in confirmed]
+    confirmed_requests = (*state.confirmed(term), *state.without_rooms(term))
+    requests = [(transaction, outcome.fit) for transaction, outcome in confirmed_requests]
     for hold in state.holds.of_term(term):
         requests.append(((hold.reserved.faculty_id, hold.request_id), events.fit_of(hold.reserved) or ANY))
     for transaction, requirements in requests:
@@ -172,15 +172,17 @@ def _dropped_meetings_reason(state: WriteModel, calendar: TermCalendar, bookings
 
 def _named_bookings(state: WriteModel, days: Mapping[_Booking, date]) -> tuple[dict[str, Any], str]:
     """Return the values of a refusal that names bookings, each with its first affected day, and the same as text."""
-    named = [(cut(section_name(state, booking.transaction)), str(day)) for booking, day in days.items()][:_NAMED_MAX]
+    section_days = [(cut(section_name(state, booking.transaction)), str(day)) for booking, day in days.items()][
+        :_NAMED_MAX
+    ]
     values = {
-        "section": named[0][0],
-        "date": named[0][1],
-        "sections": [name for name, _ in named],
-        "dates": [day for _, day in named],
-        "more": len(days) - len(named),
+        "section": section_days[0][0],
+        "date": section_days[0][1],
+        "sections": [name for name, _ in section_days],
+        "dates": [day for _, day in section_days],
+        "more": len(days) - len(section_days),
     }
-    return values, ", ".join(f"{name} on {day}" for name, day in named)
+    return values, ", ".join(f"{name} on {day}" for name, day in section_days)
 
 
 def _conflict_reason(state: WriteModel, term: Term, calendar: TermCalendar) -> str | None:

@@ -390,8 +390,8 @@ def _build(rooms: tuple[Room, ...], missing_positions: frozenset[int], catalog_i
     labs = sum(bits[position] for position in single_positions if rooms[position].kind == LAB)
     kept_for: dict[int, int] = {}
     for faculty, positions in kept_rooms(rooms):
-        reserved = sum(_BITS[position] for position in positions)
-        kept_for[faculty.faculty_id] = kept_for.get(faculty.faculty_id, 0) | reserved
+        reserved_rooms = sum(_BITS[position] for position in positions)
+        kept_for[faculty.faculty_id] = kept_for.get(faculty.faculty_id, 0) | reserved_rooms
     index: dict[str, int] = {}
     building_at = tuple(index.setdefault(room.building, len(index)) for room in rooms)
     return Catalog(
@@ -418,9 +418,9 @@ def _buildings(names: Iterable[str], building_at: tuple[int, ...], all_rooms: in
     for position, building in enumerate(building_at):
         room_masks[building] |= _BITS[position]
     for name, members in zip(names, room_masks, strict=True):
-        rooms = members & all_rooms
-        base = max((rooms & -rooms).bit_length() - 1, 0)
-        yield Building(name, base, (rooms & ~labs) >> base, (rooms & labs) >> base)
+        room_mask = members & all_rooms
+        base = max((room_mask & -room_mask).bit_length() - 1, 0)
+        yield Building(name, base, (room_mask & ~labs) >> base, (room_mask & labs) >> base)
 
 
 def _building_from(building_at: tuple[int, ...], all_rooms: int) -> tuple[int, ...]:

@@ -99,8 +99,8 @@ class BookingEffect(NamedTuple):
         old_rooms, new_rooms = ([room for room, _ in meetings if room] for meetings in (self.removed, self.added))
         vacated_rooms = (room for room in old_rooms if room not in new_rooms)
         replacements = [
-            RoomChange(next(vacated_rooms, None), room, when)
-            for room, when in self.added
+            RoomChange(next(vacated_rooms, None), room, dated_times)
+            for room, dated_times in self.added
             if room and old_rooms and room not in old_rooms
         ]
         return [*self.moved, *replacements]
@@ -108,15 +108,15 @@ class BookingEffect(NamedTuple):
 
 def effect_between(before: Booking, after: Booking, today: date | None = None) -> BookingEffect:
     """Compare two states of a booking. `today` decides which of its remaining problems are over."""
-    old_common, common = _common_meetings(before, after)
-    moved = [] if before.calendar != after.calendar else list(_room_changes(before, after, common))
-    added_times = after.meetings - common
+    old_common, common_times = _common_meetings(before, after)
+    room_changes = [] if before.calendar != after.calendar else list(_room_changes(before, after, common_times))
+    added_times = after.meetings - common_times
     relevant_times = after.meetings
     if today is not None and after.calendar is not None and after.calendar.has_past(today):
-        changed_times = union(change.when.stored for change in moved) | added_times
+        changed_times = union(change.when.stored for change in room_changes) | added_times
         relevant_times &= after.calendar.days(today) | changed_times
     requirements = after.requirements
-    unplaced = unplaced_times(after.placements, requirements.times) & relevant_times
+    times_without_room = unplaced_times(after.placements, requirements.times) & relevant_times
     return BookingEffect(
         faculty_id=after.faculty_id,
         transaction_id=after.transaction_id,
@@ -126,8 +126,8 @@ def effect_between(before: Booking, after: Booking, today: date | None = None) -
         calendar=after.calendar,
         removed=_by_room(before, before.meetings - old_common),
         added=_by_room(after, added_times),
-        moved=moved,
-        unplaced=after.dated(unplaced) if unplaced else None,
+        moved=room_changes,
+        unplaced=after.dated(times_without_room) if times_without_room else None,
         over_capacity=[
             room.id
             for room, times in after.rooms_during(relevant_times).items()
@@ -141,18 +141,22 @@ def sort_effects(effects: Sequence[BookingEffect]) -> list[BookingEffect]:
     return sorted(effects, key=lambda effect: (effect.unplaced is None, effect.name, effect.key))
 
 
-def _common_meetings(before: Booking, after: Booking) -> tuple[Times, Times]:
+def _common_meetings(old_booking: Booking, new_booking: Booking) -> tuple[Times, Times]:
     """Return the meetings that both states have at the same date and time, in the weeks of each state's calendar."""
-    old_calendar, calendar = before.calendar, after.calendar
+    old_calendar, calendar = old_booking.calendar, new_booking.calendar
     if old_calendar is None and calendar is not None:
         # The term gets its first dates. Week numbers become dates, which the operator needs to check.
-        is_tied_to_weeks = bool(weeks_in(after.requirements.times))
-        return before.meetings, NEVER if is_tied_to_weeks else ALWAYS
+        is_tied_to_weeks = bool(weeks_in(new_booking.requirements.times))
+        return old_booking.meetings, NEVER if is_tied_to_weeks else ALWAYS
     if old_calendar is not None and calendar is not None and old_calendar.week_one != calendar.week_one:
-        common = old_calendar.convert(before.meetings, calendar) & after.meetings
-        return calendar.convert(common, old_calendar), common
-    common = unchanged_meetings(before.requirements.times, after.requirements.times) & before.meetings & after.meetings
-    return common, common
+        common_times = old_calendar.convert(old_booking.meetings, calendar) & new_booking.meetings
+        return calendar.convert(common_times, old_calendar), common_times
+    common_times = (
+        unchanged_meetings(old_booking.requirements.times, new_booking.requirements.times)
+        & old_booking.meetings
+        & new_booking.meetings
+    )
+    return common_times, common_times
 
 
 def _by_room(booking: Booking, times: Times) -> list[Meetings]:
@@ -163,21 +167,25 @@ def _by_room(booking: Booking, times: Times) -> list[Meetings]:
     return meetings
 
 
-def _room_changes(before: Booking, after: Booking, times: Times) -> Iterator[RoomChange]:
+def _room_changes(old_booking: Booking, new_booking: Booking, times: Times) -> Iterator[RoomChange]:
     """Pair the rooms that meetings leave with those that they get, classrooms with classrooms and labs with labs."""
     for as_lab in (False, True):
-        old_rooms, new_rooms = (_rooms_for(booking, times, as_lab) for booking in (before, after))
-        arrivals = _subtract(new_rooms, _rooms_for(before, times))
-        for room, departure in _subtract(old_rooms, _rooms_for(after, times)).items():
+        old_rooms, new_rooms = (_rooms_for(booking, times, as_lab) for booking in (old_booking, new_booking))
+        arrivals = _subtract(new_rooms, _rooms_for(old_booking, times))
+        for room, departure in _subtract(old_rooms, _rooms_for(new_booking, times)).items():
             remaining_times = departure
-            for to in list(arrivals):
-                if remaining_times and (paired_times := remaining_times & arrivals[to]):
-                    yield RoomChange(room, to, after.dated(paired_times))
+            for destination in list(arrivals):
+                if remaining_times and (paired_times := remaining_times & arrivals[destination]):
+                    yield RoomChange(room, destination, new_booking.dated(paired_times))
                     remaining_times -= paired_times
-                    arrivals[to] -= paired_times
+                    arrivals[destination] -= paired_times
             if remaining_times:
-                yield RoomChange(room, None, after.dated(remaining_times))
-        yield from (RoomChange(None, to, after.dated(arrival)) for to, arrival in arrivals.items() if arrival)
+                yield RoomChange(room, None, new_booking.dated(remaining_times))
+        yield from (
+            RoomChange(None, destination, new_booking.dated(arrival))
+            for destination, arrival in arrivals.items()
+            if arrival
+        )
 
 
 def _rooms_for(booking: Booking, times: Times, as_lab: bool | None = None) -> dict[str, Times]:
@@ -188,5 +196,5 @@ def _rooms_for(booking: Booking, times: Times, as_lab: bool | None = None) -> di
     }
 
 
-def _subtract(rooms: Mapping[str, Times], excluded: Mapping[str, Times]) -> dict[str, Times]:
-    return {room: rest for room, times in rooms.items() if (rest := times - excluded.get(room, NEVER))}
+def _subtract(rooms: Mapping[str, Times], excluded_times: Mapping[str, Times]) -> dict[str, Times]:
+    return {room: remainder for room, times in rooms.items() if (remainder := times - excluded_times.get(room, NEVER))}

@@ -116,10 +116,10 @@ def in_weeks(hours: Hours, weeks: Weeks) -> Hours:
 @lru_cache(maxsize=8_192)
 def scheduled(spans: tuple[Span, ...], skips_breaks: bool) -> Hours:
     """Return the times of meetings that each have their own weeks. Meetings in different weeks may overlap."""
-    packed = _SKIPS_BREAKS if skips_breaks else 0
+    packed_weeks = _SKIPS_BREAKS if skips_breaks else 0
     for index, (_, _, weeks) in enumerate(spans):
-        packed |= weeks | weeks << _FIRST_MEETING_BIT + index * WEEKS_MAX
-    return (*(slot for start, end, _ in spans for slot in (start, end)), packed)
+        packed_weeks |= weeks | weeks << _FIRST_MEETING_BIT + index * WEEKS_MAX
+    return (*(slot for start, end, _ in spans for slot in (start, end)), packed_weeks)
 
 
 def is_scheduled(hours: Hours) -> bool:

@@ -83,10 +83,10 @@ class Times:
     @staticmethod
     def of_spans(spans: Iterable[Span]) -> Times:
         """Return the union of spans, which may overlap and be in any order."""
-        ordered = sorted(spans)
-        if all(earlier[1] <= later[0] for earlier, later in pairwise(ordered)):
-            return Times(_merge_spans(ordered))
-        return union(Times(_merge_spans([span])) for span in ordered)
+        sorted_spans = sorted(spans)
+        if all(earlier[1] <= later[0] for earlier, later in pairwise(sorted_spans)):
+            return Times(_merge_spans(sorted_spans))
+        return union(Times(_merge_spans([span])) for span in sorted_spans)
 
     @staticmethod
     def during(periods: Iterable[Sequence[Any]] | None) -> Times:

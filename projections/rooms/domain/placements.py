@@ -48,19 +48,19 @@ class Move(NamedTuple):
 
 def initial_placements(rooms: Selection, hours: Hours) -> Placements:
     """Return the placements of an allocation that has all its rooms at all its times."""
-    classrooms, labs, mobile = rooms
+    classrooms, labs, mobile_labs = rooms
     times = Times.of(hours)
-    return tuple(Placement(room, times, room not in classrooms) for room in sorted(classrooms + labs + mobile))
+    return tuple(Placement(room, times, room not in classrooms) for room in sorted(classrooms + labs + mobile_labs))
 
 
 def selection_of(catalog: Catalog, placements: Iterable[Placement]) -> Selection:
     """Return every room of the placements, by purpose."""
     classrooms: list[int] = []
     labs: list[int] = []
-    mobile: list[int] = []
+    mobile_labs: list[int] = []
     for room, _, as_lab in placements:
-        (classrooms if not as_lab else labs if catalog.rooms[room].kind == LAB else mobile).append(room)
-    return tuple(classrooms), tuple(labs), tuple(mobile)
+        (classrooms if not as_lab else labs if catalog.rooms[room].kind == LAB else mobile_labs).append(room)
+    return tuple(classrooms), tuple(labs), tuple(mobile_labs)
 
 
 def whole_meetings(hours: Hours, times: Times) -> Times:
@@ -100,11 +100,11 @@ def moved(placements: Placements, moves: Sequence[Move]) -> Placements:
         if room is not None:
             rooms[room] = rooms[room]._replace(times=rooms[room].times - times)
     rooms = {room: placement for room, placement in rooms.items() if placement.times}
-    for _, to, times, as_lab in moves:
-        if to is not None:
-            existing_placement = rooms.get(to)
-            rooms[to] = (
-                Placement(to, times, as_lab)
+    for _, destination, times, as_lab in moves:
+        if destination is not None:
+            existing_placement = rooms.get(destination)
+            rooms[destination] = (
+                Placement(destination, times, as_lab)
                 if existing_placement is None
                 else existing_placement._replace(times=existing_placement.times | times)
             )
@@ -126,9 +126,9 @@ def rescheduled(placements: Placements, before: Hours, after: Hours) -> Placemen
     """
     if before == after:
         return placements
-    old_times, new_times, unchanged = Times.of(before), Times.of(after), unchanged_meetings(before, after)
+    old_times, new_times, unchanged_times = Times.of(before), Times.of(after), unchanged_meetings(before, after)
     adjusted_placements = (
-        placement._replace(times=new_times if placement.times == old_times else placement.times & unchanged)
+        placement._replace(times=new_times if placement.times == old_times else placement.times & unchanged_times)
         for placement in placements
     )
     return tuple(placement for placement in adjusted_placements if placement.times)
@@ -160,5 +160,5 @@ def unplaced_times(placements: Placements, hours: Hours) -> Times:
 
 def remaining_after_release(placements: Placements, released: Times) -> Placements:
     """Return the placements of the meetings that took place before a release from some day on."""
-    remaining = (placement._replace(times=placement.times - released) for placement in placements)
-    return tuple(placement for placement in remaining if placement.times)
+    remaining_placements = (placement._replace(times=placement.times - released) for placement in placements)
+    return tuple(placement for placement in remaining_placements if placement.times)

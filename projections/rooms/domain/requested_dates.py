@@ -263,10 +263,10 @@ def enrollments(requirements: Requirements, times: Times, calendar: TermCalendar
     if not requirements.earlier_seats or calendar is None:
         return [(requirements.seats, times)]
     parts = []
-    for until, seats in requirements.earlier_seats:
-        later = times & calendar.days(parse_date(until))
-        parts.append((seats, times - later))
-        times = later
+    for end_date, seats in requirements.earlier_seats:
+        later_times = times & calendar.days(parse_date(end_date))
+        parts.append((seats, times - later_times))
+        times = later_times
     return [(seats, part) for seats, part in (*parts, (requirements.seats, times)) if part]
 
 

@@ -162,7 +162,7 @@ class Requirements(NamedTuple):
 
     def seats_on(self, day: date) -> int:
         """Return the enrollment on a date."""
-        return next((seats for until, seats in self.earlier_seats if str(day) < until), self.seats)
+        return next((seats for end_date, seats in self.earlier_seats if str(day) < end_date), self.seats)
 
 
 ANY: Final = Requirements()

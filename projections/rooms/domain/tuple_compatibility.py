@@ -20,10 +20,10 @@ def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[
 
     def decorate(tuple_type: Any) -> Any:
         fields, create, make = tuple_type._fields, tuple_type.__new__, tuple_type._make
-        added = tuple(chain(names, *later))
-        length = len(fields) - len(added)
-        assert fields[length:] == added, f"{added} are not the last fields of {tuple_type.__name__}"
-        defaults = tuple_type._added_defaults = tuple(tuple_type._field_defaults[name] for name in added)
+        added_fields = tuple(chain(names, *later))
+        length = len(fields) - len(added_fields)
+        assert fields[length:] == added_fields, f"{added_fields} are not the last fields of {tuple_type.__name__}"
+        defaults = tuple_type._added_defaults = tuple(tuple_type._field_defaults[name] for name in added_fields)
         released_lengths = list(accumulate(map(len, (names, *later)), initial=length))[:-1]
         # For each length that an instance may have: the shorter ones, and the defaults that they leave out.
         omissible = {
@@ -61,7 +61,7 @@ def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[
 
         tuple_type.__new__, tuple_type._make, tuple_type.__repr__ = _new, classmethod(_make), _repr
         tuple_type._asdict, tuple_type._replace, tuple_type.__replace__ = _asdict, _replace, _replace
-        for index, (name, default) in enumerate(zip(added, defaults, strict=True), start=length):
+        for index, (name, default) in enumerate(zip(added_fields, defaults, strict=True), start=length):
             setattr(tuple_type, name, _optional_field(index, default))
         return tuple_type
 
@@ -70,8 +70,8 @@ def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[
 
 def all_fields(record: Any) -> tuple[Any, ...]:
     """Return the values of all fields of a named tuple, including added fields that it leaves out."""
-    omitted = len(record._fields) - len(record)
-    values: tuple[Any, ...] = record + record._added_defaults[-omitted:] if omitted else record
+    omitted_count = len(record._fields) - len(record)
+    values: tuple[Any, ...] = record + record._added_defaults[-omitted_count:] if omitted_count else record
     return values
 
 

@@ -186,8 +186,8 @@ class EventExporter:
             body["amendments"] = [_amendment_body(events.Amended(*amendment)) for amendment in record.amendments]
         if record.closures:
             body["closures"] = [
-                {"room": catalog.ids[room], "closed": closes, **Period(hours, weeks).texts()}
-                for room, closes, hours, weeks in record.closures
+                {"room": catalog.ids[room], "closed": is_closing, **Period(hours, weeks).texts()}
+                for room, is_closing, hours, weeks in record.closures
             ]
         if record.dismissed:
             body["dismissed"] = [
@@ -234,13 +234,13 @@ def _release_body(record: events.Released, request_id: str | bytes) -> Body:
 
 
 def _change_body(catalog: Catalog, change: events.PlacementMoved) -> Body:
-    faculty_id, request_id, room, to, hours, weeks, as_lab = change
+    faculty_id, request_id, room, destination, hours, weeks, as_lab = change
     return {
         "transaction_id": transaction_id_of(request_id),
         "faculty_id": faculty_id,
         "room": None if room is None else catalog.ids[room],
-        "to": None if to is None else catalog.ids[to],
-        "to_kind": None if to is None else catalog.rooms[to].kind,
+        "to": None if destination is None else catalog.ids[destination],
+        "to_kind": None if destination is None else catalog.rooms[destination].kind,
         **Period(hours, weeks).texts(),
         **({"as_lab": True} if as_lab else {}),
     }

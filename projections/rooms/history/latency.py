@@ -216,12 +216,12 @@ class LatencyReadModel:
                 self._terms[number] = term
             case events.ProgramRegistered(faculty_id, program_id, program):
                 self._programs.setdefault((faculty_id, program_id), program)
-            case events.Reserved() as reserved:
-                self._on_request(reserved, entry, batch)
-            case events.Denied() as denied:
-                row = self._on_request(denied, entry, batch)
+            case events.Reserved() as reserved_event:
+                self._on_request(reserved_event, entry, batch)
+            case events.Denied() as denied_event:
+                row = self._on_request(denied_event, entry, batch)
                 if row.told in (None, DENIED):
-                    row.code = denied.code
+                    row.code = denied_event.code
                 self._on_end(row, DENIED, entry, batch)
             case events.Confirmed(faculty_id) | events.Rejected(faculty_id) | events.Expired(faculty_id):
                 row = self._row_of(faculty_id, entry.request_id)

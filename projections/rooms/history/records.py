@@ -189,7 +189,10 @@ class TermRoomHistory:
             tuple(self.former.items()),
             tuple(sorted(self.shared)),
             tuple((seq, catalog.catalog_id) for seq, catalog in self._catalogs),
-            tuple((seq, closed.to_bytes((closed.bit_length() + 7) // 8, "big")) for seq, closed in self._closings),
+            tuple(
+                (seq, closed_mask.to_bytes((closed_mask.bit_length() + 7) // 8, "big"))
+                for seq, closed_mask in self._closings
+            ),
             tuple((position, marks.tobytes()) for position, marks in self.given.items()),
             tuple((position, tuple(reassignments)) for position, reassignments in self.moved.items()),
             tuple(
@@ -217,14 +220,15 @@ class TermRoomHistory:
         term = cls(name, catalogs[catalog_ids[0][1]], opened_seq)
         term.closed_seq, term.former, term.shared = closed_seq, dict(former_names), set(shared_positions)
         term._catalogs = [(seq, catalogs[catalog_id]) for seq, catalog_id in catalog_ids]
-        term._closings = [(seq, int.from_bytes(closed, "big")) for seq, closed in closings]
+        term._closings = [(seq, int.from_bytes(closed_mask, "big")) for seq, closed_mask in closings]
         term.given = {position: array("I", marks) for position, marks in proposal_marks}
         term.moved = {
             position: [RoomReassignment(*fields) for fields in reassignments]
             for position, reassignments in saved_reassignments
         }
         term.closure_changes = [
-            ClosureChange(seq, room, Times(times), Times(scope), closes) for seq, room, times, scope, closes in closures
+            ClosureChange(seq, room, Times(times), Times(scope), is_closing)
+            for seq, room, times, scope, is_closing in closures
         ]
         term._calendars = [(seq, TermCalendar.from_plain(*calendar)) for seq, calendar in calendars]
         return term
@@ -252,8 +256,8 @@ class TermRoomHistory:
             ClosureChange(seq, room, times, scopes[room], closes=times.overlaps(scopes[room]))
             for room, times in closures.items() if times != old_closures.get(room, NEVER)
         ]  # fmt: skip
-        closed = sum(1 << room for room, times in closures.items() if times == ALWAYS)
-        self.close(seq, closed, sum(1 << room for room in closures) ^ closed)
+        closed_mask = sum(1 << room for room, times in closures.items() if times == ALWAYS)
+        self.close(seq, closed_mask, sum(1 << room for room in closures) ^ closed_mask)
 
     @property
     def catalog(self) -> Catalog:
@@ -307,8 +311,8 @@ class TermRoomHistory:
     def closed_since(self, position: int) -> int | None:
         """Return the sequence number of the event that closed a room, or None if the room is not closed now."""
         since_seq = None
-        for seq, closed in self._closings:
-            since_seq = (since_seq or seq) if closed >> position & 1 else None
+        for seq, closed_mask in self._closings:
+            since_seq = (since_seq or seq) if closed_mask >> position & 1 else None
         return since_seq
 
     def close(self, seq: int, closed: int, reopened: int) -> None:

@@ -255,17 +255,17 @@ class RequestHistory:
             self.unsatisfiable.add(row)
         return row
 
-    def _assign_rooms(self, row: int, reserved: events.Reserved, term: TermRoomHistory) -> None:
-        classrooms, labs, mobile = reserved.classrooms, reserved.labs, reserved.mobile
-        positions, proposal_marks = classrooms + labs + mobile, term.given
-        self._rooms.extend((len(classrooms), len(labs), len(mobile), *positions))
+    def _assign_rooms(self, row: int, reserved_event: events.Reserved, term: TermRoomHistory) -> None:
+        classrooms, labs, mobile_labs = reserved_event.classrooms, reserved_event.labs, reserved_event.mobile
+        positions, proposal_marks = classrooms + labs + mobile_labs, term.given
+        self._rooms.extend((len(classrooms), len(labs), len(mobile_labs), *positions))
         for position in positions:
-            mark = 2 * row + (position in mobile)
+            mark = 2 * row + (position in mobile_labs)
             if position in proposal_marks:
                 proposal_marks[position].append(mark)
             else:
                 proposal_marks[position] = array("I", (mark,))
-        if reserved.times:
+        if reserved_event.times:
             term.shared.update(positions)
 
     def _apply_ending(self, entry: LogEntry, record: Any) -> int:
@@ -304,13 +304,13 @@ class RequestHistory:
         old_closures = term.closures_at(self.seq)
         closures = closures_after(correction, term.catalog, lambda room: old_closures.get(room, NEVER))
         term.change_closures(self.seq, closures, closure_scopes(correction, term.catalog))
-        closed, reopened = (
-            {closure[0] for closure in correction.closures if closure[1] == closes} for closes in (True, False)
+        closed_rooms, reopened_rooms = (
+            {closure[0] for closure in correction.closures if closure[1] == is_closing} for is_closing in (True, False)
         )
         counts = {
             "moved": len(moves),
-            "closed": len(correction.closed) + len(closed),
-            "reopened": len(correction.reopened) + len(reopened),
+            "closed": len(correction.closed) + len(closed_rooms),
+            "reopened": len(correction.reopened) + len(reopened_rooms),
         }
         for faculty_id, request_id in correction.dismissed:
             for row in self.rows_with(transaction_id_of(request_id)):
@@ -396,10 +396,10 @@ class RequestHistory:
 
     def restore(self, plain: Any) -> None:
         """Restore the state from the output of `to_plain`."""
-        columns, tables, interned, catalogs, terms, versions, moves, self.epochs, self._extensions, *later = map(
+        columns, tables, interned, catalogs, terms, versions, moves, self.epochs, self._extensions, *later_fields = map(
             list, plain
         )
-        releases, unsatisfiable, dismissed = later[0] if later else ((), (), ())
+        releases, unsatisfiable, dismissed = later_fields[0] if later_fields else ((), (), ())
         self.dated_releases = {row: events.Released(*fields) for row, fields in releases}
         self.unsatisfiable, self.dismissed = set(unsatisfiable), dict(dismissed)
         for name, data in zip(_COLUMNS, columns, strict=True):
@@ -469,10 +469,10 @@ class RequestHistory:
 
     def past_placements(self, row: int, seq: int) -> Placements:
         """Return the meetings that keep their rooms although the request was released, as of event `seq`."""
-        released = self.dated_releases.get(row)
-        if released is None or released.at is None or seq < self.ended[row]:
+        released_times = self.dated_releases.get(row)
+        if released_times is None or released_times.at is None or seq < self.ended[row]:
             return ()
-        return remaining_after_release(self.placements(row, seq), Times.during(released.at))
+        return remaining_after_release(self.placements(row, seq), Times.during(released_times.at))
 
     def placed_times(self, row: int, position: int, seq: int) -> Times:
         """Return the times at which a request has the room at `position` after event `seq`."""
@@ -515,8 +515,8 @@ class RequestHistory:
         def conflicts(position: int, mark: int) -> bool:
             if mark // 2 in self.versions:
                 return self.is_occupying(self.holder(position, mark, seq), seq, hours)
-            fit = self.wishes.values[self.wish[mark // 2]].fit or ANY
-            if (times := fit.times) not in known:
+            requirements = self.wishes.values[self.wish[mark // 2]].fit or ANY
+            if (times := requirements.times) not in known:
                 known[times] = self.is_occupying(self.holder(position, mark, seq), seq, hours)
             return known[times]
 
@@ -550,8 +550,8 @@ class RequestHistory:
         The selection is empty if the request was denied.
         """
         offset, rooms = self._rooms_at[row], self._rooms
-        classrooms, labs, mobile = rooms[offset : offset + 3]
-        positions = tuple(rooms[offset + 3 : offset + 3 + classrooms + labs + mobile])
+        classrooms, labs, mobile_labs = rooms[offset : offset + 3]
+        positions = tuple(rooms[offset + 3 : offset + 3 + classrooms + labs + mobile_labs])
         mobile_from = classrooms + labs
         return RoomSelection(positions[:classrooms], positions[classrooms:mobile_from], positions[mobile_from:])
 

@@ -156,25 +156,25 @@ class _Matcher:
             for index, row in self._rows.items():
                 if index not in matches and (existing_request := self._unchanged(row, by_id=by_id, replaces=replaces)):
                     matches[index] = RowMatch(self._unmatched.pop(existing_request.original.key))
-        unchanged = dict(matches)
-        pending = {
+        unchanged_rows = dict(matches)
+        pending_rows = {
             index: row for index, row in self._rows.items() if index not in matches and self._is_new(row, retries)
         }
-        former_by_row = self._former(pending)
+        former_by_row = self._former(pending_rows)
         for index, former_requests in former_by_row.items():
             amendable = [
                 existing_request
                 for existing_request in former_requests
-                if self._can_amend(pending[index], existing_request)
+                if self._can_amend(pending_rows[index], existing_request)
             ]
             matches[index] = RowMatch(None, former_requests, amendable[0] if amendable else None)
         for former_requests in former_by_row.values():
             for existing_request in former_requests:
                 self._unmatched.pop(existing_request.original.key, None)
-        for index, existing_request in self._regrouped(pending):
+        for index, existing_request in self._regrouped(pending_rows):
             match = matches.get(index, RowMatch())
             matches[index] = match._replace(former=[*match.former, existing_request])
-        for index, match in unchanged.items() if replaces else ():
+        for index, match in unchanged_rows.items() if replaces else ():
             assert match.unchanged is not None
             matches[index] = match._replace(former=self._left_over(self._rows[index], match.unchanged))
         return matches
@@ -242,18 +242,18 @@ class _Matcher:
         keeps_rooms = self._has_times(requirements, existing_request)
         return keeps_rooms and all(suitable >> room & 1 for room in outcome.positions)
 
-    def _former(self, pending: _Rows) -> Mapping[int, Sequence[ExistingRequest]]:
+    def _former(self, pending_rows: _Rows) -> Mapping[int, Sequence[ExistingRequest]]:
         """Distribute the unmatched requests of each section among its changed rows, in file order.
 
         If there are more requests than rows, some may come from another file. In that case only those that overlap a
         row in time are superseded, because a section cannot be in two rooms at once.
         """
         by_section = defaultdict[object, list[int]](list)
-        for index, row in pending.items():
+        for index, row in pending_rows.items():
             by_section[row.faculty_id, names_of(row.program, row.fit)].append(index)
         former_by_row = defaultdict[int, list[ExistingRequest]](list)
         for indexes in by_section.values():
-            candidates_by_row = {index: self._candidates(pending[index]) for index in indexes}
+            candidates_by_row = {index: self._candidates(pending_rows[index]) for index in indexes}
             former_requests = list(
                 {
                     existing_request.original.key: existing_request
@@ -261,7 +261,7 @@ class _Matcher:
                     for existing_request in candidates
                 }.values()
             )
-            requirements_by_row = {index: pending[index].fit or ANY for index in indexes}
+            requirements_by_row = {index: pending_rows[index].fit or ANY for index in indexes}
             is_surplus, unplaced = len(former_requests) > len(indexes), []
             for existing_request in former_requests:
                 rows = [index for index in indexes if existing_request in candidates_by_row[index]]
@@ -284,7 +284,7 @@ class _Matcher:
                 former_by_row[min(rows, key=lambda index: len(former_by_row.get(index, ())))].append(existing_request)
         return former_by_row
 
-    def _regrouped(self, pending: _Rows) -> Iterator[tuple[int, ExistingRequest]]:
+    def _regrouped(self, pending_rows: _Rows) -> Iterator[tuple[int, ExistingRequest]]:
         """Yield the rows for which an unmatched request was made when the file was read differently.
 
         Reading more columns turns `BIOL` into `BIOL 1400` and `BIOL 2300`, or joins rows into one section. A request
@@ -292,7 +292,7 @@ class _Matcher:
         """
         listed_courses = {row.course for row in self._rows.values()}
         by_meeting = defaultdict[object, list[int]](list)
-        for index, row in pending.items():
+        for index, row in pending_rows.items():
             requirements = row.fit or ANY
             for meeting in meetings(requirements.hours):
                 by_meeting[row.faculty_id, requirements.group, requirements.seats, meeting].append(index)
@@ -300,7 +300,7 @@ class _Matcher:
         def successor(existing_request: ExistingRequest, meeting: tuple[int, int]) -> int | None:
             original, requirements = existing_request.original, existing_request.outcome.fit
             for index in by_meeting.get((original.faculty_id, requirements.group, requirements.seats, meeting), ()):
-                row = pending[index]
+                row = pending_rows[index]
                 has_words = {*original.program.split()} <= {*row.program.split()}
                 has_name = row.program == original.program if original.course in listed_courses else has_words
                 if has_name and do_meet(requirements.times, (row.fit or ANY).times):

@@ -34,7 +34,9 @@ def preview_change(
     """Decide a command without changing `machine`."""
     decision, state = machine.decide(command, now_us=0), machine.inventory
     states = dict(_changed_bookings(state, decision.events[-1])) if isinstance(decision, Accepted) else {}
-    effects = {key: effect_between(before, after, today) for key, (before, after) in states.items()}
+    effects = {
+        key: effect_between(old_booking, new_booking, today) for key, (old_booking, new_booking) in states.items()
+    }
     if isinstance(command, Correct | CorrectPlacements) and isinstance(decision.answer, TermChangeResult):
         correction = CorrectPlacements(*command)
         is_retry = state.act(command.actor, request_id_of(command.transaction_id)) is not None
@@ -61,8 +63,8 @@ def _changed_bookings(state: WriteModel, event: Event) -> Iterator[tuple[Transac
         number, *dates = event.body
         calendar = TermCalendar.from_plain(*dates)
         for term in (term for term in state.terms.values() if term.number == number):
-            confirmed = dict((*state.confirmed(term), *state.without_rooms(term)))
-            for key in (*confirmed, *term.past):
+            confirmed_requests = dict((*state.confirmed(term), *state.without_rooms(term)))
+            for key in (*confirmed_requests, *term.past):
                 booking = _booking(state, key)
                 yield key, (booking, booking._replace(calendar=calendar))
 

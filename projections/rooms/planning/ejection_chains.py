@@ -44,7 +44,9 @@ def add_by_moving(assignment: Assignment, order: Sequence[int], goes_on: Callabl
             if not goes_on(placeable_count - assignment.unassigned.bit_count()):
                 return
             chain = _Chain(assignment, unmoved_sections)
-            if any(chain.place([section], 0, moves, displaced) for displaced in range(moves, DISPLACED_MAX + 1)):
+            if any(
+                chain.place([section], 0, moves, displaced_count) for displaced_count in range(moves, DISPLACED_MAX + 1)
+            ):
                 assignment.commit()
                 break
 

@@ -98,7 +98,7 @@ def fewest_unassigned(assignment: Assignment, required: int, excluded: int) -> i
     return excluded.bit_count() + max(_total_shortage(assignment, order, required) for order in orders)
 
 
-def _total_shortage(assignment: Assignment, full_sets: Iterable[HallSet], required: int) -> int:
+def _total_shortage(assignment: Assignment, full_sets: Iterable[HallSet], required_sections: int) -> int:
     """Add up shortages without counting any section twice.
 
     Sets may share required sections, because those are never the ones left out.
@@ -107,5 +107,5 @@ def _total_shortage(assignment: Assignment, full_sets: Iterable[HallSet], requir
     for full_set in full_sets:
         for hall_set in hall_sets(assignment, full_set.slot, full_set.sections & ~counted_sections):
             total += hall_set.shortage
-            counted_sections |= hall_set.sections & ~required
+            counted_sections |= hall_set.sections & ~required_sections
     return total

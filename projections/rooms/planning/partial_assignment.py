@@ -51,7 +51,9 @@ class Assignment:
 
     def unmoved(self) -> int:
         """Return the existing allocations that are in their own rooms."""
-        return sum(1 << section for section, home in self.problem.homes.items() if self.rooms[section] == home)
+        return sum(
+            1 << section for section, home_room in self.problem.homes.items() if self.rooms[section] == home_room
+        )
 
     def put(self, section: int, room: int) -> None:
         """Give a section a free room, or NO_ROOM."""

@@ -51,22 +51,24 @@ def plan_rooms(
     allocations, reporter = allocations_of(state, term, since), _ProgressReporter(out_of_time, progress)
     planner = _Planner(term, sections, allocations if move else (), ignore_order, reporter)
     assignment, assigned_ignoring_order = planner.search()
-    problem, assigned = assignment.problem, _assigned_count(assignment)
-    improve(assignment, () if problem.homes else allocations, partial(reporter.goes_on, Phase.IMPROVE, assigned))
+    problem, assigned_count = assignment.problem, _assigned_count(assignment)
+    improve(assignment, () if problem.homes else allocations, partial(reporter.goes_on, Phase.IMPROVE, assigned_count))
 
     ids = [None if room == NO_ROOM else term.catalog.ids[problem.positions[room]] for room in assignment.rooms]
     moves = [
-        Move(section.faculty_id, transaction_id, term.catalog.ids[room], to, section.program_id, section.fit)
-        for (section, transaction_id, room, *_), to in zip(allocations, ids[len(sections) :], strict=False)
-        if to is not None and to != term.catalog.ids[room]
+        Move(section.faculty_id, transaction_id, term.catalog.ids[room], destination, section.program_id, section.fit)
+        for (section, transaction_id, room, *_), destination in zip(allocations, ids[len(sections) :], strict=False)
+        if destination is not None and destination != term.catalog.ids[room]
     ]
-    required = (0 if ignore_order else planner.served_in_order) | sum(1 << section for section in problem.homes)
-    unassigned_bound = fewest_unassigned(assignment, required, excluded_by(assignment, required))
+    required_sections = (0 if ignore_order else planner.served_in_order) | sum(
+        1 << section for section in problem.homes
+    )
+    unassigned_bound = fewest_unassigned(assignment, required_sections, excluded_by(assignment, required_sections))
     slots = full_slots(assignment, term.catalog)
     return Plan(
         rooms=ids[: len(sections)],
         moves=moves,
-        upper_bound=assigned + assignment.unassigned.bit_count() - unassigned_bound,
+        upper_bound=assigned_count + assignment.unassigned.bit_count() - unassigned_bound,
         assigned_in_order=planner.served_in_order.bit_count(),
         assigned_ignoring_order=assigned_ignoring_order,
         full_slots=slots,
@@ -119,25 +121,28 @@ class _Planner:
         """
         unordered = greedy(self._problem)
         unassigned_bound = fewest_unassigned(unordered, 0, 0)
-        ordered = self._search_in_order() if unassigned_bound and not self._ignore_order else None
+        ordered_assignment = self._search_in_order() if unassigned_bound and not self._ignore_order else None
         search = Search(unordered, 0, self._progress_callback(Phase.SEARCH, ignores_order=True))
         search.maximize(unassigned_bound)
         search.prioritize(self._largest_first)
         if self._ignore_order and unordered.unassigned.bit_count() == unassigned_bound and not self._movable:
             return unordered, _assigned_count(unordered)
-        if ordered is None:
-            ordered = self._search_in_order() if unordered.unassigned else unordered
-        if _assigned_count(unordered) > _assigned_count(ordered) and not unordered.unassigned & self.served_in_order:
-            ordered = Assignment(self._problem, enumerate(unordered.rooms))
-            self._ordered_search(ordered).prioritize(self._earliest_first)
-        ordered = self._with_moves(ordered, ignores_order=False)
-        best_assignment = max(self._with_moves(unordered, ignores_order=True), ordered, key=_assigned_count)
-        return best_assignment if self._ignore_order else ordered, _assigned_count(best_assignment)
+        if ordered_assignment is None:
+            ordered_assignment = self._search_in_order() if unordered.unassigned else unordered
+        if (
+            _assigned_count(unordered) > _assigned_count(ordered_assignment)
+            and not unordered.unassigned & self.served_in_order
+        ):
+            ordered_assignment = Assignment(self._problem, enumerate(unordered.rooms))
+            self._ordered_search(ordered_assignment).prioritize(self._earliest_first)
+        ordered_assignment = self._with_moves(ordered_assignment, ignores_order=False)
+        best_assignment = max(self._with_moves(unordered, ignores_order=True), ordered_assignment, key=_assigned_count)
+        return best_assignment if self._ignore_order else ordered_assignment, _assigned_count(best_assignment)
 
     def _progress_callback(self, phase: Phase, *, ignores_order: bool) -> Callable[[int], bool]:
         """Return the callback for a search. What the other mode's search assigns is not reported as progress."""
         is_selected_mode = ignores_order == self._ignore_order
-        return lambda assigned: self._reporter.goes_on(phase, assigned if is_selected_mode else 0)
+        return lambda assigned_count: self._reporter.goes_on(phase, assigned_count if is_selected_mode else 0)
 
     def _decided_in_order(self) -> Mapping[int, int]:
         """Return the room of each section that gets one without a plan. The time limit does not cut this short."""
@@ -152,9 +157,9 @@ class _Planner:
     def _search_in_order(self) -> Assignment:
         """Add as many sections as possible to those that list order serves, preferring earlier ones."""
         assignment = Assignment(self._problem, self._rooms_in_order.items())
-        excluded = excluded_by(assignment, self.served_in_order)
+        excluded_sections = excluded_by(assignment, self.served_in_order)
         search = self._ordered_search(assignment)
-        search.maximize(fewest_unassigned(assignment, self.served_in_order, excluded), excluded)
+        search.maximize(fewest_unassigned(assignment, self.served_in_order, excluded_sections), excluded_sections)
         search.prioritize(self._earliest_first)
         return assignment
 

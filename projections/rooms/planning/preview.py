@@ -416,9 +416,9 @@ class ImportPreview:
             existing_request.outcome.fit,
             index_of(term.catalog).labelled,
         )
-        rooms = sum(1 << room for room in existing_request.outcome.positions)
+        room_mask = sum(1 << room for room in existing_request.outcome.positions)
         preferred = (
-            labelled.get(spelling(label), rooms)
+            labelled.get(spelling(label), room_mask)
             for label in requirements.wishes
             if label not in existing_requirements.wishes
         )
@@ -430,7 +430,7 @@ class ImportPreview:
             is_known=not is_amended,
             is_amended=is_amended,
             has_other_features=set(requirements.needs) != set(existing_requirements.needs)
-            or any(rooms & ~labelled_rooms for labelled_rooms in preferred),
+            or any(room_mask & ~labelled_rooms for labelled_rooms in preferred),
         )
 
     def _as_request(self, row: PreviewRow, term: Term, *, again: bool, is_new: bool) -> PreviewRow:
@@ -575,19 +575,19 @@ class ImportPreview:
         if row.planned is None or request.fit is None:
             return False
         open_term = self._term(term)
-        free = open_term.free_at(request.fit.times) & open_term.catalog.open_to(request.faculty_id)
+        free_mask = open_term.free_at(request.fit.times) & open_term.catalog.open_to(request.faculty_id)
         return (
-            planned_room(open_term.catalog, free, request.classrooms, request.labs, request.fit, row.planned)
+            planned_room(open_term.catalog, free_mask, request.classrooms, request.labs, request.fit, row.planned)
             is not None
         )
 
-    def _term(self, name: str) -> Term:
+    def _term(self, term_name: str) -> Term:
         """Return an open term, or an empty one with the rooms and dates that its first request would give it."""
-        if (term := self._machine.inventory.terms.get(name)) is None:
-            term = Term(name, 0, self._machine.settings.catalog)
-            if (calendar := self._machine.settings.calendar_of(name)) is not None:
+        if (term := self._machine.inventory.terms.get(term_name)) is None:
+            term = Term(term_name, 0, self._machine.settings.catalog)
+            if (calendar := self._machine.settings.calendar_of(term_name)) is not None:
                 term.set_calendar(calendar, ())
-                term.neighbors = self._machine.inventory.overlapping_terms(name, calendar)
+                term.neighbors = self._machine.inventory.overlapping_terms(term_name, calendar)
         return term
 
     def _outcome(self, request: ImportedRequest) -> TransactionOutcome | None:
@@ -660,9 +660,9 @@ def _mark_refused(row: PreviewRow, refusal: Result) -> PreviewRow:
     return row._replace(result=result, is_amended=False, is_refused=True)
 
 
-def _since_in_effect(since: str, calendar: TermCalendar | None) -> str:
+def _since_in_effect(since_date: str, calendar: TermCalendar | None) -> str:
     """Return "" unless the term is running, so that messages keep the form that older servers understand."""
-    return since if since == WHOLE_TERM or date_scope(calendar, since).is_default else ""
+    return since_date if since_date == WHOLE_TERM or date_scope(calendar, since_date).is_default else ""
 
 
 def as_sent(requirements: Requirements | None, since: str) -> Requirements | None:

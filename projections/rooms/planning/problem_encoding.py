@@ -85,8 +85,8 @@ class PlanningProblem:
         }
         self.neighbors = [neighbors[hours] for hours in times]
 
-    def _renumbered(self, rooms: int) -> int:
-        flags = f"{rooms:0{len(self.positions)}b}"[::-1]
+    def _renumbered(self, room_mask: int) -> int:
+        flags = f"{room_mask:0{len(self.positions)}b}"[::-1]
         return int("0" + "".join([flags[position] for position in reversed(self.positions)]), 2)
 
     def single_rooms(self, rooms: int) -> int:

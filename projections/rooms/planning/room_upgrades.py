@@ -135,11 +135,13 @@ class _Exchanges:
             if self._commit_if(is_placed and self.total < cost_before):
                 return
 
-    def _move_into(self, section: int, rooms: int) -> bool:
+    def _move_into(self, section: int, room_mask: int) -> bool:
         if self._pinned >> section & 1:
             return False
         self._put(section, NO_ROOM)
-        return self._place(section, list(islice(self._best_first(section, rooms), ROOMS_TRIED)), DISPLACED_MAX, None)
+        return self._place(
+            section, list(islice(self._best_first(section, room_mask), ROOMS_TRIED)), DISPLACED_MAX, None
+        )
 
     def _place(self, section: int, rooms: Sequence[int], displaced_max: int, limit: int | None) -> bool:
         """Put an unplaced section into the cheapest of `rooms`, and those that it displaces into their best free ones.
@@ -164,27 +166,27 @@ class _Exchanges:
                     best_room, limit = room, cost
         if best_room == NO_ROOM:
             return False
-        displaced = list(positions_in(assignment.blockers(section, best_room)))
-        for other in displaced:
+        displaced_sections = list(positions_in(assignment.blockers(section, best_room)))
+        for other in displaced_sections:
             self._put(other, NO_ROOM)
         self._put(section, best_room)
-        for other in displaced:
+        for other in displaced_sections:
             if not (free_rooms := assignment.free_rooms(other)):
                 return False
             self._put(other, next(self._best_first(other, free_rooms)))
         return True
 
-    def _best_first(self, section: int, rooms: int) -> Iterator[int]:
-        """Yield those of `rooms` that are candidates of the section, cheapest first."""
-        home = self._problem.homes.get(section)
-        if home is not None and rooms >> home & 1:
-            yield home
+    def _best_first(self, section: int, room_mask: int) -> Iterator[int]:
+        """Yield the rooms in `room_mask` that are candidates of the section, cheapest first."""
+        home_room = self._problem.homes.get(section)
+        if home_room is not None and room_mask >> home_room & 1:
+            yield home_room
         by_count: dict[int, int] = {}
         for building, count in self._course_of[section].in_building.items():
             by_count[count] = by_count.get(count, 0) | self._rooms_by_building[building]
         areas = [by_count[count] for count in sorted(by_count, reverse=True)]
         for level in self._problem.levels[section]:
-            remaining_rooms = level & rooms
+            remaining_rooms = level & room_mask
             for area in (*areas, -1) if remaining_rooms else ():
                 area_rooms = remaining_rooms & area
                 remaining_rooms ^= area_rooms
@@ -205,12 +207,12 @@ class _Exchanges:
                 cost += RANK_COST
         return cost - course.in_building.get(problem.building[room], 0) * course.pair_cost
 
-    def _cost_of_leaving(self, section: int, to: int) -> int:
+    def _cost_of_leaving(self, section: int, destination: int) -> int:
         """Return the cost of moving a placed section to another room."""
         room, building = self._assignment.rooms[section], self._problem.building
         # `_cost` takes the section itself for a neighbor in its present building.
-        self_bonus = self._course_of[section].pair_cost if building[room] != building[to] else 0
-        return self._cost(section, to) - self._cost(section, room) - self_bonus
+        self_bonus = self._course_of[section].pair_cost if building[room] != building[destination] else 0
+        return self._cost(section, destination) - self._cost(section, room) - self_bonus
 
     def _put(self, section: int, room: int) -> None:
         course, building, old_room = self._course_of[section], self._problem.building, self._assignment.rooms[section]

@@ -122,11 +122,11 @@ class Search:
 
         Return the other sections that lost their rooms, or None if a protected one did. The caller commits or undoes.
         """
-        assignment, pending = self._assignment, [section]
+        assignment, pending_sections = self._assignment, [section]
         dropped_sections: list[int] = []
         for step in range(CHAIN_STEPS_MAX):
-            savepoint, index = assignment.savepoint(), int(self._random() * len(pending))
-            evicted_sections = self._step(pending[index])
+            savepoint, index = assignment.savepoint(), int(self._random() * len(pending_sections))
+            evicted_sections = self._step(pending_sections[index])
             if (
                 step
                 and len(evicted_sections) > 1
@@ -134,10 +134,10 @@ class Search:
             ):
                 assignment.rollback(savepoint)
                 continue
-            del pending[index]
+            del pending_sections[index]
             for other in evicted_sections:
-                (pending if protected >> other & 1 else dropped_sections).append(other)
-            if not pending:
+                (pending_sections if protected >> other & 1 else dropped_sections).append(other)
+            if not pending_sections:
                 return dropped_sections
         return None
 

@@ -46,13 +46,13 @@ def whole_then_mobile(catalog: Catalog, free: int, classrooms: int, labs: int, p
     free_labs = free & catalog.labs
     classrooms_left = free_classrooms.bit_count()
     real_labs = min(labs, free_labs.bit_count())
-    mobile = labs - real_labs
-    if classrooms + mobile > classrooms_left:
+    mobile_count = labs - real_labs
+    if classrooms + mobile_count > classrooms_left:
         classrooms = min(classrooms, classrooms_left)
-        mobile = min(mobile, classrooms_left - classrooms)
-        if not partial or classrooms + mobile + real_labs == 0:
+        mobile_count = min(mobile_count, classrooms_left - classrooms)
+        if not partial or classrooms + mobile_count + real_labs == 0:
             return None
-    classrooms_needed = classrooms + mobile
+    classrooms_needed = classrooms + mobile_count
     # Skip the buildings before the first free room of the scarcer kind: they cannot satisfy the request.
     scarce_rooms = free_labs if real_labs else free_classrooms
     first_building = catalog.building_from[(scarce_rooms & -scarce_rooms).bit_length() - 1]
@@ -114,13 +114,13 @@ def corrected(catalog: Catalog, rooms: RoomSelection, moved: Mapping[int, int | 
     """
     classrooms: list[int] = []
     labs: list[int] = []
-    mobile: list[int] = []
+    mobile_labs: list[int] = []
     for position in (*rooms.classrooms, *rooms.labs, *rooms.mobile):
-        to = moved.get(position, position)
-        if to is None:
+        destination = moved.get(position, position)
+        if destination is None:
             continue
         if position in rooms.classrooms:
-            classrooms.append(to)
+            classrooms.append(destination)
         else:
-            (labs if catalog.rooms[to].kind == LAB else mobile).append(to)
-    return RoomSelection(*(tuple(sorted(positions)) for positions in (classrooms, labs, mobile)))
+            (labs if catalog.rooms[destination].kind == LAB else mobile_labs).append(destination)
+    return RoomSelection(*(tuple(sorted(positions)) for positions in (classrooms, labs, mobile_labs)))

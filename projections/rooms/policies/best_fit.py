@@ -201,7 +201,9 @@ def preference_levels(index: CatalogIndex, found: int, wishes: Sequence[str]) ->
             )
         ]
     return [
-        level for rooms in reversed(rooms_by_match_count) for level in (rooms & ~index.joined, rooms & index.joined)
+        level
+        for room_mask in reversed(rooms_by_match_count)
+        for level in (room_mask & ~index.joined, room_mask & index.joined)
     ]
 
 
@@ -212,9 +214,9 @@ def _one_room(index: CatalogIndex, levels: Sequence[int], is_lab: bool, is_by_se
     if not best_rooms:
         return None
     if is_by_seats:
-        next_capacity_index = bisect_left(index.with_seats, True, key=lambda rooms: bool(best_rooms & ~rooms))
+        next_capacity_index = bisect_left(index.with_seats, True, key=lambda room_mask: bool(best_rooms & ~room_mask))
         best_rooms &= ~index.with_seats[next_capacity_index] if next_capacity_index < len(index.with_seats) else -1
-    best_rooms = next(rooms for area in index.buildings if (rooms := best_rooms & area.rooms))
+    best_rooms = next(room_mask for area in index.buildings if (room_mask := best_rooms & area.rooms))
     room = ((best_rooms & -best_rooms).bit_length() - 1,)
     if not is_lab:
         return RoomSelection(room, (), ())

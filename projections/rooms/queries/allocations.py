@@ -190,8 +190,8 @@ class AllocationHistory:
 
     def all(self) -> Iterator[Allocation]:
         """Yield all allocations, term by term, in the order in which they were confirmed."""
-        for name in self._history.terms:
-            yield from self.of(name)
+        for term_name in self._history.terms:
+            yield from self.of(term_name)
 
     def of(self, term: str, room: str | None = None) -> Iterator[Allocation]:
         """Yield a term's allocations in the order in which they were confirmed, each with its latest rooms.
@@ -283,10 +283,10 @@ class AllocationHistory:
         """Return the totals of all terms by name, in the order in which they were opened."""
         history = self._history
         totals = {}
-        for name, term in history.terms.items():
+        for term_name, term in history.terms.items():
             catalog, closed_seq = term.catalog, term.closed_seq
-            selections = self._allocated_rooms(name)
-            totals[name] = TermSummary(
+            selections = self._allocated_rooms(term_name)
+            totals[term_name] = TermSummary(
                 opened=history.ts_us(term.opened_seq),
                 closed=None if closed_seq is None else history.ts_us(closed_seq),
                 closed_by=None if closed_seq is None else self._actor_and_reason(closed_seq)[0],
@@ -301,9 +301,11 @@ class AllocationHistory:
     def _rows(self) -> Mapping[str, Sequence[int]]:
         """The row indexes of the requests that were ever confirmed, by term, in order of confirmation."""
         history, rows = self._history, defaultdict[str, list[int]](list)
-        confirmed, released, closed = map(RESULTS.index, (store.CONFIRMED, store.RELEASED, store.CLOSED))
+        confirmed_code, released_code, closed_code = map(RESULTS.index, (store.CONFIRMED, store.RELEASED, store.CLOSED))
         for row, result in enumerate(history.result):
-            if result in (confirmed, released) or (result == closed and history.answered[row] != history.ended[row]):
+            if result in (confirmed_code, released_code) or (
+                result == closed_code and history.answered[row] != history.ended[row]
+            ):
                 rows[history.wish_of(row).term].append(row)
         return {term: sorted(term_rows, key=history.answered.__getitem__) for term, term_rows in rows.items()}
 
@@ -329,25 +331,25 @@ class AllocationHistory:
         if day is None or not version.placements:
             return version
         term, requirements = self._history.terms[self._history.wish_of(row).term], version.fit or ANY
-        when = DatedTimes(Times.of(requirements.times), requirements.times, term.calendar_at(self._history.seq))
-        if running_day(when.calendar, day) is None or upcoming_times(when, requirements, day) is None:
+        dated_times = DatedTimes(Times.of(requirements.times), requirements.times, term.calendar_at(self._history.seq))
+        if running_day(dated_times.calendar, day) is None or upcoming_times(dated_times, requirements, day) is None:
             return version
         placements = tuple(
             placement._replace(times=upcoming.stored)
             for placement in version.placements
-            if (upcoming := upcoming_times(when._replace(stored=placement.times), requirements, day))
+            if (upcoming := upcoming_times(dated_times._replace(stored=placement.times), requirements, day))
         )
         rooms = RoomSelection(*selection_of(term.catalog_at(version.seq), placements))
         return version._replace(rooms=rooms, placements=placements)
 
     def _first_affected_day(
-        self, term: TermRoomHistory, before: _AllocationVersion, after: _AllocationVersion
+        self, term: TermRoomHistory, old_version: _AllocationVersion, new_version: _AllocationVersion
     ) -> date | None:
         """Return the day from which to compare two versions: today, or the first earlier day on which they differ."""
         calendar = term.calendar_at(self._history.seq)
         if self._today is None or calendar is None:
             return None
-        old, new = before.times(), after.times()
+        old, new = old_version.times(), new_version.times()
         pairs = [(old.get(room, NEVER), new.get(room, NEVER)) for room in old.keys() | new.keys()]
         differences = calendar.occurrences(union((left - right) | (right - left) for left, right in pairs))
         return min([self._today, *(occurrence.day for occurrence in differences[:1])])
@@ -383,7 +385,7 @@ class AllocationHistory:
             self._room_versions(row),
             history.terms[request.term].catalog.names,
         )
-        classrooms, labs, mobile = self._from_day(row, versions_of_rooms[-1], self._today).rooms
+        classrooms, labs, mobile_labs = self._from_day(row, versions_of_rooms[-1], self._today).rooms
         allocation = Allocation(
             term=request.term,
             faculty_id=requester.faculty_id,
@@ -393,7 +395,7 @@ class AllocationHistory:
             transaction_id=history.transaction_id(row),
             classrooms=list(names(classrooms)),
             labs=list(names(labs)),
-            mobile=list(names(mobile)),
+            mobile=list(names(mobile_labs)),
             confirmed=history.ts_us(seq),
             epoch=history.epoch(seq),
             seq=seq,
@@ -412,7 +414,7 @@ class AllocationHistory:
         if len(versions_of_rooms) > 1:
             allocation.corrected = history.ts_us(versions_of_rooms[-1].seq)
             placements = schedule_of(history, allocation.request, today=self._today).placements
-            if any(when.stored != Times.of(when.hours) for _, when in placements):
+            if any(dated_times.stored != Times.of(dated_times.hours) for _, dated_times in placements):
                 allocation.placements = tuple(placements)
         if ended_seq := history.ended[row]:
             allocation.state = RELEASED if RESULTS[history.result[row]] == store.RELEASED else CLOSED
@@ -436,9 +438,9 @@ class AllocationHistory:
         """
         history, seq = self._history, start.seq
         catalog = history.terms[history.wish_of(row).term].catalog
-        classrooms, labs, mobile = ([catalog.ids[position]] if position in kind else [] for kind in start.rooms)
+        classrooms, labs, mobile_labs = ([catalog.ids[position]] if position in kind else [] for kind in start.rooms)
         period = replace(
-            self._allocation(row), classrooms=classrooms, labs=labs, mobile=mobile, corrected=None,
+            self._allocation(row), classrooms=classrooms, labs=labs, mobile=mobile_labs, corrected=None,
             confirmed=history.ts_us(seq), epoch=history.epoch(seq), seq=seq, hash=history.hash_of(seq).hex(),
         )  # fmt: skip
         last_seq = history.seq if end_seq is None else end_seq
@@ -465,32 +467,34 @@ class AllocationHistory:
 
         The change is attributed to the last step that did more than rename rooms.
         """
-        before, after = steps[0][0], steps[-1][1]
-        if self._today is not None and (before.placements or after.placements):
-            is_added_or_ended = not before.seq or after.seq == self._history.ended[row]
-            day = self._today if is_added_or_ended else self._first_affected_day(term, before, after)
-            before, after = self._from_day(row, before, day), self._from_day(row, after, day)
-        old_positions, new_positions = set(before.positions), set(after.positions)
-        if not before.seq:
+        old_version, new_version = steps[0][0], steps[-1][1]
+        if self._today is not None and (old_version.placements or new_version.placements):
+            is_added_or_ended = not old_version.seq or new_version.seq == self._history.ended[row]
+            day = self._today if is_added_or_ended else self._first_affected_day(term, old_version, new_version)
+            old_version, new_version = self._from_day(row, old_version, day), self._from_day(row, new_version, day)
+        old_positions, new_positions = set(old_version.positions), set(new_version.positions)
+        if not old_version.seq:
             change = ADDED
-        elif after.seq == term.closed_seq:
+        elif new_version.seq == term.closed_seq:
             change = CLOSED
-        elif new_positions == old_positions and before.fit != after.fit:
+        elif new_positions == old_positions and old_version.fit != new_version.fit:
             change = AMENDED
         elif new_positions == old_positions:
-            change = RENAMED if before.times() == after.times() else MOVED
+            change = RENAMED if old_version.times() == new_version.times() else MOVED
         else:
             change = (
-                RELEASED if new_positions < old_positions and after.times().items() <= before.times().items() else MOVED
+                RELEASED
+                if new_positions < old_positions and new_version.times().items() <= old_version.times().items()
+                else MOVED
             )
         moves = [later.seq for earlier, later in steps if earlier[1:] != later[1:]]
-        seq = moves[-1] if moves else after.seq
+        seq = moves[-1] if moves else new_version.seq
         actor, reason = self._actor_and_reason(seq)
         return AllocationChange(
             allocation=self._allocation(row),
             change=change,
-            before=before.names(term),
-            after=after.names(term),
+            before=old_version.names(term),
+            after=new_version.names(term),
             changed=self._history.ts_us(seq),
             changed_seq=seq,
             changed_by=actor,
@@ -500,7 +504,7 @@ class AllocationHistory:
 
 
 def _versions_differ(
-    before: _AllocationVersion, after: _AllocationVersion, term: TermRoomHistory, room: int | None
+    old_version: _AllocationVersion, new_version: _AllocationVersion, term: TermRoomHistory, room: int | None
 ) -> bool:
     """Return whether two versions of an allocation differ in rooms, names, times or requirements.
 
@@ -512,4 +516,4 @@ def _versions_differ(
         positions = version.positions if room is None else version.overlapping(term, room)
         return {position: (ids[position], times.get(position), version.fit) for position in positions}
 
-    return names(before) != names(after)
+    return names(old_version) != names(new_version)

@@ -74,11 +74,11 @@ class Availability:
 
     def free_during(self, wanted: Times) -> int:
         """Return the bitmask of the rooms that are free at all these times."""
-        free = self.catalog.every
+        free_mask = self.catalog.every
         for times, rooms in (*self._used.items(), *self._closed.items()):
-            if free & rooms and times.overlaps(wanted):
-                free &= ~rooms
-        return free
+            if free_mask & rooms and times.overlaps(wanted):
+                free_mask &= ~rooms
+        return free_mask
 
     def on(self, day: date) -> DayAvailability:
         """Return the free rooms on a day of the term. Without dates, a room must be free on that weekday every week."""

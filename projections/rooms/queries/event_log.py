@@ -75,10 +75,14 @@ class EventLogReader:
         The new room is None if the old one was released. The old room is empty if the section had none.
         """
         history = self._history
-        for _, row, room, to in (move for move in history.moves if move.seq == seq):
+        for _, row, room, destination in (move for move in history.moves if move.seq == seq):
             parameters, program = history.wish_of(row), history.program_of(row)
             ids, group = history.terms[parameters.term].catalog.ids, parameters.fit.group if parameters.fit else ""
-            yield section_name(program, group), "" if room is None else ids[room], None if to is None else ids[to]
+            yield (
+                section_name(program, group),
+                "" if room is None else ids[room],
+                None if destination is None else ids[destination],
+            )
 
     def moved(self, seq: int) -> Collection[int]:
         """Return the numbers of the requests whose rooms a correction changed, without duplicates."""

@@ -117,18 +117,18 @@ def taken_for(
     return groups, len(distinct_rooms[shown_max:])
 
 
-def _non_overlapping(catalog: Catalog, rooms: int, parameters: RequestParameters) -> Iterator[int]:
+def _non_overlapping(catalog: Catalog, room_mask: int, parameters: RequestParameters) -> Iterator[int]:
     """Yield rooms that share no physical space, in the order in which the allocation policy would choose them."""
     index, used_space = index_of(catalog), 0
     if not parameters.labs:
-        rooms &= ~index.labs
+        room_mask &= ~index.labs
     preferred_kind = index.labs if not parameters.classrooms else 0
     area = index.everywhere
     order = area.by_seats if parameters.fit and parameters.fit.seats else area.positions
     for position in sorted(
         order, key=lambda position: (index.joined >> position & 1, not preferred_kind >> position & 1)
     ):
-        if rooms >> position & 1 and not catalog.bits[position] & used_space:
+        if room_mask >> position & 1 and not catalog.bits[position] & used_space:
             used_space |= catalog.bits[position]
             yield position
 
@@ -140,10 +140,10 @@ def _blocking_request(
     row, requirements = holder.row, history.wish_at(holder.row, seq).fit or ANY
     if is_scheduled(requirements.times):
         calendar = history.terms[history.wish_of(row).term].calendar_at(seq)
-        when = occupant_times(history, holder, seq, calendar)
-        assert when is not None
-        conflicting_times = when.times & requested_times(calendar, requested_hours)
-        return _blocker_at(history, row, within(spans_of(when.hours), conflicting_times))
+        dated_times = occupant_times(history, holder, seq, calendar)
+        assert dated_times is not None
+        conflicting_times = dated_times.times & requested_times(calendar, requested_hours)
+        return _blocker_at(history, row, within(spans_of(dated_times.hours), conflicting_times))
     hours_in_room = [hours for hours in history.occupied_hours(holder, seq) if do_meet(hours, requested_hours)]
     occupant_meetings = (
         meetings(requirements.hours) if requirements.hours else chain.from_iterable(map(meetings, hours_in_room))

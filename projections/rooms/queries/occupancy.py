@@ -53,7 +53,7 @@ class Occupancy:
                     masks[key], examples[key] = bits, history.holder(position, mark, seq)
                 if not 0 < answered_seqs[row] <= seq:
                     self.waiting.add(row)
-        self.groups = [OccupantGroup(examples[key], rooms) for key, rooms in masks.items()]
+        self.groups = [OccupantGroup(examples[key], room_mask) for key, room_mask in masks.items()]
         self.other_uses = [*past_uses(history, term, seq), *uses_in_other_terms(history, term, seq)]
 
     def occupied_during(self, hours: Hours) -> int:

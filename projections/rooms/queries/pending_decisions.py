@@ -141,8 +141,8 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
             for name in names_of_row(history, row)
         ]
         for key in denials.keys() & keys:
-            replaced = _replaced_denials(history, denials[key], row)
-            denials[key] = [denial for denial in denials[key] if denial not in replaced]
+            replaced_denials = _replaced_denials(history, denials[key], row)
+            denials[key] = [denial for denial in denials[key] if denial not in replaced_denials]
         if result == _DENIED:
             denials[keys[0]].append(row)
     return [row for rows in denials.values() for row in rows if row not in history.dismissed]
@@ -162,8 +162,8 @@ def _replaced_denials(history: RequestHistory, denials: Sequence[int], row: int)
     times = {
         request_row: Times.of((history.wish_at(request_row, 0).fit or ANY).times) for request_row in (*denials, row)
     }
-    overlapping = [denial for denial in denials if times[denial].overlaps(times[row])]
-    return overlapping or [denial for denial in denials if not _are_of_one_import(history, denial, row)][-1:]
+    overlapping_denials = [denial for denial in denials if times[denial].overlaps(times[row])]
+    return overlapping_denials or [denial for denial in denials if not _are_of_one_import(history, denial, row)][-1:]
 
 
 def _are_of_one_import(history: RequestHistory, earlier_row: int, later_row: int) -> bool:
@@ -191,7 +191,7 @@ def _rows_that_may_replace_denials(history: RequestHistory, first_denial: int) -
     )
 
 
-def _pending_row(history: RequestHistory, row: int, kind: str, when: DatedTimes) -> PendingSection:
+def _pending_row(history: RequestHistory, row: int, kind: str, dated_times: DatedTimes) -> PendingSection:
     return PendingSection(
         kind=kind,
         request=history.decided[row],
@@ -199,7 +199,7 @@ def _pending_row(history: RequestHistory, row: int, kind: str, when: DatedTimes)
         faculty_id=history.asker_of(row).faculty_id,
         name=names_of_row(history, row)[0],
         fit=history.wish_of(row).fit or ANY,
-        when=when,
+        when=dated_times,
     )
 
 
@@ -216,10 +216,10 @@ def _collisions(history: RequestHistory, term: str) -> Iterator[PendingSection]:
         for room in positions_in(use.rooms):
             uses_by_room[room].append(use)
     catalog = term_history.catalog
-    for holder, when in occupants(history, term_history, history.seq) if uses_by_room else ():
+    for holder, dated_times in occupants(history, term_history, history.seq) if uses_by_room else ():
         uses = (use for room in positions_in(catalog.bits[holder.position]) for use in uses_by_room.get(room, ()))
-        for use in dict.fromkeys(use for use in uses if when.times.overlaps(use.times)):
-            meetings = when._replace(stored=when.stored & whole_meetings(when.hours, use.times))
+        for use in dict.fromkeys(use for use in uses if dated_times.times.overlaps(use.times)):
+            meetings = dated_times._replace(stored=dated_times.stored & whole_meetings(dated_times.hours, use.times))
             yield _pending_row(history, holder.row, COLLISION, meetings)._replace(
                 room=catalog.rooms[holder.position],
                 other_term=use.term,
@@ -240,10 +240,10 @@ def _pending_section(kind: str, section: PlacedSection, dated_times: DatedTimes)
 
 
 def _unplaced_section(shortage: RoomShortage, remaining_times: Times) -> PendingSection:
-    section, when, granted = shortage
+    section, when, grant = shortage
     has_room = any(dated_times.times.overlaps(remaining_times) for _, dated_times in section.placements)
-    pending = _pending_section(SOME_DATES if has_room else NO_ROOM, section, when)
-    return pending._replace(granted=granted) if has_room and granted > 1 else pending
+    pending_section = _pending_section(SOME_DATES if has_room else NO_ROOM, section, when)
+    return pending_section._replace(granted=grant) if has_room and grant > 1 else pending_section
 
 
 def _over_capacity_section(
@@ -252,22 +252,22 @@ def _over_capacity_section(
     """Describe the smallest room that the section still outgrows, with the room that an amendment would choose."""
     catalog, dates_by_room = availability.catalog, dict(section.placements)
     for room in sorted(section.over_capacity, key=lambda candidate: candidate.seats):
-        when = dates_by_room[room.id]
+        dated_times = dates_by_room[room.id]
         too_large = [
-            (seats, times) for seats, times in enrollments(section.fit, when.stored, when.calendar)
-            if seats > room.seats and when._replace(stored=times).times.overlaps(remaining_times)
+            (seats, times) for seats, times in enrollments(section.fit, dated_times.stored, dated_times.calendar)
+            if seats > room.seats and dated_times._replace(stored=times).times.overlaps(remaining_times)
         ]  # fmt: skip
         if too_large:
             break
     else:
         return None
-    when = when._replace(stored=union(times for _, times in too_large))
+    dated_times = dated_times._replace(stored=union(times for _, times in too_large))
     requirements = section.fit._replace(seats=max(seats for seats, _ in too_large))
-    free = availability.free_during(when.times & remaining_times) | catalog.bits[catalog.ids.index(room.id)]
+    free_mask = availability.free_during(dated_times.times & remaining_times) | catalog.bits[catalog.ids.index(room.id)]
     labs = int(room.kind == LAB)
-    selection = best_fit(catalog, free & catalog.open_to(section.faculty_id), 1 - labs, labs, False, requirements)
+    selection = best_fit(catalog, free_mask & catalog.open_to(section.faculty_id), 1 - labs, labs, False, requirements)
     larger = next((catalog.rooms[position] for positions in selection or () for position in positions), None)
-    return _pending_section(OVER_CAPACITY, section, when)._replace(fit=requirements, room=room, larger=larger)
+    return _pending_section(OVER_CAPACITY, section, dated_times)._replace(fit=requirements, room=room, larger=larger)
 
 
 def _closures(query: PlacementQuery, today: date, remaining_times: Times) -> Iterator[PendingClosure]:

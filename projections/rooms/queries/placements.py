@@ -162,11 +162,13 @@ class PlacementQuery:
     def shortages(self) -> Iterator[RoomShortage]:
         """Yield the sections that lack any of the rooms that they were granted, even if they do on every date."""
         for section in self._corrected_sections:
-            granted = sum(map(len, self._history.chosen(self._history.rows_until(section.request) - 1)))
-            levels, when = coverage(placement.when.stored for placement in section.placements), section.when
-            when = when._replace(stored=when.stored - (levels[granted - 1] if len(levels) >= granted else NEVER))
-            if when.times:
-                yield RoomShortage(section, when, granted)
+            grant = sum(map(len, self._history.chosen(self._history.rows_until(section.request) - 1)))
+            levels, dated_times = coverage(placement.when.stored for placement in section.placements), section.when
+            dated_times = dated_times._replace(
+                stored=dated_times.stored - (levels[grant - 1] if len(levels) >= grant else NEVER)
+            )
+            if dated_times.times:
+                yield RoomShortage(section, dated_times, grant)
 
     def over_capacity(self) -> list[PlacedSection]:
         """Return the sections that have a room with fewer seats than they need."""
@@ -192,29 +194,31 @@ class PlacementQuery:
         """
         closures = []
         for room, closings in sorted(self._closings().items()):
-            when = DatedTimes(union(closings.values()), (), self.calendar)
-            parts = ((seq, when._replace(stored=times)) for seq, times in closings.items())
+            dated_times = DatedTimes(union(closings.values()), (), self.calendar)
+            parts = ((seq, dated_times._replace(stored=times)) for seq, times in closings.items())
             if seqs := [seq for seq, part in parts if part.times and upcoming_times(part, ANY, today)]:
                 reasons = dict.fromkeys(map(self._reason, seqs))
-                closures.append(RoomClosure(self._catalog.ids[room], when, seqs[-1], "; ".join(reasons)))
+                closures.append(RoomClosure(self._catalog.ids[room], dated_times, seqs[-1], "; ".join(reasons)))
         return closures
 
     def _closings(self) -> dict[int, dict[int, Times]]:
         """Return the times at which each room is closed, divided among the events that account for them."""
-        added: dict[int, dict[int, Times]] = {}
+        added_closures: dict[int, dict[int, Times]] = {}
         scopes: dict[tuple[int, int], Times] = {}
-        for seq, room, times, scope, closes in self._term.closure_changes:
+        for seq, room, times, scope, is_closing in self._term.closure_changes:
             if seq <= self._seq:
-                earlier = {event: part & times for event, part in added.get(room, {}).items() if part.overlaps(times)}
-                added[room] = earlier | ({seq: times - union(earlier.values())} if closes else {})
+                earlier = {
+                    event: part & times for event, part in added_closures.get(room, {}).items() if part.overlaps(times)
+                }
+                added_closures[room] = earlier | ({seq: times - union(earlier.values())} if is_closing else {})
                 scopes[room, seq] = scope
         # A later closure that is still in force replaces the reason of an earlier one wherever they overlap.
-        for room, parts in added.items():
+        for room, parts in added_closures.items():
             unexplained = union(parts.values())
             for seq in reversed(parts):
                 parts[seq] = unexplained & scopes[room, seq]
                 unexplained -= scopes[room, seq]
-        return added
+        return added_closures
 
     def _reason(self, seq: int) -> str:
         note = self._history.note(seq)
@@ -251,7 +255,9 @@ class PlacementQuery:
             [*proposal_marks, *(mark for position in rooms.values() for _, mark in term.marks(position))]
         )
         sections += [
-            section for section in self.released_sections if any(placed in rooms for placed, _ in section.placements)
+            section
+            for section in self.released_sections
+            if any(placed_room in rooms for placed_room, _ in section.placements)
         ]
         if self.calendar is None:
             days = [first + timedelta(offset) for offset in range((last - first).days + 1)]
@@ -302,16 +308,16 @@ class PlacementQuery:
         requirements, placements = history.wish_at(row, seq).fit or ANY, history.placements(row, seq)
         hours = requirements.times
         revisions = [version.seq for version in history.versions.get(row, ())[1:] if version.seq <= seq]
-        unplaced = DatedTimes(unplaced_times(placements, hours), hours, self.calendar) if revisions else None
+        unplaced_dates = DatedTimes(unplaced_times(placements, hours), hours, self.calendar) if revisions else None
         if past_placements := history.past_placements(row, seq):
             placements, released_times = past_placements, Times.during(history.dated_releases[row].at)
-            unplaced = unplaced and unplaced._replace(stored=unplaced.stored - released_times)
+            unplaced_dates = unplaced_dates and unplaced_dates._replace(stored=unplaced_dates.stored - released_times)
         room_placements = [
             RoomPlacement(rooms[room].id, DatedTimes(times, hours, self.calendar)) for room, times, _ in placements
         ]
         too_small = [
-            rooms[room] for (room, times, _), (_, when) in zip(placements, room_placements, strict=True)
-            if 0 < rooms[room].seats < seats_during(requirements, times, self.calendar) and when.times
+            rooms[room] for (room, times, _), (_, dated_times) in zip(placements, room_placements, strict=True)
+            if 0 < rooms[room].seats < seats_during(requirements, times, self.calendar) and dated_times.times
         ]  # fmt: skip
         return PlacedSection(
             request=history.decided[row],
@@ -320,7 +326,7 @@ class PlacementQuery:
             program=history.program_of(row),
             fit=requirements,
             placements=room_placements,
-            unplaced=unplaced if unplaced and unplaced.times else None,
+            unplaced=unplaced_dates if unplaced_dates and unplaced_dates.times else None,
             over_capacity=too_small,
             revisions=revisions,
             released_seq=history.ended[row] if past_placements else 0,
@@ -330,11 +336,13 @@ class PlacementQuery:
 def occupants_of(sections: Iterable[PlacedSection], rooms: Container[str], scope: DateScope) -> Iterator[Occupant]:
     """Yield the sections that use one of these rooms within a correction's scope."""
     for section in sections:
-        for room, when in section.placements:
-            if room in rooms and (scope.times == ALWAYS or when.times.overlaps(scope.times)):
-                section_times = scope.for_request(section.fit, when.calendar).times
+        for room, dated_times in section.placements:
+            if room in rooms and (scope.times == ALWAYS or dated_times.times.overlaps(scope.times)):
+                section_times = scope.for_request(section.fit, dated_times.calendar).times
                 yield Occupant(
-                    section, room, when._replace(stored=when.stored & whole_meetings(when.hours, section_times))
+                    section,
+                    room,
+                    dated_times._replace(stored=dated_times.stored & whole_meetings(dated_times.hours, section_times)),
                 )
 
 

@@ -85,14 +85,16 @@ def schedule_of(history: RequestHistory, request: int, seq: int | None = None, t
     room_placements = [
         RoomPlacement(term.catalog.ids[room], DatedTimes(times, hours, calendar)) for room, times, _ in placements
     ]
-    unplaced = DatedTimes(unplaced_times(placements, hours) if row in history.versions else NEVER, hours, calendar)
-    when = DatedTimes(Times.of(hours), hours, calendar)
-    if today is None or (upcoming := upcoming_times(when, requirements, today)) is None:
-        return Schedule(when, room_placements, unplaced if unplaced.times else None)
+    unplaced_dates = DatedTimes(
+        unplaced_times(placements, hours) if row in history.versions else NEVER, hours, calendar
+    )
+    dated_times = DatedTimes(Times.of(hours), hours, calendar)
+    if today is None or (upcoming := upcoming_times(dated_times, requirements, today)) is None:
+        return Schedule(dated_times, room_placements, unplaced_dates if unplaced_dates.times else None)
     return Schedule(
         upcoming,
         upcoming_placements(room_placements, requirements, today),
-        upcoming_times(unplaced, requirements, today) if unplaced.times else None,
+        upcoming_times(unplaced_dates, requirements, today) if unplaced_dates.times else None,
     )
 
 
@@ -132,10 +134,10 @@ def bookings_of(
     """
     term_history = history.terms[term]
     seq, bookings = term_history.last_seq or history.seq, defaultdict[str, list[Booking]](list)
-    for holder, when in occupants(history, term_history, seq, rooms, today=today, with_past=with_past):
+    for holder, dated_times in occupants(history, term_history, seq, rooms, today=today, with_past=with_past):
         room = term_history.catalog.rooms[holder.position]
         for single_room in room.parts or (room.id,):
-            bookings[single_room].append(Booking(history.decided[holder.row], when))
+            bookings[single_room].append(Booking(history.decided[holder.row], dated_times))
     return {
         room: sorted(room_bookings, key=weekly_order)
         for room, room_bookings in bookings.items()
@@ -168,10 +170,10 @@ def closure_updates(history: RequestHistory, term: str, seq: int) -> Iterator[Cl
     old_closures, new_closures = term_history.closures_at(seq - 1), term_history.closures_at(seq)
     for room in sorted(old_closures.keys() | new_closures.keys()):
         old_times, new_times = old_closures.get(room, NEVER), new_closures.get(room, NEVER)
-        for closes, times in ((True, new_times - old_times), (False, old_times - new_times)):
+        for is_closing, times in ((True, new_times - old_times), (False, old_times - new_times)):
             if times:
                 yield ClosureUpdate(
-                    term_history.catalog.ids[room], closes, DatedTimes(times, (), term_history.calendar_at(seq))
+                    term_history.catalog.ids[room], is_closing, DatedTimes(times, (), term_history.calendar_at(seq))
                 )
 
 
@@ -193,10 +195,10 @@ def _revision(history: RequestHistory, row: int, seq: int) -> Revision:
     )
     moves = []
     for move in (move for move in history.moves if move[:2] == (seq, row)):
-        room, to = "" if move.room is None else ids[move.room], None if move.to is None else ids[move.to]
+        room, destination = "" if move.room is None else ids[move.room], None if move.to is None else ids[move.to]
         vacated_times = old_times.get(room, NEVER) - new_times.get(room, NEVER)
-        gained_times = new_times.get(to or "", NEVER) - old_times.get(to or "", NEVER)
-        if to is None:  # other moves may have taken it from this room to another at some times
+        gained_times = new_times.get(destination or "", NEVER) - old_times.get(destination or "", NEVER)
+        if destination is None:  # other moves may have taken it from this room to another at some times
             vacated_times = (
                 vacated_times - union(times - old_times.get(other, NEVER) for other, times in new_times.items())
                 or vacated_times
@@ -205,7 +207,9 @@ def _revision(history: RequestHistory, row: int, seq: int) -> Revision:
         times = gained_times if previous_schedule.when != result.when else vacated_times & gained_times
         moves.append(
             DatedMove(
-                room, to, result.when._replace(stored=times or gained_times or vacated_times or result.when.stored)
+                room,
+                destination,
+                result.when._replace(stored=times or gained_times or vacated_times or result.when.stored),
             )
         )
     old_requirements, new_requirements = (history.wish_at(row, event_seq).fit or ANY for event_seq in (seq - 1, seq))

@@ -250,10 +250,10 @@ class RequestQuery:
     def _corrections(self, row: int) -> Iterator[CorrectionEvent]:
         history = self._history
         ids = history.terms[history.wish_of(row).term].catalog.ids
-        for seq, _, room, to in (move for move in history.moves if move.row == row):
+        for seq, _, room, destination in (move for move in history.moves if move.row == row):
             note = history.note(seq)
             assert note is not None, "a correction is stored as a note"
-            room_id, to_id = "" if room is None else ids[room], None if to is None else ids[to]
+            room_id, to_id = "" if room is None else ids[room], None if destination is None else ids[destination]
             yield CorrectionEvent(*self._event_time(seq), note.actor, dict(note.body)["reason"], room_id, to_id)
 
     def _event_time(self, seq: int) -> EventTime:

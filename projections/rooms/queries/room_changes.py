@@ -47,10 +47,10 @@ class RoomChanges:
             return
         for row, seq in rows.items():
             term = history.terms[history.wish_of(row).term]
-            rooms = term.catalog.mask(placement.room for placement in history.placements(row, seq))
+            room_mask = term.catalog.mask(placement.room for placement in history.placements(row, seq))
             for affected in (term, *overlapping_terms(history, term, history.seq)):
                 changed_seq, ids = self._changed_seq.setdefault(affected.name, {}), affected.catalog.ids
-                for position in positions_in(same_rooms(rooms, term.catalog, affected.catalog)):
+                for position in positions_in(same_rooms(room_mask, term.catalog, affected.catalog)):
                     changed_seq[ids[position]] = max(seq, changed_seq.get(ids[position], 0))
 
     def _last_events_after(self, seq: int) -> dict[int, int] | None:

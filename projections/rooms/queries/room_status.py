@@ -65,8 +65,8 @@ def _closed_rooms(term: TermRoomHistory, seq: int, hours: Hours, today: date | N
         yield from ((position, CLOSED) for position in positions_in(term.closed_during(seq, hours)))
         return
     for position, times in term.closures_at(seq).items():
-        if when := upcoming_times(DatedTimes(times, (), term.calendar_at(seq)), ANY, today):
-            yield position, CLOSED if when.stored == ALWAYS else SHARED
+        if dated_times := upcoming_times(DatedTimes(times, (), term.calendar_at(seq)), ANY, today):
+            yield position, CLOSED if dated_times.stored == ALWAYS else SHARED
 
 
 class RoomAssignment(NamedTuple):
@@ -191,16 +191,16 @@ class RoomStatusQuery:
                     yield RoomState(room, CLOSED if hours else SHARED)
 
     def _occupied_rooms(
-        self, term: TermRoomHistory, seq: int, hours: Hours, among: Set[str] | None, today: date | None
+        self, term: TermRoomHistory, seq: int, hours: Hours, room_ids: Set[str] | None, today: date | None
     ) -> Iterator[tuple[str, RoomState]]:
-        """Yield the id and state of each occupied room, or of those `among` the given ones."""
+        """Yield the id and state of each occupied room, or of those in `room_ids`."""
         history, catalog = self._history, term.catalog_at(seq)
         shared_states, conflicts = _all_in_state(catalog, SHARED), history.conflict_test(seq, hours)
         calendar = term.calendar_at(seq)
         for position in (position for position in term.used_positions() if position < len(catalog.rooms)):
             assigned_room = catalog.rooms[position]
             rooms = assigned_room.parts or (assigned_room.id,)
-            if among is not None and among.isdisjoint(rooms):
+            if room_ids is not None and room_ids.isdisjoint(rooms):
                 continue
             # The newest conflicting occupant determines the state.
             for mark in reversed(history.marks_in(term, position, seq)):
@@ -208,14 +208,16 @@ class RoomStatusQuery:
                     if conflicts(position, mark):
                         is_shared = False
                         break
-                elif when := occupant_times(history, history.holder(position, mark, seq), seq, calendar, today):
-                    is_shared = bool(when.hours) or when.stored != ALWAYS
+                elif dated_times := occupant_times(history, history.holder(position, mark, seq), seq, calendar, today):
+                    is_shared = bool(dated_times.hours) or dated_times.stored != ALWAYS
                     break
             else:
                 continue
-            _, row, is_pending, mobile = history.holder(position, mark, seq)
-            for room in (room for room in rooms if among is None or room in among):
-                state = RoomState(shared_states[room].room, HELD if is_pending else TAKEN, history.decided[row], mobile)
+            _, row, is_pending, is_mobile = history.holder(position, mark, seq)
+            for room in (room for room in rooms if room_ids is None or room in room_ids):
+                state = RoomState(
+                    shared_states[room].room, HELD if is_pending else TAKEN, history.decided[row], is_mobile
+                )
                 yield room, shared_states[room] if is_shared else state
 
     def tenants(
@@ -230,10 +232,10 @@ class RoomStatusQuery:
         occupants_by_room: defaultdict[str, list[RoomOccupant]] = defaultdict(list)
         seq = history.seq if seq is None else seq
         catalog = term_history.catalog_at(seq)
-        for holder, when in occupants(history, term_history, seq, rooms, today=today):
+        for holder, dated_times in occupants(history, term_history, seq, rooms, today=today):
             assigned_room = catalog.rooms[holder.position]
-            is_plain = when.stored == Times.of(when.hours) and not is_scheduled(when.hours)
-            for hours in [when.hours] if is_plain else [period.times for period in when.periods]:
+            is_plain = dated_times.stored == Times.of(dated_times.hours) and not is_scheduled(dated_times.hours)
+            for hours in [dated_times.hours] if is_plain else [period.times for period in dated_times.periods]:
                 for room in assigned_room.parts or (assigned_room.id,):
                     occupants_by_room[room].append(RoomOccupant(hours, history.decided[holder.row], holder.waits))
         return {room: sorted(tenants) for room, tenants in occupants_by_room.items() if rooms is None or room in rooms}
@@ -251,11 +253,11 @@ class RoomStatusQuery:
         """Count a term's classrooms and labs by state, without joined rooms. Raise KeyError for an unknown term."""
         rooms = self.rooms(term, seq, today=today)
         states = Counter((state.room.kind, state.state) for state in rooms)
-        mobile = sum(state.mobile for state in rooms)
+        mobile_count = sum(state.mobile for state in rooms)
         return {
             kind: RoomCounts(
                 states[kind, FREE], states[kind, HELD], states[kind, TAKEN], states[kind, CLOSED],
-                mobile if kind == CLASSROOM else 0, states[kind, SHARED],
+                mobile_count if kind == CLASSROOM else 0, states[kind, SHARED],
             )
             for kind in KINDS
         }  # fmt: skip

@@ -43,8 +43,8 @@ def occupant_times(
     row, requirements = holder.row, history.wish_at(holder.row, seq).fit or ANY
     hours = requirements.times
     times = history.placed_times(row, holder.position, seq) if row in history.versions else Times.of(hours)
-    when = DatedTimes(times, hours, calendar)
-    return when if today is None else upcoming_times(when, requirements, today)
+    dated_times = DatedTimes(times, hours, calendar)
+    return dated_times if today is None else upcoming_times(dated_times, requirements, today)
 
 
 def occupants(
@@ -54,12 +54,12 @@ def occupants(
     """Yield `RequestHistory.holders` with their times, and with `with_past` also `past_occupants`."""
     calendar = term.calendar_at(seq)
     for holder in history.holders(term, seq, rooms):
-        if (when := occupant_times(history, holder, seq, calendar, today)) is not None:
-            yield holder, when
-    for holder, when in past_occupants(history, term, seq) if with_past else ():
+        if (dated_times := occupant_times(history, holder, seq, calendar, today)) is not None:
+            yield holder, dated_times
+    for holder, dated_times in past_occupants(history, term, seq) if with_past else ():
         room = term.catalog.rooms[holder.position]
         if rooms is None or any(name in rooms for name in (room.id, *room.parts)):
-            yield holder, when
+            yield holder, dated_times
 
 
 def past_occupants(
@@ -76,8 +76,8 @@ def past_occupants(
 
 def past_uses(history: RequestHistory, term: TermRoomHistory, seq: int) -> list[RoomUse]:
     return [
-        RoomUse(term.name, holder, term.catalog.bits[holder.position], when.times)
-        for holder, when in past_occupants(history, term, seq)
+        RoomUse(term.name, holder, term.catalog.bits[holder.position], dated_times.times)
+        for holder, dated_times in past_occupants(history, term, seq)
     ]
 
 
@@ -101,8 +101,8 @@ def uses_in_other_terms(history: RequestHistory, term: TermRoomHistory, seq: int
         assert calendar is not None and other_calendar is not None
         convert = cache(partial(other_calendar.convert, target=calendar))
         entries: list[tuple[OccupiedRoom | None, int, Times]] = [
-            (holder, other_catalog.bits[holder.position], when.times)
-            for holder, when in occupants(history, other, seq, with_past=True)
+            (holder, other_catalog.bits[holder.position], dated_times.times)
+            for holder, dated_times in occupants(history, other, seq, with_past=True)
         ]
         entries += [
             (None, 1 << room, occupied(other_calendar, times)) for room, times in other.closures_at(seq).items()

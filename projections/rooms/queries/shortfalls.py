@@ -96,14 +96,14 @@ def shortfall_of(
     groups = []
     if reason.missing:
         occupancy = _Occupancy(history, parameters.term, number - 1, number)
-        occupied = suitable & ~available(catalog, occupancy.free(faculty_id, requirements.times), requirements)
-        holders = list(occupancy.conflicting(requirements.times, catalog.mask(positions_in(occupied))))
+        occupied_mask = suitable & ~available(catalog, occupancy.free(faculty_id, requirements.times), requirements)
+        holders = list(occupancy.conflicting(requirements.times, catalog.mask(positions_in(occupied_mask))))
         unavailable_rooms, _ = taken_for(
             history,
             catalog,
             holders,
             parameters,
-            occupied,
+            occupied_mask,
             len(catalog.rooms),
             seq=number - 1,
             other_uses=occupancy.conflicting_uses(requirements.times),
@@ -136,8 +136,8 @@ class _Occupancy(Occupancy):
 
     def free(self, faculty_id: int, times: Hours) -> int:
         """Return the single rooms that are free at these times and that the faculty may use."""
-        free = self.catalog.every & self.catalog.open_to(faculty_id) & ~self.occupied_during(times)
-        return free & ~self._term.closed_during(self._seq, times)
+        free_mask = self.catalog.every & self.catalog.open_to(faculty_id) & ~self.occupied_during(times)
+        return free_mask & ~self._term.closed_during(self._seq, times)
 
 
 class _Remedies:
@@ -156,9 +156,9 @@ class _Remedies:
         """Return the meetings that the request would have if it were sent again now with these weekly hours."""
         requirements = self._requirements._replace(hours=hours)
         if requirements.schedule and not requirements.dates:
-            since = requirements.since if self._today is None else str(self._today)
+            since_date = requirements.since if self._today is None else str(self._today)
             try:
-                requirements = resolve_dates(requirements._replace(since=since), self._calendar)
+                requirements = resolve_dates(requirements._replace(since=since_date), self._calendar)
             except InvalidDates:  # no meeting falls within its dates, so test the hours in all of its weeks
                 requirements = requirements._replace(schedule=())
         return searched_hours(requirements.times, self._calendar, self._today)
@@ -197,8 +197,8 @@ class _Remedies:
         examples = (self._history.wish_of(group.example.row).fit or ANY for group in self._occupancy.groups)
         hours_in_use = dict.fromkeys(example.hours for example in examples)
         for hours, _ in TeachingHours((pattern.hours, *hours_in_use)).other_times(pattern, self._room_at):
-            free = self._occupancy.free(self._faculty_id, self._times_at(without_weeks(hours)))
-            yield Remedy(RemedyKind.OTHER_TIME, self._choose_rooms(pattern, free), hours=hours)
+            free_mask = self._occupancy.free(self._faculty_id, self._times_at(without_weeks(hours)))
+            yield Remedy(RemedyKind.OTHER_TIME, self._choose_rooms(pattern, free_mask), hours=hours)
 
     def _was_served_later(self) -> bool:
         """Return whether the same section of the same program has since got rooms, perhaps with other requirements."""
@@ -214,14 +214,16 @@ class _Remedies:
             if not history.ended[row] and history.placements(row, history.seq)
         )
 
-    def _choose_rooms(self, requirements: Requirements, free: int, *, partial: bool = False) -> Sequence[str]:
+    def _choose_rooms(self, requirements: Requirements, free_mask: int, *, partial: bool = False) -> Sequence[str]:
         return self._names(
-            best_fit(self._catalog, free, self._parameters.classrooms, self._parameters.labs, partial, requirements)
+            best_fit(
+                self._catalog, free_mask, self._parameters.classrooms, self._parameters.labs, partial, requirements
+            )
         )
 
     def _room_at(self, requirements: Requirements) -> str | None:
-        free = self._occupancy.free(self._faculty_id, self._times_at(requirements.hours))
-        return next(iter(self._choose_rooms(requirements, free)), None)
+        free_mask = self._occupancy.free(self._faculty_id, self._times_at(requirements.hours))
+        return next(iter(self._choose_rooms(requirements, free_mask)), None)
 
     def _names(self, selection: RoomSelection | None) -> Sequence[str]:
         return [self._catalog.ids[position] for rooms in selection or () for position in rooms]
@@ -242,10 +244,10 @@ class _Remedies:
             if holder.waits or not available(catalog, self._free | vacated_rooms, self._requirements) & ~self._free:
                 continue
             rooms = self._choose_rooms(self._requirements, self._free | vacated_rooms)
-            if rooms and (to := self._other_room(holder, catalog.bits[catalog.ids.index(rooms[0])])):
+            if rooms and (destination := self._other_room(holder, catalog.bits[catalog.ids.index(rooms[0])])):
                 group = (history.wish_of(holder.row).fit or ANY).group
                 name = section_name(history.program_of(holder.row), group)
-                yield Remedy(RemedyKind.MOVE_OTHER, rooms, other=name, to=to[0])
+                yield Remedy(RemedyKind.MOVE_OTHER, rooms, other=name, to=destination[0])
                 if not (moves_left := moves_left - 1):
                     return
 
@@ -255,6 +257,6 @@ class _Remedies:
         if not (requirements.seats or requirements.needs or requirements.wishes):
             requirements = requirements._replace(seats=room.seats)
         times = searched_hours(requirements.times, self._calendar, self._today)
-        free = self._occupancy.free(self._history.asker_of(holder.row).faculty_id, times) & ~excluded_rooms
+        free_mask = self._occupancy.free(self._history.asker_of(holder.row).faculty_id, times) & ~excluded_rooms
         labs = int(room.kind == LAB or holder.mobile)
-        return self._names(best_fit(self._catalog, free, 1 - labs, labs, False, requirements))
+        return self._names(best_fit(self._catalog, free_mask, 1 - labs, labs, False, requirements))

@@ -93,12 +93,12 @@ def week_of(
     requests = None if program is None else _program_requests(chronicle, term, program)
     used_rooms = rooms.keys() if requests is None else rooms.keys() & _rooms_of(chronicle, term_history, requests, seq)
     timetable: list[Meeting] = []
-    for holder, when in occupants(chronicle, term_history, seq, used_rooms, today=today, with_past=with_past):
+    for holder, dated_times in occupants(chronicle, term_history, seq, used_rooms, today=today, with_past=with_past):
         if requests is None or chronicle.decided[holder.row] in requests:
-            assigned = catalog.rooms[holder.position]
-            single_rooms = (rooms[part] for part in assigned.parts or (assigned.id,) if part in rooms)
-            for shown_room in [assigned] if assigned.id == room else single_rooms:
-                timetable += _meetings(chronicle, shown_room, holder, when, seq, today)
+            assigned_room = catalog.rooms[holder.position]
+            single_rooms = (rooms[part] for part in assigned_room.parts or (assigned_room.id,) if part in rooms)
+            for shown_room in [assigned_room] if assigned_room.id == room else single_rooms:
+                timetable += _meetings(chronicle, shown_room, holder, dated_times, seq, today)
     return sorted(timetable, key=_sort_key)
 
 
@@ -204,35 +204,35 @@ def _course_names(sections: Sequence[str]) -> set[str]:
 
 def _active_rows(history: RequestHistory, term: str) -> Iterator[int]:
     """Return the row indexes of the requests that have rooms in a term, or had them when it was closed."""
-    active = compress(range(len(history.result)), history.result.translate(_IS_ACTIVE))
-    return (row for row in active if history.wish_of(row).term == term)
+    active_rows = compress(range(len(history.result)), history.result.translate(_IS_ACTIVE))
+    return (row for row in active_rows if history.wish_of(row).term == term)
 
 
 def _meetings(
-    history: RequestHistory, room: Room, holder: OccupiedRoom, when: DatedTimes, seq: int, today: date | None
+    history: RequestHistory, room: Room, holder: OccupiedRoom, dated_times: DatedTimes, seq: int, today: date | None
 ) -> Iterator[Meeting]:
     row, requirements = holder.row, history.wish_at(holder.row, seq).fit or ANY
     section = room, history.program_of(row), requirements.group
     request = history.faculties[history.asker_of(row).faculty_id], history.decided[row], holder.waits
-    if not when.hours and when.stored == ALWAYS:
+    if not dated_times.hours and dated_times.stored == ALWAYS:
         yield Meeting(None, 0, DAY_MINUTES, *section, requirements.seats, *request)
         return
-    for start, end, weeks in _weekly_spans(when):
+    for start, end, weeks in _weekly_spans(dated_times):
         seats = requirements.seats
-        if requirements.earlier_seats and when.calendar is not None:
-            times = Times(((start, end, weeks or ALL_WEEKS),)) & when.calendar.days(today)
-            seats = seats_during(requirements, times, when.calendar)
+        if requirements.earlier_seats and dated_times.calendar is not None:
+            times = Times(((start, end, weeks or ALL_WEEKS),)) & dated_times.calendar.days(today)
+            seats = seats_during(requirements, times, dated_times.calendar)
         day, first = divmod(start, SLOTS_A_DAY)
         yield Meeting(day, SLOT_MINUTES * first, SLOT_MINUTES * (first + end - start), *section, seats, *request, weeks)
 
 
-def _weekly_spans(when: DatedTimes) -> list[Span]:
+def _weekly_spans(dated_times: DatedTimes) -> list[Span]:
     """Return each weekly meeting of a placement with its weeks, or 0 for every week."""
-    if not when.hours:
-        return [(*meeting, weeks) for hours, weeks in when.periods for meeting in meetings(hours or WHOLE_DAYS)]
-    if not is_scheduled(when.hours) and when.stored == Times.of(when.hours):
-        return [(*meeting, weeks_in(when.hours)) for meeting in meetings(when.hours)]
-    spans = within(spans_of(when.hours), when.times)
+    if not dated_times.hours:
+        return [(*meeting, weeks) for hours, weeks in dated_times.periods for meeting in meetings(hours or WHOLE_DAYS)]
+    if not is_scheduled(dated_times.hours) and dated_times.stored == Times.of(dated_times.hours):
+        return [(*meeting, weeks_in(dated_times.hours)) for meeting in meetings(dated_times.hours)]
+    spans = within(spans_of(dated_times.hours), dated_times.times)
     return [(start, end, 0 if weeks == ALL_WEEKS else weeks) for start, end, weeks in spans]
 
 

@@ -56,8 +56,8 @@ def inverse_of(history: RequestHistory, seq: int, transaction_id: str, actor: st
     reversals = {row: _reversal(history, seq, row) for row in rows}
     current_closures, scopes = term.closures_at(history.seq), _closure_reversal(term, seq, history.seq)
     closures = {
-        room: current_closures.get(room, NEVER) | scope if closes else current_closures.get(room, NEVER) - scope
-        for room, (closes, scope) in scopes.items()
+        room: current_closures.get(room, NEVER) | scope if is_closing else current_closures.get(room, NEVER) - scope
+        for room, (is_closing, scope) in scopes.items()
     }
     _check_positions(term, seq, closures)
     _check_rooms(history, term, seq, reversals, closures)
@@ -65,15 +65,15 @@ def inverse_of(history: RequestHistory, seq: int, transaction_id: str, actor: st
         change for row, reversal in reversals.items() for change in _changes(history, term.catalog, row, reversal)
     )
     amendments = tuple(reversal.amendment for reversal in reversals.values() if reversal.amendment is not None)
-    named_closures = [(term.catalog.ids[room], closes, scope) for room, (closes, scope) in scopes.items()]
+    named_closures = [(term.catalog.ids[room], is_closing, scope) for room, (is_closing, scope) in scopes.items()]
     command = CorrectPlacements(
         transaction_id, term.name, actor, reason,
-        closes=tuple(room for room, closes, scope in named_closures if closes and scope == ALWAYS),
-        reopens=tuple(room for room, closes, scope in named_closures if not closes and scope == ALWAYS),
+        closes=tuple(room for room, is_closing, scope in named_closures if is_closing and scope == ALWAYS),
+        reopens=tuple(room for room, is_closing, scope in named_closures if not is_closing and scope == ALWAYS),
         changes=changes, amendments=amendments, exact=bool(amendments),
         closures=tuple(
-            RoomPeriod(room, closes, *period)
-            for room, closes, scope in named_closures if scope != ALWAYS for period in scope.periods()
+            RoomPeriod(room, is_closing, *period)
+            for room, is_closing, scope in named_closures if scope != ALWAYS for period in scope.periods()
         ),
     )  # fmt: skip
     old_calendar, calendar = term.calendar_at(seq), term.calendar_at(history.seq)
@@ -138,11 +138,11 @@ def _reversal(history: RequestHistory, seq: int, row: int) -> _Reversal:
     if _difference(tuple(gained_placements), current_placements):
         raise conflict
     moves = list(_paired(gained_placements, lost_placements))
-    for room, to, times, _ in moves:
+    for room, destination, times, _ in moves:
         is_refilled = room is None and any(
             placement.times.overlaps(times) for placement in _difference(current_placements, new_placements)
         )
-        if is_refilled or (to is not None and _times(current_placements, to).overlaps(times)):
+        if is_refilled or (destination is not None and _times(current_placements, destination).overlaps(times)):
             raise conflict
     ids = history.asker_of(row).faculty_id, history.transaction_id(row)
     amendment = None
@@ -155,42 +155,52 @@ def _reversal(history: RequestHistory, seq: int, row: int) -> _Reversal:
 
 def _check_capacity(history: RequestHistory, seq: int, row: int, moves: Iterable[Move]) -> None:
     """Raise UndoRefused if a section has outgrown a room that it would return to since event `seq`."""
-    then, now = (history.wish_at(row, moment).fit or ANY for moment in (seq, history.seq))
+    old_requirements, now = (history.wish_at(row, moment).fit or ANY for moment in (seq, history.seq))
     term = history.terms[history.wish_of(row).term]
     calendar = term.calendar_at(history.seq)
-    for _, to, times, _ in moves:
-        needed = seats_during(now, times, calendar)
-        if to is not None and 0 < (room := term.catalog.rooms[to]).seats < needed > seats_during(then, times, calendar):
+    for _, destination, times, _ in moves:
+        needed_seats = seats_during(now, times, calendar)
+        if destination is not None and 0 < (
+            room := term.catalog.rooms[destination]
+        ).seats < needed_seats > seats_during(old_requirements, times, calendar):
             changes = (
                 version.seq
                 for version in reversed(history.versions[row])
-                if seats_during(history.wish_at(row, version.seq - 1).fit or ANY, times, calendar) != needed
+                if seats_during(history.wish_at(row, version.seq - 1).fit or ANY, times, calendar) != needed_seats
             )
             description = (
-                f"raised the enrollment of {_name(history, row)} to {needed}; room {room.id} has {room.seats} seats"
+                f"raised the enrollment of {_name(history, row)} to {needed_seats}; "
+                f"room {room.id} has {room.seats} seats"
             )
             raise _conflict(seq, next(changes), description)
 
 
-def _paired(leaving: list[Placement], arriving: list[Placement]) -> Iterator[Move]:
+def _paired(departures: list[Placement], arriving: list[Placement]) -> Iterator[Move]:
     """Yield the moves out of some placements and into others, as direct moves where their times coincide."""
     unpaired_times = {placement.room: placement.times for placement in arriving}
-    for room, times, as_lab in leaving:
+    for room, times, as_lab in departures:
         remaining_times = times
-        for to, _, serves_as_lab in arriving:
-            if serves_as_lab == as_lab and (common_times := remaining_times & unpaired_times[to]):
-                yield Move(room, to, common_times, as_lab)
-                remaining_times, unpaired_times[to] = remaining_times - common_times, unpaired_times[to] - common_times
+        for destination, _, serves_as_lab in arriving:
+            if serves_as_lab == as_lab and (common_times := remaining_times & unpaired_times[destination]):
+                yield Move(room, destination, common_times, as_lab)
+                remaining_times, unpaired_times[destination] = (
+                    remaining_times - common_times,
+                    unpaired_times[destination] - common_times,
+                )
         if remaining_times:
             yield Move(room, None, remaining_times, as_lab)
-    yield from (Move(None, to, unpaired_times[to], as_lab) for to, _, as_lab in arriving if unpaired_times[to])
+    yield from (
+        Move(None, destination, unpaired_times[destination], as_lab)
+        for destination, _, as_lab in arriving
+        if unpaired_times[destination]
+    )
 
 
 def _closure_reversal(term: TermRoomHistory, seq: int, now_seq: int) -> dict[int, tuple[bool, Times]]:
     """Return, for each room that the event closed or reopened, whether undo closes it and at which times."""
     old_closures, current_closures, reversed_closures = term.closures_at(seq - 1), term.closures_at(now_seq), {}
-    for _, room, times, _, closes in (change for change in term.closure_changes if change.seq == seq):
-        scope = times - old_closures.get(room, NEVER) if closes else old_closures[room] - times
+    for _, room, times, _, is_closing in (change for change in term.closure_changes if change.seq == seq):
+        scope = times - old_closures.get(room, NEVER) if is_closing else old_closures[room] - times
         for later_change in reversed(term.closure_changes):
             if (
                 current_closures.get(room, NEVER) != times
@@ -199,7 +209,7 @@ def _closure_reversal(term: TermRoomHistory, seq: int, now_seq: int) -> dict[int
                 and later_change.scope.overlaps(scope)
             ):
                 raise _conflict(seq, later_change.seq, f"changed the closure of room {term.catalog.ids[room]}")
-        reversed_closures[room] = not closes, scope
+        reversed_closures[room] = not is_closing, scope
     return reversed_closures
 
 
@@ -217,7 +227,7 @@ def _check_rooms(
         if reversal.amendment is not None:
             needed_rooms += [(room, times, reversal.hours) for room, times, _ in reversal.placements]
     holders = sorted(history.holders(term, history.seq))
-    closed = {**term.closures_at(history.seq), **closures}
+    closed_times = {**term.closures_at(history.seq), **closures}
     for room, stored_times, hours in needed_rooms:
         name, times = catalog.ids[room], occupied(calendar, stored_times, is_weekly(hours or ()))
         if not catalog.has_still(room, term.catalog_at(seq)):
@@ -234,7 +244,7 @@ def _check_rooms(
                 if (
                     is_part
                     and later_change.closes
-                    and (closed.get(later_change.room, NEVER) & later_change.scope).overlaps(times)
+                    and (closed_times.get(later_change.room, NEVER) & later_change.scope).overlaps(times)
                 ):
                     raise _conflict(seq, later_change.seq, f"closed room {name}")
 
@@ -250,8 +260,8 @@ def _changes(
     history: RequestHistory, catalog: Catalog, row: int, reversal: _Reversal
 ) -> Iterator[Change | PlacementChange]:
     ids = history.asker_of(row).faculty_id, history.transaction_id(row)
-    for room, to, times, _ in reversal.moves:
-        old_room, new_room = ("" if position is None else catalog.ids[position] for position in (room, to))
+    for room, destination, times, _ in reversal.moves:
+        old_room, new_room = ("" if position is None else catalog.ids[position] for position in (room, destination))
         change = PlacementChange(*ids, old_room, new_room)
         if times == Times.of(reversal.hours):
             yield change.simplified()

@@ -44,8 +44,8 @@ def upcoming_placements(
     placements: Iterable[RoomPlacement], requirements: Requirements, today: date | None
 ) -> list[RoomPlacement]:
     """Apply `upcoming_times` to each placement, and drop those that are over."""
-    described = ((room, upcoming_times(when, requirements, today)) for room, when in placements)
-    return [RoomPlacement(room, when) for room, when in described if when is not None]
+    described = ((room, upcoming_times(dated_times, requirements, today)) for room, dated_times in placements)
+    return [RoomPlacement(room, dated_times) for room, dated_times in described if dated_times is not None]
 
 
 @lru_cache(maxsize=8_192)
@@ -53,22 +53,22 @@ def _upcoming_times(when: DatedTimes, pattern: Hours, today: date) -> DatedTimes
     """`pattern` is the request's latest weekly pattern, without its earlier hours and exceptions."""
     calendar, hours = when.calendar, when.hours
     assert calendar is not None
-    remaining = calendar.days(today)
-    placed, needed = when.times & remaining, requested_times(calendar, hours) & remaining
-    if not placed:
+    remaining_times = calendar.days(today)
+    placed_times, needed_times = when.times & remaining_times, requested_times(calendar, hours) & remaining_times
+    if not placed_times:
         return None
-    if pattern != hours and requested_times(calendar, pattern) & remaining == needed:
+    if pattern != hours and requested_times(calendar, pattern) & remaining_times == needed_times:
         hours = pattern
     elif is_scheduled(hours) and is_weekly(hours):
-        hours = scheduled(tuple(span for span in spans_of(hours) if needed.overlaps(Times((span,)))), True)
-    if placed == needed:
+        hours = scheduled(tuple(span for span in spans_of(hours) if needed_times.overlaps(Times((span,)))), True)
+    if placed_times == needed_times:
         return DatedTimes(Times.of(hours), hours, calendar)
     if not hours:
         return DatedTimes(when.stored, hours, calendar)
     meetings = (Times((span,)) for span in spans_of(hours))
-    stored = union(
-        meeting & when.stored if (meeting & needed) - placed else meeting
+    stored_times = union(
+        meeting & when.stored if (meeting & needed_times) - placed_times else meeting
         for meeting in meetings
-        if meeting.overlaps(placed)
+        if meeting.overlaps(placed_times)
     )
-    return DatedTimes(stored, hours, calendar)
+    return DatedTimes(stored_times, hours, calendar)

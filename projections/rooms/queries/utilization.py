@@ -169,15 +169,15 @@ def _room_usages(history: RequestHistory, term: str, proration: _Proration) -> I
     rooms = {catalog.ids[position]: catalog.rooms[position] for position in positions_in(usable)}
     for room in rooms.values():
         yield RoomUsage(room, None)
-    for (position, row, waits, mobile), when in occupants(history, term_history, seq, with_past=True):
+    for (position, row, waits, is_mobile), dated_times in occupants(history, term_history, seq, with_past=True):
         if waits:
             continue
         assigned_room, requirements = catalog.rooms[position], history.wish_of(row).fit or ANY
         faculty = history.faculties[history.asker_of(row).faculty_id]
-        is_shared = bool(requirements.hours) or when.stored != ALWAYS
-        for seats, times in enrollments(requirements, when.stored, when.calendar):
-            minutes = proration.minutes(times, class_days_only=is_weekly(when.hours))
+        is_shared = bool(requirements.hours) or dated_times.stored != ALWAYS
+        for seats, times in enrollments(requirements, dated_times.stored, dated_times.calendar):
+            minutes = proration.minutes(times, class_days_only=is_weekly(dated_times.hours))
             fill_ratio = min(seats / assigned_room.seats, 1.0) if seats and assigned_room.seats else None
             for part in assigned_room.parts or (assigned_room.id,):
                 if part in rooms:  # the room of a past meeting may have been removed since
-                    yield RoomUsage(rooms[part], faculty, minutes, fill_ratio, is_shared, mobile)
+                    yield RoomUsage(rooms[part], faculty, minutes, fill_ratio, is_shared, is_mobile)

@@ -57,8 +57,8 @@ class TransactionOutcome(NamedTuple):
     @property
     def positions(self) -> tuple[int, ...]:
         """The indexes in the term's catalog of all current classrooms and labs, as a single tuple."""
-        classrooms, labs, mobile = self.rooms
-        return classrooms + labs + mobile
+        classrooms, labs, mobile_labs = self.rooms
+        return classrooms + labs + mobile_labs
 
 
 _RELEASED: Final = TransactionOutcome._fields.index("released_seq")

@@ -24,7 +24,7 @@ def save(state: WriteModel) -> Plain:
     the end are the dates, placements and amendments of those terms that have any.
     """
     programs = {pair: ids for ids, pair in state.shares.pairs.items()}
-    dates = tuple((term.number, plain) for term in state.terms.values() if (plain := term.dates_to_plain()))
+    dates = tuple((term.number, plain_dates) for term in state.terms.values() if (plain_dates := term.dates_to_plain()))
     return (
         tuple(sorted(state.catalogs.items())),
         tuple(sorted(state.faculties.items())),
@@ -78,11 +78,11 @@ def load(saved: Any) -> WriteModel:
     state.closed_terms = {name: ClosedTermTotals(*closure) for name, closure in closed_terms}
     state.sessions.restore(sessions)
     state.shares.restore(shares)
-    for name, number, catalog_id, closed, is_listed, transactions, opener, allocation_keys, alerts in terms:
+    for name, number, catalog_id, closed_mask, is_listed, transactions, opener, allocation_keys, alerts in terms:
         name_copy = name.encode().decode()  # copy, so that the memory of the decoded snapshot can be freed
         term = Term(name_copy, number, state.catalog(catalog_id))
         state.add_term(term)
-        term.closed = int.from_bytes(closed, "big")
+        term.closed = int.from_bytes(closed_mask, "big")
         term.free &= ~term.closed
         term.is_listed, term.transactions = is_listed, transactions
         term.opener = opener and state.shares.of(*opener)
@@ -97,13 +97,15 @@ def load(saved: Any) -> WriteModel:
             term.confirm(rooms, transaction)
         term.alerts = set(alerts)
     for seq, request_id, fields, deadline_us in holds:
-        reserved = Reserved(*fields)
-        term = state.term_numbered(reserved.term)
-        rooms = rooms_of(term, reserved.classrooms, reserved.labs, reserved.mobile, reserved.times)
+        reserved_event = Reserved(*fields)
+        term = state.term_numbered(reserved_event.term)
+        rooms = rooms_of(
+            term, reserved_event.classrooms, reserved_event.labs, reserved_event.mobile, reserved_event.times
+        )
         term.hold(rooms)
-        state.holds.begin(request_id, reserved, term, rooms, seq, deadline_us)
+        state.holds.begin(request_id, reserved_event, term, rooms, seq, deadline_us)
     return state
 
 
-def _mask_to_bytes(rooms: int) -> bytes:
-    return rooms.to_bytes((rooms.bit_length() + 7) // 8, "big")
+def _mask_to_bytes(room_mask: int) -> bytes:
+    return room_mask.to_bytes((room_mask.bit_length() + 7) // 8, "big")

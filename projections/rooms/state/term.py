@@ -60,8 +60,8 @@ def _splits_to_plain(splits: Mapping[TransactionKey, SplitAllocation]) -> tuple[
     )
 
 
-def _splits_from_plain(plain: Iterable[Any]) -> Iterator[tuple[TransactionKey, SplitAllocation]]:
-    for key, placements, is_weekly in plain:
+def _splits_from_plain(plain_data: Iterable[Any]) -> Iterator[tuple[TransactionKey, SplitAllocation]]:
+    for key, placements, is_weekly in plain_data:
         yield key, SplitAllocation(tuple(map(Placement.from_plain, placements)), is_weekly)
 
 
@@ -200,14 +200,14 @@ class Term:
             self.free &= ~mask
 
     def _forget_past_of_removed_rooms(self, catalog: Catalog) -> None:
-        for transaction, past in list(self.past.items()):
+        for transaction, past_placements in list(self.past.items()):
             for mask, times in self.occupied_by(self.past.pop(transaction)):
                 self.timetable.leave_during(mask, times)
-            remaining = tuple(
-                placement for placement in past.placements if catalog.has_still(placement.room, self.catalog)
+            remaining_placements = tuple(
+                placement for placement in past_placements.placements if catalog.has_still(placement.room, self.catalog)
             )
-            if remaining:
-                self.add_past(transaction, past._replace(placements=remaining))
+            if remaining_placements:
+                self.add_past(transaction, past_placements._replace(placements=remaining_placements))
 
     def _adjust_split_counters(self, split: SplitAllocation, sign: int) -> None:
         rooms = [self.catalog.bits[placement.room] for placement in split.placements]
@@ -247,21 +247,23 @@ class Term:
 
     def free_at(self, hours: Hours) -> int:
         """Return the rooms that are free at the given times, or all week if `hours` is empty."""
-        free = self.free | self.timetable.free_at(hours) if hours else self.free
-        return free & ~self.taken_by_neighbors(requested_times(self.calendar, hours)) if self.neighbors else free
+        free_mask = self.free | self.timetable.free_at(hours) if hours else self.free
+        return (
+            free_mask & ~self.taken_by_neighbors(requested_times(self.calendar, hours)) if self.neighbors else free_mask
+        )
 
     def taken_by_neighbors(self, times: Times) -> int:
         """Return the single rooms that another term has held, booked or closed at some of these times.
 
         Only decisions consult this. Applying an event does not, because older logs may contain such collisions.
         """
-        taken = 0
+        taken_rooms = 0
         for neighbor in self.neighbors:
             assert self.calendar is not None and neighbor.calendar is not None
             if shared_times := self.calendar.convert(times, neighbor.calendar):
-                free = neighbor.free | neighbor.timetable.free_during(shared_times)
-                taken |= same_rooms(neighbor.catalog.every & ~free, neighbor.catalog, self.catalog)
-        return taken
+                free_mask = neighbor.free | neighbor.timetable.free_during(shared_times)
+                taken_rooms |= same_rooms(neighbor.catalog.every & ~free_mask, neighbor.catalog, self.catalog)
+        return taken_rooms
 
     def hold(self, rooms: RoomSet) -> None:
         """Mark free rooms as held for a proposal."""
@@ -418,17 +420,17 @@ class Term:
         Only the labs are totalled separately: if the total of all rooms and that of the labs are right, so is that of
         the classrooms. Overlapping bookings of a shared room are checked by `Timetable.take`, not here.
         """
-        catalog, closed, hourly_rooms = self.catalog, self.closed, self.timetable.rooms
-        free, held, confirmed = self.free | closed | hourly_rooms, self.held, self.confirmed
-        held_total, confirmed_total = held.bit_count(), confirmed.bit_count()
+        catalog, closed_mask, hourly_rooms = self.catalog, self.closed, self.timetable.rooms
+        free_mask, held_rooms, confirmed_rooms = self.free | closed_mask | hourly_rooms, self.held, self.confirmed
+        held_total, confirmed_total = held_rooms.bit_count(), confirmed_rooms.bit_count()
         assert (
-            not self.free & (closed | hourly_rooms)
-            and not closed & hourly_rooms
-            and free ^ held ^ confirmed == catalog.every
-            and free.bit_count() + held_total + confirmed_total == catalog.total
+            not self.free & (closed_mask | hourly_rooms)
+            and not closed_mask & hourly_rooms
+            and free_mask ^ held_rooms ^ confirmed_rooms == catalog.every
+            and free_mask.bit_count() + held_total + confirmed_total == catalog.total
             and held_total == self.held_classrooms + self.held_labs
             and confirmed_total == self.confirmed_classrooms + self.confirmed_labs
-            and (free & catalog.labs).bit_count() + self.held_labs + self.confirmed_labs == catalog.labs_total
+            and (free_mask & catalog.labs).bit_count() + self.held_labs + self.confirmed_labs == catalog.labs_total
         ), f"rooms of term {self.name!r} are not conserved"
 
     def classrooms(self) -> OccupancyCounts:
@@ -439,9 +441,11 @@ class Term:
         """Count the labs in each state."""
         return self._occupancy(self.catalog.labs, self.held_labs, self.confirmed_labs, 0)
 
-    def _occupancy(self, kind: int, held: int, confirmed: int, mobile: int) -> OccupancyCounts:
-        free, closed, shared = ((rooms & kind).bit_count() for rooms in (self.free, self.closed, self.timetable.rooms))
-        return OccupancyCounts(free, held, confirmed, mobile, closed, shared)
+    def _occupancy(self, kind: int, held_rooms: int, confirmed_rooms: int, mobile: int) -> OccupancyCounts:
+        free_count, closed_count, shared_count = (
+            (room_mask & kind).bit_count() for room_mask in (self.free, self.closed, self.timetable.rooms)
+        )
+        return OccupancyCounts(free_count, held_rooms, confirmed_rooms, mobile, closed_count, shared_count)
 
     def dates_to_plain(self) -> tuple[Any, ...]:
         """Return the calendar, split allocations, closures and amended requests as plain data, or () without any."""

@@ -139,9 +139,9 @@ class Timetable:
                 self._any_week[slot] = reduce(or_, (by_slot.get(slot, 0) for by_slot in weekly))
         return self._decrement_allocations(rooms)
 
-    def _decrement_allocations(self, rooms: int) -> int:
-        self._allocations.subtract(positions_in(rooms))
-        unused_rooms = sum(1 << room for room in positions_in(rooms) if not self._allocations[room])
+    def _decrement_allocations(self, room_mask: int) -> int:
+        self._allocations.subtract(positions_in(room_mask))
+        unused_rooms = sum(1 << room for room in positions_in(room_mask) if not self._allocations[room])
         self.rooms ^= unused_rooms
         return unused_rooms
 

@@ -139,8 +139,8 @@ class WriteModel:
 
     def finished(self, faculty_id: int, request_id: str | bytes) -> TransactionOutcome | None:
         """Return the outcome of a transaction, or None if it is unknown, still pending or in a closed term."""
-        packed = self.sessions.get(session_key(faculty_id, request_id))
-        return None if packed is None else outcomes.unpack(packed)
+        packed_bytes = self.sessions.get(session_key(faculty_id, request_id))
+        return None if packed_bytes is None else outcomes.unpack(packed_bytes)
 
     def allocations(self, term: Term) -> Iterator[CurrentAllocation]:
         """Yield the confirmed allocations of a term, followed by its pending proposals."""
@@ -149,10 +149,15 @@ class WriteModel:
                 faculty_id, request_id, outcome.program_id, outcome.positions, is_held=False, hours=outcome.hours
             )
         for hold in self.holds.of_term(term):
-            reserved = hold.reserved
-            positions = reserved.classrooms + reserved.labs + reserved.mobile
+            reserved_event = hold.reserved
+            positions = reserved_event.classrooms + reserved_event.labs + reserved_event.mobile
             yield CurrentAllocation(
-                reserved.faculty_id, hold.request_id, reserved.program_id, positions, is_held=True, hours=reserved.times
+                reserved_event.faculty_id,
+                hold.request_id,
+                reserved_event.program_id,
+                positions,
+                is_held=True,
+                hours=reserved_event.times,
             )
 
     def confirmed(
@@ -200,12 +205,12 @@ class WriteModel:
             )
             for room in allocation.positions:
                 yield allocation, room, partial_placements.get(room) or Times.of(allocation.hours)
-        for transaction, past in sorted(term.past.items(), key=lambda item: session_key(*item[0])):
+        for transaction, past_placements in sorted(term.past.items(), key=lambda item: session_key(*item[0])):
             outcome = self.finished(*transaction)
             assert outcome is not None, "an allocation in an open term has no stored outcome"
-            positions = tuple(placement.room for placement in past.placements)
+            positions = tuple(placement.room for placement in past_placements.placements)
             allocation = CurrentAllocation(*transaction, outcome.program_id, positions, False, outcome.hours)
-            for room, times, _ in past.placements:
+            for room, times, _ in past_placements.placements:
                 yield allocation, room, times
 
     def requested(self, taker: TransactionKey, stored: TransactionOutcome) -> Requirements:
@@ -217,8 +222,8 @@ class WriteModel:
 
         Return None if the command is new or its term has been closed.
         """
-        packed = self.sessions.get(act_key(actor, request_id))
-        return None if packed is None else outcomes.unpack_act(packed)
+        packed_bytes = self.sessions.get(act_key(actor, request_id))
+        return None if packed_bytes is None else outcomes.unpack_act(packed_bytes)
 
     def record(self, event: Event, seq: int, ts_us: int) -> None:
         """Apply one event to the state. Raises UnknownEvent."""
@@ -243,10 +248,10 @@ class WriteModel:
 
     def catalog_at(self, term: Term, seq: int) -> Catalog:
         """Return the catalog that an open term had at event `seq`, so that a retry gets the original room names."""
-        replaced = self.replaced_catalogs.get(term.number)
-        if not replaced or replaced[-1][0] < seq:
+        replaced_catalogs = self.replaced_catalogs.get(term.number)
+        if not replaced_catalogs or replaced_catalogs[-1][0] < seq:
             return term.catalog
-        _, catalog_id = replaced[bisect_left(replaced, (seq,))]
+        _, catalog_id = replaced_catalogs[bisect_left(replaced_catalogs, (seq,))]
         return _unpacked_catalog(self.catalogs[catalog_id])
 
     def _rows(self, catalog_id: str) -> CatalogRows:
@@ -299,10 +304,10 @@ class WriteModel:
                 session_key(*transaction), outcomes.pack_corrected(outcome._replace(fit=requirements), selection)
             )
         closures = closures_after(record, term.catalog, term.closed_times)
-        closed = sum(1 << room for room, times in closures.items() if times == ALWAYS)
-        reopened = sum(1 << room for room in closures) ^ closed
+        closed_mask = sum(1 << room for room, times in closures.items() if times == ALWAYS)
+        reopened_mask = sum(1 << room for room in closures) ^ closed_mask
         limited_closures = {room: times for room, times in closures.items() if times and times != ALWAYS}
-        term.correct(room_changes, closed, reopened, split, limited_closures)
+        term.correct(room_changes, closed_mask, reopened_mask, split, limited_closures)
         self._store_command(event, TermCommandOutcome(seq, term.number, None, record.changes))
 
     def _store_command(self, event: Event, outcome: TermCommandOutcome) -> None:
@@ -339,21 +344,23 @@ class WriteModel:
             self.asked_as[program] = name
 
     def _on_reserved(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
-        reserved = body if isinstance(body, events.Reserved) else events.Reserved._make(body)
-        term = self._terms_by_number[reserved.term]
-        rooms = rooms_of(term, reserved.classrooms, reserved.labs, reserved.mobile, reserved.times)
+        reserved_event = body if isinstance(body, events.Reserved) else events.Reserved._make(body)
+        term = self._terms_by_number[reserved_event.term]
+        rooms = rooms_of(
+            term, reserved_event.classrooms, reserved_event.labs, reserved_event.mobile, reserved_event.times
+        )
         term.hold(rooms)
-        pair = self.shares.begin(term.number, reserved.faculty_id, reserved.program_id)
+        pair = self.shares.begin(term.number, reserved_event.faculty_id, reserved_event.program_id)
         pair[0].held += 1
         term.begin(pair)
-        self.holds.begin(event.request_id, reserved, term, rooms, seq, ts_us + reserved.hold_ms * 1_000)
+        self.holds.begin(event.request_id, reserved_event, term, rooms, seq, ts_us + reserved_event.hold_ms * 1_000)
 
     def _on_denied(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
-        denied = events.Denied._make(body)
-        pair = self.shares.begin(denied.term, denied.faculty_id, denied.program_id)
-        self._terms_by_number[denied.term].begin(pair)
-        key = session_key(denied.faculty_id, event.request_id)
-        self.sessions.add(denied.term, key, outcomes.pack_ended(outcomes.DENIED, seq, denied))
+        denied_event = events.Denied._make(body)
+        pair = self.shares.begin(denied_event.term, denied_event.faculty_id, denied_event.program_id)
+        self._terms_by_number[denied_event.term].begin(pair)
+        key = session_key(denied_event.faculty_id, event.request_id)
+        self.sessions.add(denied_event.term, key, outcomes.pack_ended(outcomes.DENIED, seq, denied_event))
 
     def _on_confirmed(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         hold = self.holds.end(body[0], event.request_id)
@@ -421,13 +428,13 @@ def _unpacked_catalog(packed: bytes) -> Catalog:
 
 def unsplit_rooms(term: Term, taker: TransactionKey, stored: TransactionOutcome) -> RoomSet:
     """Return the rooms that a confirmed allocation has at all its times."""
-    classrooms, labs, mobile = stored.now or (stored.classrooms, stored.labs, stored.mobile)
+    classrooms, labs, mobile_labs = stored.now or (stored.classrooms, stored.labs, stored.mobile)
     if (split := term.split.get(taker)) is not None:
         partial_placements = {placement.room for placement in split.placements}
-        classrooms, labs, mobile = (
+        classrooms, labs, mobile_labs = (
             tuple(room for room in kind if room not in partial_placements) for kind in stored.rooms
         )
-    return rooms_of(term, classrooms, labs, mobile, stored.hours)
+    return rooms_of(term, classrooms, labs, mobile_labs, stored.hours)
 
 
 def rooms_of(

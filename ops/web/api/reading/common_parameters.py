@@ -43,13 +43,13 @@ async def select_term(api: ApiContext, term: str | None, as_of: int | None = Non
     """Return a term, now or after event `as_of`. Raises a 404 or 409."""
     if as_of is not None:
         await require_event(api, "as_of", as_of)
-    name, seq = api.term(term), api.history.seq if as_of is None else as_of
-    term_history = api.history.terms.get(name)
+    term_name, seq = api.term(term), api.history.seq if as_of is None else as_of
+    term_history = api.history.terms.get(term_name)
     if term_history is not None and term_history.opened_seq <= seq:
-        return TermState(name, seq, True, term_history.catalog_at(seq).offered, term_history.calendar_at(seq))
+        return TermState(term_name, seq, True, term_history.catalog_at(seq).offered, term_history.calendar_at(seq))
     if seq < api.history.seq:  # today's configuration says nothing about earlier rooms
-        raise not_found("term", f"{name} as of event {seq}")
-    return TermState(name, seq, False, api.configured_rooms, api.room_maps.calendar(name))
+        raise not_found("term", f"{term_name} as of event {seq}")
+    return TermState(term_name, seq, False, api.configured_rooms, api.room_maps.calendar(term_name))
 
 
 def select_filters(

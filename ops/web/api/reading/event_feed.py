@@ -74,24 +74,31 @@ class EventFeed:
         self._loading: asyncio.Task[bool] | None = None
         follower.on_batch = self._on_batch
 
-    async def read(self, after: int, limit: int) -> list[bytes]:
-        """Return up to `limit` events after position `after`, as JSON. Raises LogUnreadable."""
+    async def read(self, after_seq: int, limit: int) -> list[bytes]:
+        """Return up to `limit` events after position `after_seq`, as JSON. Raises LogUnreadable."""
         events: list[bytes] = []
-        last = min(after + limit, self._history.seq)
-        while after < last:
-            if window := next((cached for cached in self._windows if cached.start <= after < cached.end), None):
+        last = min(after_seq + limit, self._history.seq)
+        while after_seq < last:
+            if window := next(
+                (
+                    cached_window
+                    for cached_window in self._windows
+                    if cached_window.start <= after_seq < cached_window.end
+                ),
+                None,
+            ):
                 self._use(window)
-                events += window.events[after - window.start : last - window.start]
-                after = min(last, window.end)
+                events += window.events[after_seq - window.start : last - window.start]
+                after_seq = min(last, window.end)
             else:
-                await self._advance(after)
+                await self._advance(after_seq)
         return events
 
-    async def wait(self, after: int, timeout_s: float) -> None:
-        """Wait until there is an event after position `after`, or the time is up."""
+    async def wait(self, after_seq: int, timeout_s: float) -> None:
+        """Wait until there is an event after position `after_seq`, or the time is up."""
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
-                while self._history.seq <= after:
+                while self._history.seq <= after_seq:
                     await self._appended.wait()
 
     def _on_batch(self, batch: Batch) -> None:
@@ -102,12 +109,14 @@ class EventFeed:
         self._appended.clear()
 
     def _use(self, window: _Window) -> None:
-        self._windows = [*(cached for cached in self._windows if cached is not window), window][-WINDOWS_MAX:]
+        self._windows = [*(cached_window for cached_window in self._windows if cached_window is not window), window][
+            -WINDOWS_MAX:
+        ]
 
     async def _advance(self, position: int) -> None:
         """Make progress toward a window that has the event after `position`."""
-        earlier_windows = (cached for cached in self._windows if cached.end <= position)
-        window = max(earlier_windows, key=lambda cached: cached.end, default=None) or _Window()
+        earlier_windows = (cached_window for cached_window in self._windows if cached_window.end <= position)
+        window = max(earlier_windows, key=lambda cached_window: cached_window.end, default=None) or _Window()
         if window.end + 1 in self._recent:
             self._use(window)
             goal = window.end + _STEP_EVENTS
@@ -122,10 +131,12 @@ class EventFeed:
 
     async def _load(self, base: _Window, position: int) -> bool:
         """Read the events around `position` from any log, continuing from `base`. Return whether that succeeded."""
-        until = min(position + LOAD_EVENTS, self._history.seq)
-        expected_hash = self._history.hash_of(until)
+        end_seq = min(position + LOAD_EVENTS, self._history.seq)
+        expected_hash = self._history.hash_of(end_seq)
         for data_dir in [path for path in self._data_dirs if (path / DATA_FILE).exists()]:
-            read = partial(_read_window, data_dir, base.exporter, base.end, until - LOAD_EVENTS, until, expected_hash)
+            read = partial(
+                _read_window, data_dir, base.exporter, base.end, end_seq - LOAD_EVENTS, end_seq, expected_hash
+            )
             with suppress(EsError, OSError, SubprocessKilled, TimeoutError):
                 with closing(SubprocessIterator(data_dir, read, afresh=True)) as child:
                     loaded = await asyncio.wait_for(asyncio.to_thread(next, child, None), LOAD_WITHIN_S)
@@ -141,23 +152,23 @@ class EventFeed:
 
 
 def _read_window(
-    data_dir: Path, exporter: EventExporter, exported: int, after: int, until: int, expected_hash: bytes
+    data_dir: Path, exporter: EventExporter, exported: int, after_seq: int, end_seq: int, expected_hash: bytes
 ) -> Iterator[_Window]:
-    """Yield a window from `after` to `until`, unless the log is shorter or has another history.
+    """Yield a window from `after_seq` to `end_seq`, unless the log is shorter or has another history.
 
     `exporter` has seen the events up to `exported`.
     """
     window = _Window()
     window.exporter = exporter
     with opened(data_dir) as log:
-        last = log.batch_at(until)
+        last = log.batch_at(end_seq)
         if last is None or last.hash != expected_hash:
             return
         for batch in log.batches(exported + 1):
-            if batch.last_seq <= after:
+            if batch.last_seq <= after_seq:
                 exporter.skip(batch)
             else:
                 window.export(batch)
-            if batch.last_seq >= until:
+            if batch.last_seq >= end_seq:
                 break
     yield window

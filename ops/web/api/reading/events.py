@@ -108,52 +108,52 @@ async def list_events(call: Call, parameters: EventQuery) -> EventPage | Respons
     With `Accept: text/event-stream`, they arrive as server-sent events, and `Last-Event-ID` overrides `after`.
     Instead of a 503, such a request gets a stream that has only a comment and a `retry` field.
     """
-    api, request, after = call.api, call.request, parameters.after
+    api, request, after_seq = call.api, call.request, parameters.after
     readers = api.service(EventReaders)
-    await require_event(api, "after", after)
-    if parameters.hash not in (None, api.history.hash_of(after).hex()):
-        raise other_log("hash", f"event {after} has another hash")
+    await require_event(api, "after", after_seq)
+    if parameters.hash not in (None, api.history.hash_of(after_seq).hex()):
+        raise other_log("hash", f"event {after_seq} has another hash")
     if wants_event_stream(request):
-        return _EventStream(_stream(call, await _resumed_position(call, after), parameters.limit), readers.streams)
+        return _EventStream(_stream(call, await _resumed_position(call, after_seq), parameters.limit), readers.streams)
     if parameters.wait:
         with readers.long_polls.slot():
-            await _wait(call, after, parameters.wait)
-    events = await _read(call, after, parameters.limit)
-    return json_response({"after": after + len(events), "last": api.history.seq, "events": list(map(Raw, events))})
+            await _wait(call, after_seq, parameters.wait)
+    events = await _read(call, after_seq, parameters.limit)
+    return json_response({"after": after_seq + len(events), "last": api.history.seq, "events": list(map(Raw, events))})
 
 
-async def _resumed_position(call: Call, after: int) -> int:
+async def _resumed_position(call: Call, after_seq: int) -> int:
     header = call.request.headers.get("last-event-id")
     if not header:
-        return after
+        return after_seq
     if not (header.isascii() and header.isdecimal() and len(header) <= len(str(INTEGER_MAX))):
         raise bad_field("Last-Event-ID", "expected the id of an event")
     await require_event(call.api, "Last-Event-ID", int(header))
     return int(header)
 
 
-async def _stream(call: Call, after: int, limit: int) -> AsyncIterator[bytes]:
+async def _stream(call: Call, after_seq: int, limit: int) -> AsyncIterator[bytes]:
     """Yield events until the token is revoked or the server cannot continue. A reconnecting client learns why."""
     with suppress(ApiError):
         while not call.api.is_stopping():
-            events = await _read(call, after, limit)
-            lines = (b"id: %d\ndata: %b\n\n" % numbered_event for numbered_event in enumerate(events, after + 1))
+            events = await _read(call, after_seq, limit)
+            lines = (b"id: %d\ndata: %b\n\n" % numbered_event for numbered_event in enumerate(events, after_seq + 1))
             yield b"".join(lines) or b": keep-alive\n\n"
-            after += len(events)
-            await _wait(call, after, KEEP_ALIVE_S)
+            after_seq += len(events)
+            await _wait(call, after_seq, KEEP_ALIVE_S)
 
 
-async def _wait(call: Call, after: int, seconds: float) -> None:
+async def _wait(call: Call, after_seq: int, seconds: float) -> None:
     api, deadline_s = call.api, time.monotonic() + seconds
-    while api.history.seq <= after and not api.is_stopping() and (left_s := deadline_s - time.monotonic()) > 0:
-        await api.service(EventReaders).feed.wait(after, min(left_s, CHECK_S))
+    while api.history.seq <= after_seq and not api.is_stopping() and (left_s := deadline_s - time.monotonic()) > 0:
+        await api.service(EventReaders).feed.wait(after_seq, min(left_s, CHECK_S))
         _check_access(call)
 
 
-async def _read(call: Call, after: int, limit: int) -> list[bytes]:
+async def _read(call: Call, after_seq: int, limit: int) -> list[bytes]:
     try:
         async with asyncio.timeout(READ_WITHIN_S):
-            events = await call.api.service(EventReaders).feed.read(after, limit)
+            events = await call.api.service(EventReaders).feed.read(after_seq, limit)
     except TimeoutError:
         raise unavailable("these events are still being read from the log") from None
     except LogUnreadable:

@@ -88,11 +88,11 @@ def _default_term(api: ApiContext, parameters: RoomQuery) -> str:
     """Return the term of the searched date that has the searched building, or else the configured term."""
     if parameters.free_for is None:
         return api.room_maps.term_for(parameters.free_at or "")
-    for name in api.room_maps.terms_on(time_zone.today()):
-        term = api.history.terms.get(name)
+    for term_name in api.room_maps.terms_on(time_zone.today()):
+        term = api.history.terms.get(term_name)
         buildings = {spelling(room.building) for room in term.catalog.single} if term else set()
         if parameters.building is None or spelling(parameters.building) in buildings:
-            return name
+            return term_name
     return api.room_maps.default_term
 
 
@@ -106,21 +106,25 @@ def _states(api: ApiContext, term: TermState, parameters: RoomQuery) -> list[Roo
         if not time_input.hours:
             raise bad_field("free_at", time_input.problem or "expected times such as MO 08:00-09:50")
         searches.append((term, time_input.times))
-    occupied = set[str]()
+    occupied_room_ids = set[str]()
     for searched_term, hours in searches:
-        occupied.update(state.room.id for state in states.of(searched_term, hours, today) if state.state != FREE)
+        occupied_room_ids.update(
+            state.room.id for state in states.of(searched_term, hours, today) if state.state != FREE
+        )
     # Outside the term's dates there are no times to check, but a closed room is still closed.
-    available = (state.room for state in states.of(term) if state.state != CLOSED and state.room.id not in occupied)
-    return [RoomState(room, FREE) for room in available]
+    available_rooms = (
+        state.room for state in states.of(term) if state.state != CLOSED and state.room.id not in occupied_room_ids
+    )
+    return [RoomState(room, FREE) for room in available_rooms]
 
 
 def _from_now(api: ApiContext, term: TermState, minutes: int) -> Iterator[tuple[TermState, Hours]]:
     """Yield the next minutes as hours of `term` and, since they may lie outside its dates, of the other open terms."""
     now = time_zone.now()
-    later = time_zone.local(int(now.timestamp() + 60 * minutes) * 1_000_000)
+    end_time = time_zone.local(int(now.timestamp() + 60 * minutes) * 1_000_000)
     start = now.replace(tzinfo=None)
     # When clocks are set back, the local end can precede the start.
-    end = max(later.replace(tzinfo=None), start + timedelta(minutes=1))
+    end = max(end_time.replace(tzinfo=None), start + timedelta(minutes=1))
     terms = [term]
     for other in api.history.terms.values() if term.calendar else ():
         if other.name != term.name and other.closed_seq is None and (calendar := other.calendar_at(term.seq)):

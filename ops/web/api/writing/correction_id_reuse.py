@@ -33,16 +33,16 @@ def is_same_correction(
     note = history.note(seq)
     if note is None or note.type != Corrected.__name__:
         return False
-    logged = dict(note.body)
-    if (logged["term"], logged["reason"]) != (command.term, command.reason):
+    logged_fields = dict(note.body)
+    if (logged_fields["term"], logged_fields["reason"]) != (command.term, command.reason):
         return False
-    logged_times = Times.during(logged.get("at"))
+    logged_times = Times.during(logged_fields.get("at"))
     dates = _scope_on_first_attempt(scope, logged_times, history.terms[command.term].calendar_at(seq))
     counts = {"closed": command.closes, "reopened": command.reopens, "amended": command.amendments}
     named_sections = {change[:2] for change in command.changes} | {amendment[:2] for amendment in command.amendments}
     return (
         dates is not None
-        and all(logged.get(name, 0) <= len(requested) for name, requested in counts.items())
+        and all(logged_fields.get(name, 0) <= len(requested) for name, requested in counts.items())
         and (moves or {change[:2] for change in applied} <= named_sections)
         and _has_changes(history, seq, command, applied, dates.times)
         and _has_closures(history, seq, command, dates.times)
@@ -50,16 +50,18 @@ def is_same_correction(
     )
 
 
-def _scope_on_first_attempt(scope: CorrectionScope, logged: Times, calendar: TermCalendar | None) -> DateScope | None:
+def _scope_on_first_attempt(
+    scope: CorrectionScope, logged_times: Times, calendar: TermCalendar | None
+) -> DateScope | None:
     """Return the scope for the value of "today" that results in the logged times, or None if there is none."""
     days: list[date | None] = [None]
     if scope.today is not None and calendar is not None:
-        days += [occurrence.day for occurrence in calendar.occurrences(logged)[:1]]
+        days += [occurrence.day for occurrence in calendar.occurrences(logged_times)[:1]]
     for day in days:
         with suppress(InvalidDates):
             dates = scope._replace(today=day).resolve(calendar)
-            if occupied(calendar, dates.times) == occupied(calendar, logged):
-                return dates._replace(times=logged)
+            if occupied(calendar, dates.times) == occupied(calendar, logged_times):
+                return dates._replace(times=logged_times)
     return None
 
 
@@ -76,8 +78,8 @@ def _has_changes(
         section = sections.get(change[:2])
         if change.to is not None or section is None:
             return False
-        placed = dict(section.placements).get(change.room)
-        has_no_meeting = placed is not None and not placed.times.overlaps(times)
+        placed_times = dict(section.placements).get(change.room)
+        has_no_meeting = placed_times is not None and not placed_times.times.overlaps(times)
         if not (has_no_meeting or (not change.room and command.allow_unplaced)):
             return False
     return True
@@ -99,17 +101,17 @@ def _has_closures(history: RequestHistory, seq: int, command: CorrectPlacements,
 def _has_amendments(history: RequestHistory, seq: int, command: CorrectPlacements, scope: DateScope) -> bool:
     if not command.amendments:
         return True
-    before, after = (sections_in(history, command, moment) for moment in (seq - 1, seq))
+    old_sections, new_sections = (sections_in(history, command, moment) for moment in (seq - 1, seq))
     calendar = history.terms[command.term].calendar_at(seq)
     for amendment in command.amendments:
-        if (section := before.get(amendment[:2])) is None:
+        if (section := old_sections.get(amendment[:2])) is None:
             return False
         try:
-            expected = amended(section.fit, amendment, scope.for_request(section.fit, calendar), calendar)
+            expected_requirements = amended(section.fit, amendment, scope.for_request(section.fit, calendar), calendar)
         except InvalidDates:
             return False
-        logged = after[amendment[:2]].fit
+        logged_requirements = new_sections[amendment[:2]].fit
         # An older release stored the same amendment without the rule for breaks.
-        if expected._replace(skips_breaks=logged.skips_breaks) != logged:
+        if expected_requirements._replace(skips_breaks=logged_requirements.skips_breaks) != logged_requirements:
             return False
     return True

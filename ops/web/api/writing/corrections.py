@@ -140,8 +140,10 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
     except InvalidCorrection as error:
         raise scope_error(error, scope, is_one_day=body.on is not None) from None
     request = correction_request(command)
-    if isinstance(invalid := wire.decode_requests(payload_of(request)).messages[0], InvalidMessage | DroppedMessage):
-        raise bad_field("body", f"the servers cannot accept this correction ({invalid.as_res().reason})")
+    if isinstance(
+        decoded_message := wire.decode_requests(payload_of(request)).messages[0], InvalidMessage | DroppedMessage
+    ):
+        raise bad_field("body", f"the servers cannot accept this correction ({decoded_message.as_res().reason})")
     if body.dry_run:
         result = await preview(api, command._replace(transaction_id=str(uuid4())))
         assert isinstance(result.answer, TermChangeResult), "a refusal is raised"
@@ -180,8 +182,10 @@ def _commands(
     builder = CorrectionBuilder(history, base, scope)
     changes: list[Change | PlacementChange] = []
     for change in body.changes:
-        room, to = builder.named(change.room), change.to and builder.named(change.to)
-        changes.append(PlacementChange(change.faculty_id, composed(change.transaction_id), room, to).simplified())
+        room, destination = builder.named(change.room), change.to and builder.named(change.to)
+        changes.append(
+            PlacementChange(change.faculty_id, composed(change.transaction_id), room, destination).simplified()
+        )
     closing = builder.close(valid_names("closes", body.closes), move=body.move)
     hours = {(section.faculty_id, section.transaction_id): section.fit.hours for section in builder.sections}
     amendments = [mark_series(amendment, hours.get(amendment[:2], ())) for amendment in _amendments(body)]
@@ -199,11 +203,11 @@ def _commands(
     return listed, listed._replace(changes=tuple(changes))
 
 
-def _during(during: str | list[str] | None) -> Hours:
-    if not isinstance(during, str):
-        return parse_hours("during", during) or ()
+def _during(times_text: str | list[str] | None) -> Hours:
+    if not isinstance(times_text, str):
+        return parse_hours("during", times_text) or ()
     try:
-        return MeetingTimeParser([during]).read(during)
+        return MeetingTimeParser([times_text]).read(times_text)
     except TimeParseError as error:
         raise bad_field("during", str(error)) from None
 

@@ -34,16 +34,16 @@ def receipt_of(receipt: messages.Receipt | None) -> Receipt | None:
     return None if receipt is None else Receipt(*receipt)
 
 
-def reason_of(res: Res) -> str | None:
+def reason_of(response: Res) -> str | None:
     """Return a reply's reason as a plain string. A `DetailedReason` cannot be encoded as JSON."""
-    return None if res.reason is None else str(res.reason)
+    return None if response.reason is None else str(response.reason)
 
 
-def refusal(res: Res) -> ApiError:
+def refusal(response: Res) -> ApiError:
     """Return the problem for a reply that is not a result."""
-    if res.status == UNKNOWN or (res.status == UNAVAILABLE and res.code not in NOT_RETRIED):
-        return unavailable(res.reason or "the outcome is not known yet")
-    return ApiError(_STATUSES.get(res.code, 409), reason_of(res) or res.status, code=res.code)
+    if response.status == UNKNOWN or (response.status == UNAVAILABLE and response.code not in NOT_RETRIED):
+        return unavailable(response.reason or "the outcome is not known yet")
+    return ApiError(_STATUSES.get(response.code, 409), reason_of(response) or response.status, code=response.code)
 
 
 def definite(reply: Reply | None) -> Reply:

@@ -118,10 +118,10 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
     if _awaits_answer(api, faculty_id, transaction_id):  # the faculty would accept the hold on the program's behalf
         raise ApiError(409, "this id was already used with hold; send an answer instead", code=CONFLICT)
     record = partial(call.record, "asked for rooms", faculty=faculty_id, transaction=transaction_id)
-    res = definite(await api.commands.ask(faculty_id, request, record))
-    if res.status == ACCEPTED:
-        res = res._replace(reason=ignored_note(request, res))
-    return await _result(api, faculty_id, res)
+    response = definite(await api.commands.ask(faculty_id, request, record))
+    if response.status == ACCEPTED:
+        response = response._replace(reason=ignored_note(request, response))
+    return await _result(api, faculty_id, response)
 
 
 async def answer_hold(call: Call, parameters: RequestPath, body: HoldAnswer) -> RequestResult:
@@ -132,9 +132,11 @@ async def answer_hold(call: Call, parameters: RequestPath, body: HoldAnswer) -> 
     faculty_id, transaction_id = path_faculty(call.api, parameters), composed(parameters.id)
     call.require(principals.faculty(faculty_id))
     record = partial(call.record, "answered a proposal", transaction=transaction_id, accept=body.accept)
-    res = definite(await call.api.commands.decide(faculty_id, Answer(transaction_id, faculty_id, body.accept), record))
-    assert isinstance(res, Res), "an answer ends a proposal"
-    return await _result(call.api, faculty_id, res)
+    response = definite(
+        await call.api.commands.decide(faculty_id, Answer(transaction_id, faculty_id, body.accept), record)
+    )
+    assert isinstance(response, Res), "an answer ends a proposal"
+    return await _result(call.api, faculty_id, response)
 
 
 def path_faculty(api: ApiContext, parameters: RequestPath) -> int:
@@ -206,30 +208,30 @@ async def _hold(call: Call, faculty_id: int, request: ProgramRequest) -> Request
         return await _result(api, faculty_id, definite(reply))
     if await wait_for_number(api.follower, faculty_id, reply.transaction_id, held=True) is None:
         raise not_readable()
-    rooms, until = [*reply.classrooms, *reply.mobile, *reply.labs], utc(reply.deadline_us)
+    rooms, deadline = [*reply.classrooms, *reply.mobile, *reply.labs], utc(reply.deadline_us)
     result = RequestResult(
         reply.transaction_id, "HELD", code=None, reason=ignored_note(request, reply), rooms=rooms, receipt=None,
-        until=until,
+        until=deadline,
     )  # fmt: skip
     return _with_dates(result, booked_times(reply.fit, _calendar(api, reserve.term)))
 
 
-async def _result(api: ApiContext, faculty_id: int, res: Res) -> RequestResult:
-    await wait_until_readable(api, res.receipt.seq if res.receipt else 0)
+async def _result(api: ApiContext, faculty_id: int, response: Res) -> RequestResult:
+    await wait_until_readable(api, response.receipt.seq if response.receipt else 0)
     lifecycles = [
         lifecycle
-        for lifecycle in api.follower.requests.with_id(res.transaction_id)
+        for lifecycle in api.follower.requests.with_id(response.transaction_id)
         if lifecycle.faculty_id == faculty_id
     ]
-    if res.status == ACCEPTED and lifecycles and lifecycles[-1].result == store.RELEASED:
+    if response.status == ACCEPTED and lifecycles and lifecycles[-1].result == store.RELEASED:
         # The servers repeat the first result, which names rooms that others may have by now.
         return RequestResult(
-            res.transaction_id, "CANCELED", RELEASED, "the rooms were released", rooms=[], receipt=None, until=None
+            response.transaction_id, "CANCELED", RELEASED, "the rooms were released", rooms=[], receipt=None, until=None
         )
     result = RequestResult(
-        res.transaction_id, cast(_Status, res.status), code=res.code, reason=reason_of(res),
-        rooms=list(rooms_now(res)), receipt=receipt_of(res.receipt), until=None,
+        response.transaction_id, cast(_Status, response.status), code=response.code, reason=reason_of(response),
+        rooms=list(rooms_now(response)), receipt=receipt_of(response.receipt), until=None,
     )  # fmt: skip
-    if res.status != ACCEPTED or not lifecycles:
+    if response.status != ACCEPTED or not lifecycles:
         return result
     return _with_dates(result, booked_times(lifecycles[-1].fit, _calendar(api, lifecycles[-1].term)))

@@ -117,9 +117,9 @@ class SectionImport(NamedTuple):
 
 def _final(results: Mapping[str, Res]) -> Mapping[str, Res]:
     """Return the results, unless one of them reflects the state of the cluster rather than its row."""
-    for res in results.values():
-        if res.status == UNAVAILABLE:
-            raise refusal(res)
-        if res.code == ACK_TIMEOUT:
+    for response in results.values():
+        if response.status == UNAVAILABLE:
+            raise refusal(response)
+        if response.code == ACK_TIMEOUT:
             raise unavailable("a faculty could not confirm its rooms in time")
     return results

@@ -75,9 +75,9 @@ def import_result(
             entries.append(SectionResult(row.id, "UNCLEAR", None, [], parsed_list.unclear[index], None, []))
             continue
         calendar, preview_row = previews[-1].calendar, previews[-1].rows[request]
-        res = results.get(preview_row.wish.transaction_id) or res_of(preview_row.result, None)
+        response = results.get(preview_row.wish.transaction_id) or res_of(preview_row.result, None)
         notes = [*parsed_list.notes.get(index, ()), *_notes(previews[0].rows[request], calendar)]
-        entries.append(_entry(row, preview_row, res, notes, calendar))
+        entries.append(_entry(row, preview_row, response, notes, calendar))
     return ImportResult(dict(Counter(entry.status for entry in entries)), missing, entries)
 
 
@@ -98,17 +98,21 @@ def add_dates(
 
 
 def _entry(
-    row: Section, preview_row: PreviewRow, res: Res, notes: list[str], calendar: TermCalendar | None
+    row: Section, preview_row: PreviewRow, response: Res, notes: list[str], calendar: TermCalendar | None
 ) -> SectionResult:
-    translate, status = texts_of("en"), cast(_Status, res.status)
+    translate, status = texts_of("en"), cast(_Status, response.status)
     if preview_row.is_refused:
         rooms = list(dict.fromkeys(room for allocation in preview_row.former for room in allocation.rooms))
         reason = change_in_words(preview_row, calendar, translate)
         return SectionResult(row.id, status, preview_row.former[0].transaction_id, rooms, reason, None, notes)
     if preview_row.is_released and status == ACCEPTED:
-        return SectionResult(row.id, "CANCELED", res.transaction_id, [], translate("plan.causes.released"), None, notes)
-    rooms = list(rooms_now(res))
-    return SectionResult(row.id, status, res.transaction_id, rooms, reason_of(res), receipt_of(res.receipt), notes)
+        return SectionResult(
+            row.id, "CANCELED", response.transaction_id, [], translate("plan.causes.released"), None, notes
+        )
+    rooms = list(rooms_now(response))
+    return SectionResult(
+        row.id, status, response.transaction_id, rooms, reason_of(response), receipt_of(response.receipt), notes
+    )
 
 
 def _notes(preview_row: PreviewRow, calendar: TermCalendar | None) -> Iterator[str]:

@@ -132,8 +132,8 @@ class CommandSender:
         def send(sockets: Context) -> Res:
             security = security_of(self._config, principals.program(faculty_id))
             endpoint, answer_ms = self._config.faculty(faculty_id).endpoint, self._config.timing.answer_ms
-            res, _ = ask_faculty(request, faculty_id, endpoint, answer_ms, security, sockets)
-            return res
+            response, _ = ask_faculty(request, faculty_id, endpoint, answer_ms, security, sockets)
+            return response
 
         return await self._send_once((faculty_id, request), send, on_start)
 

@@ -186,9 +186,9 @@ def _dry_run(
     state = read_committed(furthest(logs_here(config)), Fold([rooms_of(config)]))
     progress = PlanningProgress()
 
-    def record(phase: Phase, assigned: int) -> None:
+    def record(phase: Phase, assigned_count: int) -> None:
         nonlocal progress
-        progress = PlanningProgress(phase, assigned)
+        progress = PlanningProgress(phase, assigned_count)
 
     with ThreadPoolExecutor(1) as executor:
         preview = executor.submit(preview_import, state, requests, config, term, options, record, earlier_preview)

@@ -83,22 +83,22 @@ class CorrectionPreviews:
             return refusal
         history = self._history
         seq, calendar = history.seq, calendar_of(history, command.term, {})
-        before = sections_in(history, command) if command.term in history.terms else {}
+        old_sections = sections_in(history, command) if command.term in history.terms else {}
         result = await run_in_threadpool(dry_run_in_child, self._config, command, seq, today())
         if result is None:
             return Res(command.transaction_id, UNAVAILABLE, NO_PREVIEW)
         if (answer := result.refusal) is not None:
             return Res(command.transaction_id, answer.status, answer.code, answer.reason)
-        pending = PendingCorrection(
+        pending_correction = PendingCorrection(
             origin=origin,
             command=as_previewed(command, result),
             seq=seq,
             calendar=calendar,
-            before=before,
+            before=old_sections,
             sections=result.effects,
             alternatives=result.alternatives,
         )
-        key = self.pending.keep(pending)
+        key = self.pending.keep(pending_correction)
         return RedirectResponse(f"{PATH}/{key}", 303)
 
     def overtaken(self, url: str, command: CorrectPlacements, seq: int) -> Response | None:
@@ -112,6 +112,6 @@ class CorrectionPreviews:
         """Return the name, earlier state and current state of each section in the conflict that the URL names."""
         translate, result = texts_in(request), self._conflicts.get(request.query_params.get("cambios", "")) or ()
         return [
-            (before.names[0], state_in_words(before, translate), state_in_words(after, translate))
-            for before, after in result
+            (old_section.names[0], state_in_words(old_section, translate), state_in_words(new_section, translate))
+            for old_section, new_section in result
         ]

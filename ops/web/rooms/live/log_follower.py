@@ -225,17 +225,17 @@ class LogFollower:
         """Apply new batches, and compare known batches with those already applied. Raises UnknownEvent."""
         history = self.history
         for data in batches:
-            stamp = stamp_of(data)
-            if stamp.last_seq > history.seq:
+            file_stamp = stamp_of(data)
+            if file_stamp.last_seq > history.seq:
                 batch = decode_batch(data)
                 if batch.first_seq == history.seq + 1 and batch.prev_hash == history.hash_of(history.seq):
                     history.apply(batch)
                     if self.on_batch is not None:
                         self.on_batch(batch)
                     continue
-            elif history.hash_of(stamp.last_seq) == stamp.hash:
+            elif history.hash_of(file_stamp.last_seq) == file_stamp.hash:
                 continue
-            self._diverged_at[name] = stamp.first_seq
+            self._diverged_at[name] = file_stamp.first_seq
             return
 
     def _change_after(self, seq: int) -> HistoryUpdate:
@@ -249,6 +249,6 @@ class LogFollower:
             if event is not None and event.type in TERM_EVENTS and event.body:  # other applications' bodies are empty
                 terms.add(dict(event.body)["term"])
                 has_term_event = True
-        for name in list(terms):  # terms with overlapping dates share their rooms
-            terms.update(other.name for other in overlapping_terms(history, history.terms[name], history.seq))
+        for term_name in list(terms):  # terms with overlapping dates share their rooms
+            terms.update(other.name for other in overlapping_terms(history, history.terms[term_name], history.seq))
         return HistoryUpdate(history.seq, terms, requests, has_term_event)

@@ -37,10 +37,10 @@ def room_choices(
     current_map: RoomMap,
     map_builder: RoomMapBuilder,
     builder: CorrectionBuilder,
-    leaving: Sequence[Occupant],
+    departing_occupants: Sequence[Occupant],
     translate: Translations,
 ) -> RoomChoices:
-    """Return the choices for a kind of correction. `leaving` is the occupants of the room to move or swap."""
+    """Return the choices for a kind of correction. `departing_occupants` are in the room to move or swap."""
     closures = builder.query.closures() if builder.query else []
     dates = {
         closure.room: with_dates(translate("correct.closed"), closure.when, translate)
@@ -54,9 +54,11 @@ def room_choices(
         )
     rooms = {cell.room.id: cell.room for cell in current_map.cells}
     if action == MOVE:
-        free_rooms = _free_rooms(current_map, map_builder, leaving)
+        free_rooms = _free_rooms(current_map, map_builder, departing_occupants)
         capacity_warnings = {
-            room: note for room in free_rooms if (note := _capacity_warning(leaving, rooms[room], translate))
+            room: note
+            for room in free_rooms
+            if (note := _capacity_warning(departing_occupants, rooms[room], translate))
         }
         return RoomChoices(dict.fromkeys(free_rooms, ""), dates, capacity_warnings, {})
     occupants: defaultdict[str, list[Occupant]] = defaultdict(list)
@@ -70,15 +72,15 @@ def room_choices(
         }
         offered = {cell.room.id: "" for cell in current_map.cells if cell.state in (FREE, TAKEN, SHARED)}
         return RoomChoices(offered, dates, {}, {room: numbers for room, numbers in sections.items() if numbers})
-    if not leaving:
+    if not departing_occupants:
         return RoomChoices({}, dates, {}, {})
     # A swap offers rooms of the same kind, except those with the same programs and sections.
-    current_room, offered, capacity_warnings = rooms[min(builder.parts_of(leaving[0].room))], {}, {}
+    current_room, offered, capacity_warnings = rooms[min(builder.parts_of(departing_occupants[0].room))], {}, {}
     for room, room_occupants in occupants.items():
-        if rooms[room].kind == current_room.kind and _names(room_occupants) != _names(leaving):
+        if rooms[room].kind == current_room.kind and _names(room_occupants) != _names(departing_occupants):
             offered[room] = ", ".join(dict.fromkeys(occupant.section.program for occupant in room_occupants))
             warnings = (
-                _capacity_warning(leaving, rooms[room], translate),
+                _capacity_warning(departing_occupants, rooms[room], translate),
                 _capacity_warning(room_occupants, current_room, translate),
             )
             if any(warnings):
@@ -90,12 +92,12 @@ def _names(occupants: Iterable[Occupant]) -> set[str]:
     return {occupant.section.names[0] for occupant in occupants}
 
 
-def _free_rooms(current_map: RoomMap, map_builder: RoomMapBuilder, leaving: Sequence[Occupant]) -> set[str]:
+def _free_rooms(current_map: RoomMap, map_builder: RoomMapBuilder, departing_occupants: Sequence[Occupant]) -> set[str]:
     """Return the rooms that are free at all the meetings that would move."""
-    if not leaving:
+    if not departing_occupants:
         return set()
-    needs_all_week = any(occupant.when.stored == ALWAYS for occupant in leaving)
-    periods = union(occupant.when.times for occupant in leaving).periods()
+    needs_all_week = any(occupant.when.stored == ALWAYS for occupant in departing_occupants)
+    periods = union(occupant.when.times for occupant in departing_occupants).periods()
     maps = (
         [current_map]
         if needs_all_week

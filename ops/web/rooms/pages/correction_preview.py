@@ -78,22 +78,26 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
     """Return the routes of a correction's preview, and of the pages that lead straight to one."""
 
     def pending_of(request: Request) -> PendingCorrection:
-        pending, person = previews.pending.get(request.path_params["key"]), person_of(request)
-        if pending is None:
+        pending_correction, person = previews.pending.get(request.path_params["key"]), person_of(request)
+        if pending_correction is None:
             raise HTTPException(404, texts_in(request)("preview.expired"))
-        if person is None or not person.may_be(principal(pending.command.actor)):
+        if person is None or not person.may_be(principal(pending_correction.command.actor)):
             raise HTTPException(403)
-        return pending
+        return pending_correction
 
     async def show(request: Request) -> Response:
-        pending, translate = pending_of(request), texts_in(request)
-        command, calendar, rows = pending.command, pending.calendar, list(_rows(pending, translate))
-        title = translate(f"preview.titles.{pending.origin.kind}", subject=pending.origin.subject)
+        pending_correction, translate = pending_of(request), texts_in(request)
+        command, calendar, rows = (
+            pending_correction.command,
+            pending_correction.calendar,
+            list(_rows(pending_correction, translate)),
+        )
+        title = translate(f"preview.titles.{pending_correction.origin.kind}", subject=pending_correction.origin.subject)
         return page(
             request,
             "rooms/correction_preview.html",
-            pending=pending,
-            kind=pending.origin.kind,
+            pending=pending_correction,
+            kind=pending_correction.origin.kind,
             title=with_dates(
                 title, DatedTimes(scope_of(command._replace(since=""), calendar), (), calendar), translate
             ),
@@ -102,38 +106,49 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
             unplaced=[row for row in rows if row.lacks],
             placed=[row for row in rows if not row.lacks],
             moving=sum(bool(row.gets) for row in rows),
-            summary=list(_summary(pending, rows, translate)),
-            has_effect=_has_effect(pending),
+            summary=list(_summary(pending_correction, rows, translate)),
+            has_effect=_has_effect(pending_correction),
             conflicts=previews.conflict_rows(request),
             may_undo=operator_of(person_of(request)) is not None,
         )
 
     async def confirm(request: Request) -> Response:
-        pending, form, url = pending_of(request), await form_of(request), request.url.path
+        pending_correction, form, url = pending_of(request), await form_of(request), request.url.path
         reason, person = composed(str(form.get("motivo", "")).strip()), person_of(request)
-        if pending.result_seq is not None:
+        if pending_correction.result_seq is not None:
             return RedirectResponse(url, 303)
         if name_fault(reason):
             return RedirectResponse(f"{url}?mal=motivo", 303)
-        pending.command = pending.command._replace(reason=reason)
-        command = _chosen(pending, form)
-        if not pending.is_sent and (conflict := previews.overtaken(url, command, pending.seq)):
+        pending_correction.command = pending_correction.command._replace(reason=reason)
+        command = _chosen(pending_correction, form)
+        if not pending_correction.is_sent and (conflict := previews.overtaken(url, command, pending_correction.seq)):
             return conflict
         assert person is not None, "pending_of requires a signed-in user"
         sessions: UserSessions = request.state.people
-        action = f"corrected a term: {pending.origin.kind}"
-        note = partial(sessions.note, person, action, term=command.term, subject=pending.origin.subject, reason=reason)
-        pending.is_sent, message = True, correction_request(command)
+        action = f"corrected a term: {pending_correction.origin.kind}"
+        note = partial(
+            sessions.note, person, action, term=command.term, subject=pending_correction.origin.subject, reason=reason
+        )
+        pending_correction.is_sent, message = True, correction_request(command)
         answer = await sender.settle(principal(command.actor), message, note)
         if isinstance(answer, TermChangeReply):
-            pending.command, pending.result_seq = command, answer.receipt.seq if answer.receipt else 0
-            pending.ignored_today = ignored_day_note(message, answer) is not None
-            if pending.result_seq <= follower.history.seq:  # otherwise the preview stays, which was applied exactly
-                pending.sections = applied_effects(follower.history, command, pending.result_seq, today())
+            pending_correction.command, pending_correction.result_seq = (
+                command,
+                answer.receipt.seq if answer.receipt else 0,
+            )
+            pending_correction.ignored_today = ignored_day_note(message, answer) is not None
+            if (
+                pending_correction.result_seq <= follower.history.seq
+            ):  # otherwise the preview stays, which was applied exactly
+                pending_correction.sections = applied_effects(
+                    follower.history, command, pending_correction.result_seq, today()
+                )
             return RedirectResponse(url, 303)
         assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"
-        pending.is_sent = answer is None
-        conflict = previews.overtaken(url, command, pending.seq) if answer and answer.code == OVERTAKEN else None
+        pending_correction.is_sent = answer is None
+        conflict = (
+            previews.overtaken(url, command, pending_correction.seq) if answer and answer.code == OVERTAKEN else None
+        )
         return conflict or refused_at(url, answer, texts_in(request))
 
     async def preview(request: Request, origin: CorrectionOrigin, command: CorrectPlacements) -> Response:
@@ -206,76 +221,87 @@ def _field(index: int) -> str:
     return f"aula-{index}"
 
 
-def _chosen(pending: PendingCorrection, form: FormData) -> CorrectPlacements:
+def _chosen(pending_correction: PendingCorrection, form: FormData) -> CorrectPlacements:
     """Return the previewed correction with the user's choices: whether sections return, and alternative rooms."""
-    command = pending.command
-    if pending.origin.kind == REOPEN and not form.get("vuelven"):
+    command = pending_correction.command
+    if pending_correction.origin.kind == REOPEN and not form.get("vuelven"):
         return command._replace(changes=())
-    for index, section in enumerate(pending.sections):
+    for index, section in enumerate(pending_correction.sections):
         if room := str(form.get(_field(index), "")):
-            offered = pending.alternatives.get(section.key, ())
+            offered = pending_correction.alternatives.get(section.key, ())
             if section.unplaced is None or all(alternative.id != room for alternative in offered):
                 raise HTTPException(400)
             command = with_alternative(command, section, room)
     return command
 
 
-def _has_effect(pending: PendingCorrection) -> bool:
-    command, is_amended = pending.command, any(not section.is_empty for section in pending.sections)
+def _has_effect(pending_correction: PendingCorrection) -> bool:
+    command, is_amended = (
+        pending_correction.command,
+        any(not section.is_empty for section in pending_correction.sections),
+    )
     has_rooms = command.changes or command.closes or command.reopens or command.closures
-    return bool(has_rooms or is_amended or any(pending.alternatives.values()))
+    return bool(has_rooms or is_amended or any(pending_correction.alternatives.values()))
 
 
 def _summary(
-    pending: PendingCorrection, rows: Sequence[AffectedSectionRow], translate: Translations
+    pending_correction: PendingCorrection, rows: Sequence[AffectedSectionRow], translate: Translations
 ) -> Iterator[Markup]:
     """Yield the sentences below the title. A section that lacks a room for any meeting counts as unplaced only."""
-    if pending.result_seq == 0:
+    if pending_correction.result_seq == 0:
         yield translate.html("preview.unchanged")
         return
-    kind, is_done = pending.origin.kind, pending.result_seq is not None
-    tense, unplaced = "done" if is_done else "planned", sum(bool(row.lacks) for row in rows)
+    kind, is_done = pending_correction.origin.kind, pending_correction.result_seq is not None
+    tense, unplaced_count = "done" if is_done else "planned", sum(bool(row.lacks) for row in rows)
     moving = sum(bool(row.gets) and not row.lacks for row in rows)
     if is_done:
         yield translate.html("preview.applied")
-    if pending.ignored_today:
+    if pending_correction.ignored_today:
         yield translate.html("preview.ignored_today")
     if kind == REOPEN and rows and not is_done:
         yield translate.html("preview.may_return", count=len(rows))
-    elif moving or not unplaced:
+    elif moving or not unplaced_count:
         yield translate.html(f"preview.{tense}.moving", count=moving)
-    if unplaced:
-        yield translate.html(f"preview.{tense}.unplaced", count=unplaced)
+    if unplaced_count:
+        yield translate.html(f"preview.{tense}.unplaced", count=unplaced_count)
     if kind == AMEND and any(row.warning for row in rows):
         yield translate.html("amend.no_larger_room")
-    if not (is_done or pending.is_sent):
+    if not (is_done or pending_correction.is_sent):
         yield translate.html("preview.not_yet")
 
 
 def _new_rooms(section: BookingEffect, translate: Translations) -> list[str]:
     """Return each room that a section gets, with its dates."""
     rooms: dict[str, DatedTimes] = {}
-    for _, to, when in section.room_changes:
-        if to is not None:
-            rooms[to] = when._replace(stored=when.stored | rooms.get(to, when).stored)
-    return [with_dates(room, when, translate) for room, when in rooms.items()]
+    for _, destination, dated_times in section.room_changes:
+        if destination is not None:
+            rooms[destination] = dated_times._replace(
+                stored=dated_times.stored | rooms.get(destination, dated_times).stored
+            )
+    return [with_dates(room, dated_times, translate) for room, dated_times in rooms.items()]
 
 
-def _rows(pending: PendingCorrection, translate: Translations) -> Iterator[AffectedSectionRow]:
-    kind = pending.origin.kind
-    for index, section in enumerate(pending.sections):
-        key, before = section.key, pending.before[section.key]
+def _rows(pending_correction: PendingCorrection, translate: Translations) -> Iterator[AffectedSectionRow]:
+    kind = pending_correction.origin.kind
+    for index, section in enumerate(pending_correction.sections):
+        key, old_section = section.key, pending_correction.before[section.key]
         old_rooms = dict.fromkeys(move.room or translate("effects.no_room") for move in section.room_changes)
-        old_text = ", ".join(old_rooms) or rooms_of_section(before, translate)
-        lacks = "" if section.unplaced is None else dates_in_words(section.unplaced, translate)
-        if section.unplaced is not None and not lacks:
-            lacks = hours_in_words(section.requirements.times, translate) or translate("reason.all_week")
+        old_text = ", ".join(old_rooms) or rooms_of_section(old_section, translate)
+        unplaced_dates = "" if section.unplaced is None else dates_in_words(section.unplaced, translate)
+        if section.unplaced is not None and not unplaced_dates:
+            unplaced_dates = hours_in_words(section.requirements.times, translate) or translate("reason.all_week")
         small_rooms = shortened(section.over_capacity)
         yield AffectedSectionRow(
-            before.request, section.name, needs_in_words(section.requirements, pending.calendar, translate),
-            old_text if section.requirements == before.fit else state_in_words(before, translate),
-            _new_rooms(section, translate), lacks,
-            translate("effects.too_small", rooms=small_rooms) if small_rooms else "", _field(index),
-            () if kind in (REOPEN, UNDO) or pending.result_seq is not None else pending.alternatives.get(key, ()),
+            old_section.request,
+            section.name,
+            needs_in_words(section.requirements, pending_correction.calendar, translate),
+            old_text if section.requirements == old_section.fit else state_in_words(old_section, translate),
+            _new_rooms(section, translate),
+            unplaced_dates,
+            translate("effects.too_small", rooms=small_rooms) if small_rooms else "",
+            _field(index),
+            ()
+            if kind in (REOPEN, UNDO) or pending_correction.result_seq is not None
+            else pending_correction.alternatives.get(key, ()),
             list(schedule_changes_in_words(section, translate)),
-        )  # fmt: skip
+        )

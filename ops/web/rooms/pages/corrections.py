@@ -83,7 +83,7 @@ def routes(
             builder = CorrectionBuilder(history, base, _scope(fields, translate))
         except InvalidCorrection as error:
             builder, problem = CorrectionBuilder(history, base, form_scope(fields)), error.text(translate)
-        leaving = builder.occupants(selected_rooms[:1], meeting_at) if action_name in (MOVE, SWAP) else []
+        departing_occupants = builder.occupants(selected_rooms[:1], meeting_at) if action_name in (MOVE, SWAP) else []
         if not problem:
             try:
                 if action_name in (MOVE, SWAP):
@@ -99,7 +99,7 @@ def routes(
             for room_view in building.rooms
             if room_view.cell.room.id in checked
         ]
-        descriptions = [(occupant.section, _describe(occupant, translate)) for occupant in leaving]
+        descriptions = [(occupant.section, _describe(occupant, translate)) for occupant in departing_occupants]
         return page(
             request,
             "rooms/correct.html",
@@ -109,7 +109,7 @@ def routes(
             checked=checked,
             buildings=buildings,
             about=room_titles[0] if room_titles else "",
-            choices=room_choices(action_name, room_map, map_builder, builder, leaving, translate),
+            choices=room_choices(action_name, room_map, map_builder, builder, departing_occupants, translate),
             id=fields.get("id") or str(uuid4()),
             reason=fields.get("motivo", ""),
             wrong=fields.get("mal"),
@@ -211,8 +211,8 @@ def routes(
 
 def _scope(fields: Mapping[str, object], translate: Translations) -> CorrectionScope:
     """Parse the fields in LIMITS. Raises InvalidCorrection."""
-    first, last, during = (str(fields.get(name, "")).strip()[:500] for name in LIMITS)
-    hours = hours_typed(during, translate)
+    first, last, times_text = (str(fields.get(name, "")).strip()[:500] for name in LIMITS)
+    hours = hours_typed(times_text, translate)
     if hours.problem:
         raise InvalidCorrection("hours", {"problem": hours.problem.removesuffix(".")})
     if first and fields.get(WHOLE_TERM_FIELD):
@@ -259,5 +259,5 @@ def _subject(room_map: RoomMap, rooms: Sequence[str], translate: Translations) -
 def _list_names(programs: Sequence[str], translate: Translations) -> str:
     """List distinct program names, truncated after NAMED_MAX: `Danza 01, Danza 02, and 3 more`."""
     names = list(dict.fromkeys(programs))
-    more = [translate("reason.more", count=len(names) - NAMED_MAX)] if len(names) > NAMED_MAX else []
-    return f"{', '.join([*names[:NAMED_MAX], *more])}."
+    overflow_note = [translate("reason.more", count=len(names) - NAMED_MAX)] if len(names) > NAMED_MAX else []
+    return f"{', '.join([*names[:NAMED_MAX], *overflow_note])}."

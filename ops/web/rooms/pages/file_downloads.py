@@ -52,8 +52,8 @@ def routes(config: ClusterConfig, follower: LogFollower, store: FileStore) -> Se
                 file.data, TermRequests(follower.history, stored.term), config.faculty_names(),
                 file.options, translate, lambda diagnostic: diagnostics_in_words([diagnostic], translate)[0],
             )  # fmt: skip
-        except InvalidImportFile as invalid:
-            raise HTTPException(400, f"{stored.name}: {refused(invalid, translate)}") from None
+        except InvalidImportFile as error:
+            raise HTTPException(400, f"{stored.name}: {refused(error, translate)}") from None
         original = PurePath(stored.name)
         stem = original.stem.removesuffix(suffix := f" ({translate('copy.suffix')})")
         name = stem + suffix + (".xlsx" if result.copy.converted_to == "xlsx" else original.suffix)

@@ -99,11 +99,11 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVeri
                 hours_in_words(revision.after.times, translate),
                 lifecycle.faculty,
                 room,
-                to or "",
-                dates_in_words(when, translate),
+                destination or "",
+                dates_in_words(dated_times, translate),
             )
             for revision in revisions_at(follower.history, seq)
-            for room, to, when in revision.moves
+            for room, destination, dated_times in revision.moves
             if (lifecycle := follower.requests.story(revision.request)) is not None
         ]
         headings = [
@@ -161,12 +161,12 @@ async def _map_at_event(
     if term is None:
         return RoomsAtEvent(described, digest, None, (), (), ())
     room_map = map_builder.plan(term, seq)
-    changed, sentences = _state_changes(follower, room_map, seq, translate)
+    changed_rooms, sentences = _state_changes(follower, room_map, seq, translate)
 
     revisions, updates = revisions_at(follower.history, seq), list(closure_updates(follower.history, term, seq))
     moves = [move for revision in revisions for move in revision.moves]
-    changed.update(update.room for update in updates)
-    changed.update(room for move in moves for room in (move.room, move.to) if room)
+    changed_rooms.update(update.room for update in updates)
+    changed_rooms.update(room for move in moves for room in (move.room, move.to) if room)
     sentences += closure_updates_in_words(updates, translate)
     sentences += _revisions_in_words(revisions, follower, translate)
     sentences += _breaks_in_words(event, translate)
@@ -175,15 +175,15 @@ async def _map_at_event(
     lifecycle = None if event.request is None else follower.requests.story(event.request)
     if release_day(event, follower.history, translate):
         for effect in effects_of_event(follower.history, seq):
-            changed.update(room for room, _ in effect.removed if room)
+            changed_rooms.update(room for room, _ in effect.removed if room)
             sentences = [f"{effect.name}: {phrase}" for phrase in schedule_changes_in_words(effect, translate)]
     elif lifecycle is not None and lifecycle.hours and event.type != DENIED:
         # A room that is booked by the hour usually keeps its state, so the states do not show this change.
         rooms = [placement.room for placement in schedule_of(follower.history, lifecycle.number, seq).placements]
-        changed.update(rooms)
+        changed_rooms.update(rooms)
         sentences = [translate("log.by_hour", rooms=shortened(rooms))]
     return RoomsAtEvent(
-        described, digest, term, buildings=map_buildings(room_map, translate), changed=changed, changes=sentences,
+        described, digest, term, buildings=map_buildings(room_map, translate), changed=changed_rooms, changes=sentences,
         has_moves=bool(moves),
     )  # fmt: skip
 
@@ -193,14 +193,14 @@ def _state_changes(
 ) -> tuple[set[str], list[str]]:
     """Return the rooms whose state event `seq` changed, and a sentence for each new state."""
     previous_states = {cell.room.id: cell.state for cell in follower.campus.rooms(room_map.term, seq - 1)}
-    changed, counts = set(), Counter[str]()
+    changed_rooms, counts = set(), Counter[str]()
     for cell in room_map.cells:
         if cell.room.id not in previous_states:
             counts["log.opened"] += 1
         elif previous_states[cell.room.id] != cell.state:
             counts[f"log.became.{cell.state}"] += 1
-            changed.add(cell.room.id)
-    return changed, [translate(key, count=count) for key, count in counts.items()]
+            changed_rooms.add(cell.room.id)
+    return changed_rooms, [translate(key, count=count) for key, count in counts.items()]
 
 
 def _dismissals_in_words(follower: LogFollower, seq: int, translate: Translations) -> Iterator[str]:

@@ -70,14 +70,14 @@ def routes(
 
     def when_in(values: Mapping[str, str], translate: Translations) -> TimeInput:
         calendar = map_builder.calendar(term_in(values))
-        when = times_typed(values["cuando"], calendar, translate)
-        if when.dates and values["semanas"]:
-            return when._replace(problem=translate("single_date.with_weeks"))
+        time_input = times_typed(values["cuando"], calendar, translate)
+        if time_input.dates and values["semanas"]:
+            return time_input._replace(problem=translate("single_date.with_weeks"))
         try:
-            _booked_times(values, when, calendar)
+            _booked_times(values, time_input, calendar)
         except InvalidDates as error:
-            return when._replace(problem=in_words(str(error), translate))
-        return when
+            return time_input._replace(problem=in_words(str(error), translate))
+        return time_input
 
     async def form(request: Request) -> Response:
         """Show the form. The URL carries the transaction id, so submitting twice creates only one request."""
@@ -94,8 +94,10 @@ def routes(
             for faculty in config.faculties
             if person and person.may_be(principals.program(faculty.id))
         }
-        translate, when = texts_in(request), when_in(values, texts_in(request))
-        times = when.times if when.problem else _booked_times(values, when, map_builder.calendar(term))
+        translate, time_input = texts_in(request), when_in(values, texts_in(request))
+        times = (
+            time_input.times if time_input.problem else _booked_times(values, time_input, map_builder.calendar(term))
+        )
         refusals, room_map = translate.table("ask.refused"), map_builder.plan(term, hours=times)
         errors = _errors(values) if "revisar" in params else dict.fromkeys(FIELDS)
         return page(
@@ -108,8 +110,8 @@ def routes(
             elsewhere=_address(PATH, values | {"periodo": terms[-1], "id": ""}) if terms else None,
             programs=sorted({name for (faculty_id, _), name in history.programs.items() if faculty_id in faculties}),
             summary=summary(room_map, translate),
-            when=when,
-            understood=_understood(when),
+            when=time_input,
+            understood=_understood(time_input),
             is_limited=bool(weeks_in(times)),
             told=requested_in_words(room_map.hours, room_map.calendar, translate),
             has_dates=room_map.calendar is not None,
@@ -124,28 +126,28 @@ def routes(
 
     async def ask(request: Request) -> Response:
         values, person = _values(await form_of(request)), person_of(request)
-        when = when_in(values, texts_in(request))
-        if any(_errors(values).values()) or when.problem or _understood(when) != values["entendido"]:
+        time_input = when_in(values, texts_in(request))
+        if any(_errors(values).values()) or time_input.problem or _understood(time_input) != values["entendido"]:
             return _redirect(PATH, values | {"revisar": "1"})
         principal = principals.Principal("program", f"{values['facultad']}/{principals.EVERY_PROGRAM}")
         if person is None or not person.may_be(principal):
             raise HTTPException(403)
         faculty_id = int(values["facultad"])
-        program_request = _request(values, when, values["periodo"] or None, map_builder.calendar(term_in(values)))
+        program_request = _request(values, time_input, values["periodo"] or None, map_builder.calendar(term_in(values)))
         sessions: UserSessions = request.state.people
         note = partial(sessions.note, person, "asked for rooms", faculty=faculty_id, transaction=values["id"])
-        res = await command_sender.ask(faculty_id, program_request, note)
-        if res is None or res.status == UNKNOWN:
+        response = await command_sender.ask(faculty_id, program_request, note)
+        if response is None or response.status == UNKNOWN:
             return _redirect(WAITING, values)
-        if res.status not in (ACCEPTED, DENIED, CANCELED):
+        if response.status not in (ACCEPTED, DENIED, CANCELED):
             translate = texts_in(request)
-            code = res.code if res.code in translate.table("ask.refused") else "other"
-            refusal = {"rechazo": code, "detalle": in_words(res.reason, translate)}
+            code = response.code if response.code in translate.table("ask.refused") else "other"
+            refusal = {"rechazo": code, "detalle": in_words(response.reason, translate)}
             return _redirect(PATH, values | {"id": str(uuid4())} | refusal)
         number = await wait_for_number(follower, faculty_id, values["id"])
         if number is None:
             return _redirect(WAITING, values)
-        query = "?semana=1" if res.status == ACCEPTED and lacks_hours(program_request.fit, res.fit) else ""
+        query = "?semana=1" if response.status == ACCEPTED and lacks_hours(program_request.fit, response.fit) else ""
         return RedirectResponse(f"{requests.PATH}/{number}{query}", 303)
 
     async def hold_for_review(request: Request) -> Response:
@@ -154,11 +156,11 @@ def routes(
         This requires the faculty's key, and a program that has sent a request before and therefore has an id.
         """
         values, person = _values(await form_of(request)), person_of(request)
-        when = when_in(values, texts_in(request))
-        if any(_errors(values).values()) or when.problem or _understood(when) != values["entendido"]:
+        time_input = when_in(values, texts_in(request))
+        if any(_errors(values).values()) or time_input.problem or _understood(time_input) != values["entendido"]:
             return _redirect(PATH, values | {"revisar": "1"})
         faculty_id, term = int(values["facultad"]), values["periodo"] or map_builder.default_term
-        program_request = _request(values, when, term, map_builder.calendar(term_in(values)))
+        program_request = _request(values, time_input, term, map_builder.calendar(term_in(values)))
         program_id = known_program_id(follower.history, faculty_id, program_request.program)
         if person is None or not person.may_be(principals.faculty(faculty_id)):
             raise HTTPException(403)
@@ -214,11 +216,11 @@ def _errors(values: Mapping[str, str]) -> Mapping[str, str | None]:
     return errors
 
 
-def _understood(when: TimeInput) -> str:
+def _understood(time_input: TimeInput) -> str:
     """Format meeting times for the form field that records how the typed times were understood (`entendido`)."""
-    if when.schedule:
-        return sha256(repr(when.dates).encode()).hexdigest()  # a long list would not fit in a URL twice
-    return ", ".join((*hour_texts(when.hours), *week_texts(when.weeks)))
+    if time_input.schedule:
+        return sha256(repr(time_input.dates).encode()).hexdigest()  # a long list would not fit in a URL twice
+    return ", ".join((*hour_texts(time_input.hours), *week_texts(time_input.weeks)))
 
 
 def _weeks(values: Mapping[str, str]) -> Weeks | None:
@@ -231,9 +233,9 @@ def _weeks(values: Mapping[str, str]) -> Weeks | None:
 
 
 def _request(
-    values: Mapping[str, str], when: TimeInput, term: str | None, calendar: TermCalendar | None
+    values: Mapping[str, str], time_input: TimeInput, term: str | None, calendar: TermCalendar | None
 ) -> ProgramRequest:
-    requirements = _requested_times(values, when, calendar)._replace(
+    requirements = _requested_times(values, time_input, calendar)._replace(
         seats=int(values["puestos"] or 0),
         needs=tuple(labels_in(values["necesita"])),
         wishes=tuple(labels_in(values["prefiere"])),
@@ -246,17 +248,17 @@ def _request(
     )  # fmt: skip
 
 
-def _requested_times(values: Mapping[str, str], when: TimeInput, calendar: TermCalendar | None) -> Requirements:
+def _requested_times(values: Mapping[str, str], time_input: TimeInput, calendar: TermCalendar | None) -> Requirements:
     """Return the requirements for the form's times and days. Raises InvalidDates."""
-    if when.dates or not when.hours:
-        return with_days(Requirements(dates=when.dates), calendar)
+    if time_input.dates or not time_input.hours:
+        return with_days(Requirements(dates=time_input.dates), calendar)
     first, last = (parse_date(values[name]) if values[name] else None for name in ("desde", "hasta"))
-    return with_days(Requirements(hours=when.hours, weeks=_weeks(values) or 0), calendar, first, last)
+    return with_days(Requirements(hours=time_input.hours, weeks=_weeks(values) or 0), calendar, first, last)
 
 
-def _booked_times(values: Mapping[str, str], when: TimeInput, calendar: TermCalendar | None) -> Hours:
+def _booked_times(values: Mapping[str, str], time_input: TimeInput, calendar: TermCalendar | None) -> Hours:
     """Return the meetings that the primary would book. Raises InvalidDates."""
-    return resolve_dates(_requested_times(values, when, calendar), calendar).times
+    return resolve_dates(_requested_times(values, time_input, calendar), calendar).times
 
 
 def _further_names(values: Mapping[str, str]) -> tuple[str, ...]:

@@ -209,7 +209,7 @@ def _row(history: RequestHistory, lifecycle: RequestLifecycle, translate: Transl
         rooms_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs),
         schedule_of(history, lifecycle.number, today=today()),
     )
-    result, when = translate(f"request.results.{lifecycle.result}"), meetings_in_words(schedule.when, translate)
+    result, times_text = translate(f"request.results.{lifecycle.result}"), meetings_in_words(schedule.when, translate)
     rooms = _split_rooms(lifecycle, schedule, translate) or [
         shortened(lifecycle.rooms) or translate("placements.no_room")
     ]
@@ -218,7 +218,7 @@ def _row(history: RequestHistory, lifecycle: RequestLifecycle, translate: Transl
         requested_rooms,
         result,
         MARKS.get(lifecycle.result, "free"),
-        when,
+        times_text,
         rooms * (lifecycle.result in MARKS),
     )
 
@@ -248,10 +248,14 @@ def _too_small(history: RequestHistory, lifecycle: RequestLifecycle, translate: 
     if lifecycle.result != CONFIRMED:
         return
     catalog = history.terms[lifecycle.term].catalog
-    for room_id, when in schedule_of(history, lifecycle.number, today=today()).placements:
-        times = when.times if when.calendar is None else when.times & when.calendar.days(today()) or when.times
+    for room_id, dated_times in schedule_of(history, lifecycle.number, today=today()).placements:
+        times = (
+            dated_times.times
+            if dated_times.calendar is None
+            else dated_times.times & dated_times.calendar.days(today()) or dated_times.times
+        )
         seats = catalog.rooms[catalog.ids.index(room_id)].seats
-        students = seats_during(lifecycle.fit or ANY, times, when.calendar)
+        students = seats_during(lifecycle.fit or ANY, times, dated_times.calendar)
         if times and 0 < seats < students:
             yield translate("placements.over_capacity", room=room_id, seats=seats, students=students)
 
@@ -259,11 +263,11 @@ def _too_small(history: RequestHistory, lifecycle: RequestLifecycle, translate: 
 def _by_building(follower: LogFollower, lifecycle: RequestLifecycle) -> Iterator[RoomsInBuilding]:
     """Yield a request's current or final rooms, grouped by building."""
     catalog = follower.history.terms[lifecycle.term].catalog
-    mobile, rooms = set(lifecycle.mobile), [room for room in catalog.rooms if room.id in lifecycle.rooms]
+    mobile_labs, rooms = set(lifecycle.mobile), [room for room in catalog.rooms if room.id in lifecycle.rooms]
     for building, group in groupby(rooms, key=lambda room: room.building):
         room_ids = [room.id for room in group]
-        names = [room.removeprefix(f"{building}-") for room in room_ids if room not in mobile]
-        mobiles = [room.removeprefix(f"{building}-") for room in room_ids if room in mobile]
+        names = [room.removeprefix(f"{building}-") for room in room_ids if room not in mobile_labs]
+        mobiles = [room.removeprefix(f"{building}-") for room in room_ids if room in mobile_labs]
         yield RoomsInBuilding(building, shortened(names), shortened(mobiles), len(room_ids))
 
 

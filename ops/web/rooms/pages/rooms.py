@@ -89,7 +89,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         detail = _detail(request, follower, map_builder, room_map, selected_room) if selected_room else None
         closed = PlacementQuery(follower.history, room_map.term).closures() if detail and room_map.has_begun else ()
         buildings = map_buildings(room_map, translate, search)
-        matching = _matching_rooms(room_map, buildings)
+        matching_rooms = _matching_rooms(room_map, buildings)
         when_query = f"{urlencode({'cuando': search.when})}&" if search.when else ""
         return page(
             request,
@@ -97,8 +97,8 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             room_map=room_map,
             buildings=buildings,
             search=search,
-            summary=summary(matching, translate),
-            counts=matching.counts(),
+            summary=summary(matching_rooms, translate),
+            counts=matching_rooms.counts(),
             terms=map_builder.terms(),
             unclear=times_typed(search.when, room_map.calendar, translate).problem,
             term=address_of(room_map, map_builder),
@@ -117,13 +117,13 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
     @long_page
     def table(request: Request) -> Response:
         room_map, translate, search = map_for_request(request, map_builder), texts_in(request), _search(request)
-        matching = _matching_rooms(room_map, map_buildings(room_map, translate, search))
+        matching_rooms = _matching_rooms(room_map, map_buildings(room_map, translate, search))
         headings, rows = _table(follower, room_map, map_builder.bookings(room_map), translate, search)
         return page(
             request,
             "rooms/table.html",
             room_map=room_map,
-            summary=summary(matching, translate),
+            summary=summary(matching_rooms, translate),
             heads=headings,
             rows=rows,
             search_query=_search_query(room_map, map_builder, search),
@@ -192,9 +192,9 @@ def _room_cells(cell: RoomCell, translate: Translations) -> dict[str, object]:
 
 
 def _booking_cells(follower: LogFollower, booking: Booking, translate: Translations) -> dict[str, object]:
-    lifecycle, when = follower.requests.story(booking.request), booking.when
+    lifecycle, dated_times = follower.requests.story(booking.request), booking.when
     assert lifecycle is not None, "every booking belongs to a request"
-    hours, dates = _hours_and_dates(when, translate)
+    hours, dates = _hours_and_dates(dated_times, translate)
     return {
         "request.program": lifecycle.program, "request.faculty": lifecycle.faculty, "week.group": lifecycle.group,
         "rooms.hours": hours,
@@ -244,8 +244,10 @@ def _detail(
 
 def _weekly_use(times: Sequence[DatedTimes]) -> tuple[int, int]:
     """Return the number of bookings in a usual week, and the minutes that they occupy."""
-    regular = [when for when in times if not _is_occasional(when)] or times
-    return len(regular), SLOT_MINUTES * len({slot for when in regular for slot in slots(weekly_hours(when))})
+    regular = [dated_times for dated_times in times if not _is_occasional(dated_times)] or times
+    return len(regular), SLOT_MINUTES * len(
+        {slot for dated_times in regular for slot in slots(weekly_hours(dated_times))}
+    )
 
 
 def _occupants(follower: LogFollower, room: str, except_requests: set[int]) -> list[tuple[RequestLifecycle, bool]]:
@@ -268,21 +270,21 @@ def _on_searched_days(
             yield lifecycle, *_hours_and_dates(booking.when, translate)
 
 
-def _hours_and_dates(when: DatedTimes, translate: Translations) -> tuple[str, str]:
+def _hours_and_dates(dated_times: DatedTimes, translate: Translations) -> tuple[str, str]:
     """Describe a booking's weekly hours and its dates. In a term without dates, the hours include any weeks."""
-    if when.calendar is None:
-        return meetings_in_words(when, translate), ""
-    return hours_in_words(weekly_hours(when), translate), limits_in_words(when, translate)
+    if dated_times.calendar is None:
+        return meetings_in_words(dated_times, translate), ""
+    return hours_in_words(weekly_hours(dated_times), translate), limits_in_words(dated_times, translate)
 
 
-def _is_occasional(when: DatedTimes) -> bool:
+def _is_occasional(dated_times: DatedTimes) -> bool:
     """Return whether a booking is for a few dates, like an exam, and therefore no part of a usual week."""
-    return all(weeks.bit_count() <= EXAM_WEEKS_MAX for _, _, weeks in when.stored.spans)
+    return all(weeks.bit_count() <= EXAM_WEEKS_MAX for _, _, weeks in dated_times.stored.spans)
 
 
-def _is_partial(when: DatedTimes) -> bool:
+def _is_partial(dated_times: DatedTimes) -> bool:
     """Return whether a booking leaves the room to others at some hours or dates."""
-    return bool(when.hours) or not when.is_whole
+    return bool(dated_times.hours) or not dated_times.is_whole
 
 
 def _allocation_reason(

@@ -50,14 +50,14 @@ def routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Sequence[
 
 def _summary(servers: Sequence[Mapping[str, Any]], follower: LogFollower, translate: Translations) -> Markup:
     """Return the headline that names the active server and the number of copies of each confirmation."""
-    active = [server for server in servers if server["active"]]
-    if len(active) != 1:
+    active_servers = [server for server in servers if server["active"]]
+    if len(active_servers) != 1:
         return translate.html("system.nobody")
-    name, leader = active[0]["name"], follower.log.leader()
-    serves = translate.html("system.serves", server=name)
+    name, leader = active_servers[0]["name"], follower.log.leader()
+    serving_text = translate.html("system.serves", server=name)
     if leader is not None and leader.name == name:
-        serves = translate.html("system.serves_since", server=name, when=moment(leader.since_us))
-    return Markup(" ").join((serves, translate.html("system.copies", count=len(active[0]["in_sync"]))))
+        serving_text = translate.html("system.serves_since", server=name, when=moment(leader.since_us))
+    return Markup(" ").join((serving_text, translate.html("system.copies", count=len(active_servers[0]["in_sync"]))))
 
 
 def _rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[ProcessRow]:

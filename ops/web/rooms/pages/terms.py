@@ -116,14 +116,14 @@ def routes(
         if upload is None:
             raise HTTPException(404, translate("lists.gone"))
         history, room_import = follower.history, upload.found
-        before = history.terms[upload.term].catalog.offered if upload.term in history.terms else ()
+        old_rooms = history.terms[upload.term].catalog.offered if upload.term in history.terms else ()
         effects = None if room_import.catalog is None else preview_of(history, upload.term, room_import.catalog)
         losing = () if room_import.catalog is None else losing_requests(history, upload.term, room_import.catalog)
         return page(
             request, "rooms/room_list.html", upload=upload, columns=held(room_import.columns, translate),
             buildings=_buildings(room_import.rooms), effects=effects, seq=history.seq,
             losing=list(map(follower.requests.story, losing)),
-            changes=_changes(before, room_import.rooms, effects.renamed if effects else {}) if before else (),
+            changes=_changes(old_rooms, room_import.rooms, effects.renamed if effects else {}) if old_rooms else (),
             notes=diagnostics_in_words(room_import.notes, translate),
             problems=diagnostics_in_words(room_import.problems, translate),
             is_operator=operator_of(person_of(request)) is not None,
@@ -137,13 +137,13 @@ def routes(
         if operator is None or person is None:
             raise HTTPException(403)
         names = [str(pair).partition(SEPARATOR) for pair in form.getlist("renombra")]
-        renamed = tuple((old, new) for old, _, new in names if old and new)
-        losing = partial(losing_requests, follower.history, upload.term, upload.found.catalog, renamed)
+        renamed_rooms = tuple((old, new) for old, _, new in names if old and new)
+        losing = partial(losing_requests, follower.history, upload.term, upload.found.catalog, renamed_rooms)
         displayed = losing(displayed_seq(form, follower))
         if not set(losing()) <= set(displayed):
             return RedirectResponse(f"{request.url.path}?rechazo={CHANGED}", 303)
         rooms = tuple(upload.found.catalog.offered)
-        command = OpenRequest(upload.transaction_id, upload.term, rooms, renamed, keeps_allocations=not displayed)
+        command = OpenRequest(upload.transaction_id, upload.term, rooms, renamed_rooms, keeps_allocations=not displayed)
         sessions: UserSessions = request.state.people
         note = partial(sessions.note, person, "gave a term its rooms", term=command.term)
         answer = await sender.settle(operator, command, note)
@@ -189,12 +189,12 @@ def routes(
     ]
 
 
-def _term(name: str, follower: LogFollower, map_builder: RoomMapBuilder) -> TermRow:
-    term_history = follower.history.terms.get(name)
-    counts = map_builder.plan(name).counts()
+def _term(term_name: str, follower: LogFollower, map_builder: RoomMapBuilder) -> TermRow:
+    term_history = follower.history.terms.get(term_name)
+    counts = map_builder.plan(term_name).counts()
     state = "not_begun" if term_history is None else "open" if term_history.closed_seq is None else "closed"
     total = sum(counts[room_state] for room_state in STATES if room_state != CLOSED)
-    return TermRow(name, total, counts[TAKEN] + counts[SHARED], state, map_builder.calendar(name))
+    return TermRow(term_name, total, counts[TAKEN] + counts[SHARED], state, map_builder.calendar(term_name))
 
 
 def _buildings(rooms: Iterable[Room]) -> Sequence[tuple[str, int, int, int, str]]:
@@ -210,13 +210,15 @@ def _buildings(rooms: Iterable[Room]) -> Sequence[tuple[str, int, int, int, str]
     ]
 
 
-def _changes(before: Iterable[Room], after: Iterable[Room], names: Mapping[str, str]) -> Sequence[tuple[str, int, str]]:
+def _changes(
+    old_rooms: Iterable[Room], new_rooms: Iterable[Room], names: Mapping[str, str]
+) -> Sequence[tuple[str, int, str]]:
     """Summarize the renamed, new, missing and changed rooms as (category, count, first ids).
 
     `names` maps old room ids to new ones.
     """
-    old = {names.get(room.id, room.id): room._replace(id=names.get(room.id, room.id)) for room in before}
-    new = {room.id: room for room in after}
+    old = {names.get(room.id, room.id): room._replace(id=names.get(room.id, room.id)) for room in old_rooms}
+    new = {room.id: room for room in new_rooms}
     kinds: Mapping[str, Sequence[str]] = {
         "renamed": [f"{old_id} → {new_id}" for old_id, new_id in names.items()],
         "new": [name for name in new if name not in old],

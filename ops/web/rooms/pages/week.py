@@ -136,7 +136,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         bookings = (
             map_builder.bookings(room_map, {meeting.room.id for meeting in meetings}) if room_map.calendar else {}
         )
-        shared: dict[str, Any] = {
+        common_values: dict[str, Any] = {
             "room_map": room_map, "name": name, "extent": extent, "duration_classes": duration_classes,
             "address": _address(room_map, map_builder, kind, name), "also": partial(further_names, history),
             "title_of": lambda meeting: requirements_of(history, meeting).title,
@@ -153,7 +153,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
                 _room_column(room_map, map_builder, extent, cell, day, by_room[cell.room.id], translate)
                 for cell in cells
             ]
-            return page(request, "rooms/week_building.html", columns=columns, day=day, days=days, **shared)
+            return page(request, "rooms/week_building.html", columns=columns, day=day, days=days, **common_values)
         if kind == PROGRAM:
             sheets = [_sheet(room_map, extent, name, meetings, translate)]
         else:
@@ -165,7 +165,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         corrections = corrections_of(person_of(request), cells[0], room_map.closures()) if is_room else ()
         return page(
             request, "rooms/week.html", sheets=sheets, first=today, date=day_of(int(now.timestamp()) * 1_000_000),
-            buildings=buildings, is_program=kind == PROGRAM, corrections=corrections, **shared,
+            buildings=buildings, is_program=kind == PROGRAM, corrections=corrections, **common_values,
         )  # fmt: skip
 
     return [Route(PATH, week), *_download_routes(follower, map_builder)]
@@ -261,8 +261,8 @@ def _request_url(room_map: RoomMap, cell: RoomCell, day: int, translate: Transla
     """
     if room_map.is_over or cell.state == CLOSED:
         return None
-    kind, when = "laboratorios" if cell.room.kind == LAB else "salones", translate.table("short_days")[DAYS[day]]
-    select_meetings = {"periodo": room_map.term, kind: 1, "necesita": cell.room.id, "cuando": f"{when} "}
+    kind, day_text = "laboratorios" if cell.room.kind == LAB else "salones", translate.table("short_days")[DAYS[day]]
+    select_meetings = {"periodo": room_map.term, kind: 1, "necesita": cell.room.id, "cuando": f"{day_text} "}
     return f"/pedir?{urlencode(select_meetings)}"
 
 
@@ -286,9 +286,9 @@ def _download_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequ
         name, meetings = select_meetings(request)
         translate = texts_in(request)
         rows = [timetable_row(follower.history, meeting, translate) for meeting in meetings]
-        appended = used_columns(rows, APPENDED_COLUMNS)
-        headings = [*map(translate, HEADS), *(translate(f"placements.{column}") for column in appended)]
-        cells = [[row.get(column) for column in (*COLUMNS, *appended)] for row in rows]
+        extra_columns = used_columns(rows, APPENDED_COLUMNS)
+        headings = [*map(translate, HEADS), *(translate(f"placements.{column}") for column in extra_columns)]
+        cells = [[row.get(column) for column in (*COLUMNS, *extra_columns)] for row in rows]
         return file_of(name, request.url.path, headings, cells)
 
     return [Route(f"{PATH}.{kind}", table) for kind in EXPORTS]

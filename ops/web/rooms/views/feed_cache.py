@@ -31,8 +31,8 @@ class FeedCache:
 
     async def entity_tag(self, feed: Feed, workers: ForkedWorkerPool) -> str:
         """Return a feed's current ETag. It is derived from the input, so an unchanged feed need not be written."""
-        if (cached := self._tags.get((feed.kind, feed.name, self._history.seq))) is not None:
-            return cached
+        if (cached_tag := self._tags.get((feed.kind, feed.name, self._history.seq))) is not None:
+            return cached_tag
         seq, tag = await workers.call(partial(self._compute_tag, feed))
         _store(self._tags, (feed.kind, feed.name, seq), tag, _TAGS_MAX)
         return tag

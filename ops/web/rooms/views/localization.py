@@ -94,8 +94,8 @@ def _translate(code: str, values: ReasonValues, translate: Translations) -> str:
             return translate("details.no_other", program=program, room=room)
         case ReasonCode.NO_OTHER_ROOM, {"program": program, "room": room, "hours": [*hours], "weeks": [*weeks]}:
             with suppress(ValueError):
-                when = hours_in_words(in_weeks(hours_of(hours), weeks_of(weeks)), translate)
-                return translate("details.no_other_then", program=program, room=room, when=when)
+                times_text = hours_in_words(in_weeks(hours_of(hours), weeks_of(weeks)), translate)
+                return translate("details.no_other_then", program=program, room=room, when=times_text)
         case ReasonCode.ROOM_TAKEN, {"room": room, "program": program}:
             return translate("details.not_free", room=room, program=program)
         case ReasonCode.ROOM_IN_OTHER_TERM, {"room": room, "program": program, "term": term, "date": day}:
@@ -138,9 +138,9 @@ def diagnostics_in_words(diagnostics: Iterable[Diagnostic], translate: Translati
     return [_translate_diagnostic(diagnostic, translate) for diagnostic in diagnostics]
 
 
-def refused(invalid: InvalidImportFile, translate: Translations) -> str:
+def refused(error: InvalidImportFile, translate: Translations) -> str:
     """Return the translated reason why a file could not be imported."""
-    return _translate_diagnostic(invalid.diagnostic, translate)
+    return _translate_diagnostic(error.diagnostic, translate)
 
 
 def held(columns: Iterable[Column], translate: Translations) -> Sequence[tuple[str, str]]:
@@ -202,16 +202,24 @@ def event_in_words(event: LogEvent, follower: LogFollower, translate: Translatio
     """Describe an event in one sentence. Events of other applications are described only by their type."""
     lifecycle = None if event.request is None else follower.requests.story(event.request)
     if lifecycle is not None:
-        granted = rooms_in_words(translate, len(lifecycle.classrooms) + len(lifecycle.mobile), len(lifecycle.labs))
-        requested = rooms_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs)
-        when = meetings_in_words(schedule_of(follower.history, lifecycle.number, event.seq).when, translate)
-        program = f"{lifecycle.called} ({when})" if when else lifecycle.called
+        granted_rooms_text = rooms_in_words(
+            translate, len(lifecycle.classrooms) + len(lifecycle.mobile), len(lifecycle.labs)
+        )
+        requested_text = rooms_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs)
+        times_text = meetings_in_words(schedule_of(follower.history, lifecycle.number, event.seq).when, translate)
+        program = f"{lifecycle.called} ({times_text})" if times_text else lifecycle.called
         key, day = event.type, release_day(event, follower.history, translate)
         if day:
             key = "released_from"
         elif is_unsatisfiable(event, follower.history):
             key = "unsatisfiable"
-        values = {"program": program, "faculty": lifecycle.faculty, "given": granted, "asked": requested, "day": day}
+        values = {
+            "program": program,
+            "faculty": lifecycle.faculty,
+            "given": granted_rooms_text,
+            "asked": requested_text,
+            "day": day,
+        }
         return translate(f"log.what.{key}", **values)
     fields = {name: value for name, value in event.body.items() if value is not None}
     if event.type == "Corrected" and not (fields["moved"] or fields["closed"] or fields["reopened"]):

@@ -129,10 +129,12 @@ class RoomMapBuilder:
     @property
     def default_term(self) -> str:
         """The default term: the configured term or, if that is closed, the newest open term."""
-        opened, configured = self._follower.history.terms, self._configured[0]
-        if configured not in opened or opened[configured].closed_seq is None:
-            return configured
-        return next((name for name, term in reversed(opened.items()) if term.closed_seq is None), configured)
+        opened, configured_term = self._follower.history.terms, self._configured[0]
+        if configured_term not in opened or opened[configured_term].closed_seq is None:
+            return configured_term
+        return next(
+            (term_name for term_name, term in reversed(opened.items()) if term.closed_seq is None), configured_term
+        )
 
     def terms_on(self, day: date) -> list[str]:
         """Return the terms that answer a question about a date: those that contain it, or else the default term.
@@ -145,7 +147,9 @@ class RoomMapBuilder:
 
     def term_for(self, times: str) -> str:
         """Return the first open term that contains the dates of a search, or else the default term."""
-        opened = [name for name, term in reversed(self._follower.history.terms.items()) if term.closed_seq is None]
+        opened = [
+            term_name for term_name, term in reversed(self._follower.history.terms.items()) if term.closed_seq is None
+        ]
         for term in (self.default_term, *opened) if names_date(times.strip()) else ():
             if times_typed(times, self.calendar(term), texts_of("en")).hours:
                 return term
@@ -327,13 +331,13 @@ def map_buildings(room_map: RoomMap, translate: Translations, search: RoomFilter
     """
     buildings = []
     for name, cells in groupby(room_map.cells, key=lambda cell: cell.room.building):
-        rooms, matching = [], []
+        rooms, matching_rooms = [], []
         for cell in cells:
-            title, has = _title(cell, translate)
+            title, features = _title(cell, translate)
             if fits := search.fits(cell, title):
-                matching.append(cell)
-            rooms.append(LabeledRoom(cell, title, fits and search.wants(cell), has))
-        buildings.append(MapBuilding(name, rooms, matching))
+                matching_rooms.append(cell)
+            rooms.append(LabeledRoom(cell, title, fits and search.wants(cell), features))
+        buildings.append(MapBuilding(name, rooms, matching_rooms))
     return buildings
 
 
@@ -346,9 +350,9 @@ def _title(cell: RoomCell, translate: Translations) -> tuple[str, str]:
     closed = (
         [translate("placements.closed_then", when=closure_in_words(cell.closure, translate))] if cell.closure else []
     )
-    has = ", ".join((translate("reason.seats", count=cell.room.seats), *cell.room.labels, *reservation, *closed))
-    looks = translate.table("rooms.kinds")[cell.room.kind], translate.table("rooms.states")[cell.shown_state]
-    return ", ".join((cell.room.id, *looks, *(cell.owner or ()), has)), has
+    features = ", ".join((translate("reason.seats", count=cell.room.seats), *cell.room.labels, *reservation, *closed))
+    appearance = translate.table("rooms.kinds")[cell.room.kind], translate.table("rooms.states")[cell.shown_state]
+    return ", ".join((cell.room.id, *appearance, *(cell.owner or ()), features)), features
 
 
 def summary(room_map: RoomMap, translate: Translations) -> Markup:
@@ -356,9 +360,9 @@ def summary(room_map: RoomMap, translate: Translations) -> Markup:
     counts = Counter((cell.state, cell.room.kind) for cell in room_map.cells)
     if not room_map.hours:
         return _headline(counts, translate)
-    free = _headline({key: count for key, count in counts.items() if key[0] != SHARED}, translate)
+    free_text = _headline({key: count for key, count in counts.items() if key[0] != SHARED}, translate)
     key = "rooms.in_weeks" if weeks_in(room_map.hours) else "rooms.then"
-    return translate.html(key, when=requested_in_words(room_map.hours, room_map.calendar, translate), summary=free)
+    return translate.html(key, when=requested_in_words(room_map.hours, room_map.calendar, translate), summary=free_text)
 
 
 def _headline(counts: Mapping[tuple[str, str], int], translate: Translations) -> Markup:
@@ -369,10 +373,10 @@ def _headline(counts: Mapping[tuple[str, str], int], translate: Translations) ->
     sentences = [translate.html("rooms.summary", count=classrooms + labs, rooms=rooms)]
     if held_count:
         sentences.append(translate.html("rooms.held", count=held_count))
-    if shared := counts.get((SHARED, CLASSROOM), 0) + counts.get((SHARED, LAB), 0):
+    if shared_count := counts.get((SHARED, CLASSROOM), 0) + counts.get((SHARED, LAB), 0):
         if not classrooms + labs + held_count:
-            return translate.html("rooms.only_shared", count=shared)
-        sentences.append(translate.html("rooms.shared", count=shared))
+            return translate.html("rooms.only_shared", count=shared_count)
+        sentences.append(translate.html("rooms.shared", count=shared_count))
     return Markup(" ").join(sentences)
 
 

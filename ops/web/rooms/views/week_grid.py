@@ -94,14 +94,19 @@ def blocks_of(meetings: Iterable[Meeting], start: int, end: int) -> Iterator[Gri
     `meetings` must be sorted; an all-week one fills the column.
     """
     minute = start
-    for overlapping in _overlapping_groups(meetings):
-        first, last = max(overlapping[0].start, start), min(max(meeting.end for meeting in overlapping), end)
+    for overlapping_meetings in _overlapping_groups(meetings):
+        first, last = (
+            max(overlapping_meetings[0].start, start),
+            min(max(meeting.end for meeting in overlapping_meetings), end),
+        )
         if first > minute:
             yield GridBlock(minute, first)
-        if len(overlapping) == 1:
-            yield GridBlock(first, last, overlapping[0])
+        if len(overlapping_meetings) == 1:
+            yield GridBlock(first, last, overlapping_meetings[0])
         else:
-            yield GridBlock(first, last, lanes=[list(blocks_of(lane, first, last)) for lane in _lanes(overlapping)])
+            yield GridBlock(
+                first, last, lanes=[list(blocks_of(lane, first, last)) for lane in _lanes(overlapping_meetings)]
+            )
         minute = last
     if minute < end:
         yield GridBlock(minute, end)
@@ -131,9 +136,9 @@ def with_closure(
             if closure and first < last:
                 if minute < first:
                     yield GridBlock(minute, first)
-                when = DatedTimes(Times(((start, end, weeks),)), (start, end, ALL_WEEKS), closure.when.calendar)
+                dated_times = DatedTimes(Times(((start, end, weeks),)), (start, end, ALL_WEEKS), closure.when.calendar)
                 yield GridBlock(
-                    first, last, closed=dates_in_words(when, translate) or translate("placements.whole_term")
+                    first, last, closed=dates_in_words(dated_times, translate) or translate("placements.whole_term")
                 )
                 minute = last
         if minute < block.end:
@@ -142,20 +147,20 @@ def with_closure(
 
 def _overlapping_groups(meetings: Iterable[Meeting]) -> Iterator[Sequence[Meeting]]:
     """Split sorted meetings into groups that overlap."""
-    overlapping: list[Meeting] = []
+    overlapping_meetings: list[Meeting] = []
     for meeting in meetings:
-        if overlapping and meeting.start >= max(other.end for other in overlapping):
-            yield overlapping
-            overlapping = []
-        overlapping.append(meeting)
-    if overlapping:
-        yield overlapping
+        if overlapping_meetings and meeting.start >= max(other.end for other in overlapping_meetings):
+            yield overlapping_meetings
+            overlapping_meetings = []
+        overlapping_meetings.append(meeting)
+    if overlapping_meetings:
+        yield overlapping_meetings
 
 
-def _lanes(overlapping: Sequence[Meeting]) -> Sequence[Sequence[Meeting]]:
+def _lanes(overlapping_meetings: Sequence[Meeting]) -> Sequence[Sequence[Meeting]]:
     """Distribute overlapping meetings over as few lanes as possible."""
     lanes: list[list[Meeting]] = []
-    for meeting in overlapping:
+    for meeting in overlapping_meetings:
         lane = next((lane for lane in lanes if lane[-1].end <= meeting.start), None)
         if lane is None:
             lanes.append([meeting])
