@@ -89,7 +89,7 @@ class MessageSender:
         self._caller = caller
         self._storage = QuorumClient(caller)
         self._send_lock = asyncio.Lock()
-        self._unlocking: asyncio.Task[None] | None = None
+        self._unlock_task: asyncio.Task[None] | None = None
 
     async def send(self, group: str, text: str) -> int:
         """Store a message and deliver it to everyone connected to the group.
@@ -132,7 +132,7 @@ class MessageSender:
                 yield number
             finally:
                 holding.cancel()
-                self._unlocking = asyncio.create_task(self._unlock(group, number))  # unlock in the background
+                self._unlock_task = asyncio.create_task(self._unlock(group, number))  # unlock in the background
 
     async def _unlock(self, group: str, number: int) -> None:
         with suppress(RequestFailed):
@@ -146,8 +146,8 @@ class MessageSender:
 
     async def close(self) -> None:
         """Wait for the pending unlock and store writes."""
-        if self._unlocking is not None:
-            await self._unlocking
+        if self._unlock_task is not None:
+            await self._unlock_task
         await self._storage.close()
 
 
@@ -166,11 +166,11 @@ class SubscriberClient:
 
         self._on_event = on_event
         self._wants_groups = False
-        self._received = self._acknowledged = 0
+        self._received_number = self._acknowledged_number = 0
         self._presence: Mapping[str, int] = {}
         self._seen_messages: OrderedDict[tuple[str, int, str], None] = OrderedDict()
         self._ack_due = asyncio.Event()
-        self._renewing: asyncio.Task[None] | None = None
+        self._renewal_task: asyncio.Task[None] | None = None
         self._subscription: Any = None
 
     async def subscribe(self, request: Any) -> Sequence[str]:
@@ -179,12 +179,14 @@ class SubscriberClient:
         self.shown = self.shown or dict(request.shown or {})
         groups = await self._sign_in(request)
         self._subscription = request
-        if self._renewing is None:
-            self._renewing = asyncio.create_task(self._renew())
+        if self._renewal_task is None:
+            self._renewal_task = asyncio.create_task(self._renew())
         return groups
 
     async def _sign_in(self, request: Any) -> Sequence[str]:
-        self._received = self._acknowledged = 0  # reset first: an event may be handled before the reply is
+        self._received_number = self._acknowledged_number = (
+            0  # reset first: an event may be handled before the reply is
+        )
         answer = await self.caller.ask(MANAGER, request._replace(shown=dict(self.shown)))
         groups: Sequence[str] = answer["groups"]
         return groups
@@ -192,9 +194,9 @@ class SubscriberClient:
     async def unsubscribe(self, request: Any) -> None:
         """End the subscription. Messages sent afterwards will not be reported to it as missed. Raises RequestFailed."""
         self.shown = {}
-        if self._renewing is not None:
-            self._renewing.cancel()
-            self._renewing = None
+        if self._renewal_task is not None:
+            self._renewal_task.cancel()
+            self._renewal_task = None
             await self.caller.ask(MANAGER, request)
 
     async def _renew(self) -> None:
@@ -206,8 +208,8 @@ class SubscriberClient:
                     await self._ack_due.wait()
             self._ack_due.clear()
             try:
-                self._acknowledged = self._received
-                answer = await self.caller.ask(MANAGER, Renew(self._acknowledged))
+                self._acknowledged_number = self._received_number
+                answer = await self.caller.ask(MANAGER, Renew(self._acknowledged_number))
                 self._update_presence(answer.get("here", {}))
             except RequestFailed as error:
                 if error.code == wire.NOT_HERE:
@@ -231,8 +233,8 @@ class SubscriberClient:
         return True
 
     def _on_push(self, fields: Said, number: int) -> None:
-        self._received = number
-        if self._received - self._acknowledged >= READ_MAX:
+        self._received_number = number
+        if self._received_number - self._acknowledged_number >= READ_MAX:
             self._ack_due.set()
         kind = fields.get("tipo", "")
         if kind == "GROUPS":
@@ -270,8 +272,8 @@ class SubscriberClient:
 
         Without `unsubscribe`, the chat server drops the subscription when its lease expires.
         """
-        if self._renewing is not None:
-            self._renewing.cancel()
+        if self._renewal_task is not None:
+            self._renewal_task.cancel()
         await self.caller.close()
 
 

@@ -64,7 +64,7 @@ class ManagerFrontend(ApplicationFrontend):
         self._stores = [part(service.name) for service in config.parts if service.name.startswith(f"{STORE}-")]
         for store in self._stores:
             self._lines.call(store, config.part(f"{STORE}-{store.name}").endpoint, partial(self._on_recent, store))
-        self._leading: PrimaryRole | None = None
+        self._primary_role: PrimaryRole | None = None
         self._register_us = self._load_us = 0
         self.metrics = (SubscriptionMetrics(self._hub),)
         self._hub.follow(batch for batch in node.chain.after(node.fold.seq) if batch.last_seq <= node.fed_seq)
@@ -189,8 +189,8 @@ class ManagerFrontend(ApplicationFrontend):
     def _check_role(self, now: ClockReading) -> None:
         """Drop all subscriptions whenever this server becomes or stops being the primary."""
         primary_role = self._replica.leading if self._replica.active else None
-        if primary_role is not self._leading:
-            self._leading = primary_role
+        if primary_role is not self._primary_role:
+            self._primary_role = primary_role
             self._hub.begin(now.boot_us)
             self._register_us = self._load_us = 0
 

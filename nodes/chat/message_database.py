@@ -190,8 +190,8 @@ class DatabaseWorker:
     def __init__(self, file: MessageDatabase) -> None:
         self._file = file
         self._pending_jobs: deque[tuple[Job, Done]] = deque()
-        self._finished: deque[tuple[Done, Any]] = deque()
-        self._changed = Condition()
+        self._finished_jobs: deque[tuple[Done, Any]] = deque()
+        self._condition = Condition()
         self._is_stopping = False
         self._failure: StoreFailed | None = None
         self.ready_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
@@ -205,38 +205,38 @@ class DatabaseWorker:
 
     def submit(self, job: Job, done: Done) -> None:
         """Queue a job. Once it has committed, `deliver` calls `done` with its result."""
-        with self._changed:
+        with self._condition:
             self._pending_jobs.append((job, done))
-            self._changed.notify()
+            self._condition.notify()
 
     def deliver(self) -> None:
         """Call the callbacks of finished jobs. Raises StoreFailed if a transaction failed."""
         os.eventfd_read(self.ready_fd)
-        while self._finished:
-            callback, result = self._finished.popleft()
+        while self._finished_jobs:
+            callback, result = self._finished_jobs.popleft()
             callback(result)
         if self._failure is not None:
             raise self._failure
 
     def close(self) -> None:
         """Finish the queued jobs, stop the thread and close the database."""
-        with self._changed:
+        with self._condition:
             self._is_stopping = True
-            self._changed.notify()
+            self._condition.notify()
         self._thread.join()
         os.close(self.ready_fd)
         self._file.close()
 
     def _run(self) -> None:
         while self._failure is None:
-            with self._changed:
-                self._changed.wait_for(lambda: self._pending_jobs or self._is_stopping)
+            with self._condition:
+                self._condition.wait_for(lambda: self._pending_jobs or self._is_stopping)
                 jobs, self._pending_jobs = self._pending_jobs, deque()
             if not jobs:
                 return
             try:
                 results = self._file.do(job for job, _ in jobs)
-                self._finished.extend(zip((callback for _, callback in jobs), results, strict=True))
+                self._finished_jobs.extend(zip((callback for _, callback in jobs), results, strict=True))
             except sqlite3.Error as error:
                 self._failure = self._file.failure(error)
             os.eventfd_write(self.ready_fd, 1)

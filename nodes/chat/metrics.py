@@ -19,11 +19,11 @@ class SubscriptionMetrics(Collector):
 
     def __init__(self, hub: SubscriptionHub[Any]) -> None:
         self._hub = hub
-        self._publishing = Histogram(LEG_BOUNDS_US)
+        self._publish_latency = Histogram(LEG_BOUNDS_US)
         hub.on_sent = self._on_sent
 
     def _on_sent(self, received_us: int) -> None:
-        self._publishing.observe(read_clock().boot_us - received_us)
+        self._publish_latency.observe(read_clock().boot_us - received_us)
 
     def collect(self) -> Iterator[Metric]:
         hub = self._hub
@@ -35,7 +35,7 @@ class SubscriptionMetrics(Collector):
         yield HistogramMetricFamily(
             "chat_publish_seconds",
             "Time from the arrival of a message or advert until it was sent to every subscriber, if there were any.",
-            buckets=self._publishing.buckets(), sum_value=self._publishing.sum,
+            buckets=self._publish_latency.buckets(), sum_value=self._publish_latency.sum,
         )  # fmt: skip
         yield CounterMetricFamily("chat_delivered", "Events sent to clients.", hub.delivered)
         yield CounterMetricFamily("chat_missed", "Events dropped because a client read too slowly.", hub.missed)

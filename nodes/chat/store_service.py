@@ -47,7 +47,7 @@ class StoreService(ChatService):
         self._lock = DirectoryLock(around.own.data)
         self._file = MessageDatabase(around.own.data, around.config.cluster_id)
         self._worker = DatabaseWorker(self._file)
-        self._writing = Histogram(DISK_BOUNDS_US)
+        self._write_latency = Histogram(DISK_BOUNDS_US)
         around.loop.register(self._worker.ready_fd, self._on_done)
         self._peers = [
             principals.part(part.name)
@@ -96,7 +96,7 @@ class StoreService(ChatService):
     def metrics(self) -> Iterator[Metric]:
         yield HistogramMetricFamily(
             "chat_write_seconds", "Time from the arrival of a message or advert until it is on disk.",
-            buckets=self._writing.buckets(), sum_value=self._writing.sum,
+            buckets=self._write_latency.buckets(), sum_value=self._write_latency.sum,
         )  # fmt: skip
 
     def close(self) -> None:
@@ -118,7 +118,7 @@ class StoreService(ChatService):
         self._worker.deliver()
 
     def _on_stored(self, incoming_request: IncomingRequest, asked_us: int, code: str) -> None:
-        self._writing.observe(self._env.loop.clock().boot_us - asked_us)
+        self._write_latency.observe(self._env.loop.clock().boot_us - asked_us)
         self._answer(incoming_request, code)
 
     def _send_page(self, incoming_request: IncomingRequest, page: MessagePage) -> None:

@@ -37,7 +37,7 @@ class AllowListWatcher:
         self.allow_list = AllowList(directory)
         self.changes = 0
         self.revocations: list[str] = []
-        self._allowed = allowed_directory(directory)
+        self._allowed_dir = allowed_directory(directory)
         self._directory_state: tuple[int, ...] | None = None
         self._next_check_s = 0.0
         self._problems: tuple[str, ...] = ()
@@ -46,7 +46,7 @@ class AllowListWatcher:
     def refresh(self) -> None:
         """Reload the allow-list if it has changed on disk."""
         now_s, previous_state = time.monotonic(), self._directory_state
-        self._directory_state = _state_of(self._allowed)
+        self._directory_state = _state_of(self._allowed_dir)
         is_unchanged = self._directory_state == previous_state
         if is_unchanged and not self._problems and now_s < self._next_check_s:
             return

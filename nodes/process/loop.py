@@ -94,7 +94,7 @@ class Loop:
         self._sources: dict[int, Socket | int] = {}
         self._events: dict[Socket, int] = {}
         """The events that each socket is polled for."""
-        self._always: dict[Socket, int] = {}
+        self._always_polled_sockets: dict[Socket, int] = {}
         self._sockets_to_recheck: dict[Socket, int] = {}
         """The subsets of `_events` to poll in every iteration, and in the next one only (see `_wait`)."""
         self._stopping = False
@@ -102,7 +102,7 @@ class Loop:
         """Whether `run` returned without an error."""
         self._previous_handlers: dict[signal.Signals, Any] = {}
         self._signal_callbacks: dict[int, Callable[[ClockReading], None]] = {}
-        self._signalled: deque[int] = deque()
+        self._pending_signals: deque[int] = deque()
         self._wake_read, self._wake_write = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
         self.register(self._wake_read, self._drain_wakeups)
 
@@ -128,7 +128,9 @@ class Loop:
         if not isinstance(source, int):
             events = int(zmq.POLLIN | zmq.POLLOUT if until_writable else zmq.POLLIN)
             self._events[source] = events
-            (self._always if not reports_use and can_send(source) else self._sockets_to_recheck)[source] = events
+            (self._always_polled_sockets if not reports_use and can_send(source) else self._sockets_to_recheck)[
+                source
+            ] = events
 
     def poll_again(self, sockets: Iterable[Socket]) -> None:
         """Poll these registered sockets in the next iteration, because they may have been used since the last one."""
@@ -141,7 +143,7 @@ class Loop:
         self._epoll.unregister(fd)
         del self._sources[fd], self._on_ready[source]
         if not isinstance(source, int):
-            for sockets in (self._events, self._always, self._sockets_to_recheck):
+            for sockets in (self._events, self._always_polled_sockets, self._sockets_to_recheck):
                 sockets.pop(source, None)
 
     def run(self, participant: LoopParticipant) -> None:
@@ -171,8 +173,8 @@ class Loop:
             # A callback may have unregistered a source that was ready in the same turn.
             if on_ready := self._on_ready.get(source):
                 on_ready(self.clock())  # reread the clock: the process may have been paused meanwhile (R7)
-        while self._signalled:
-            self._signal_callbacks[self._signalled.popleft()](self.clock())
+        while self._pending_signals:
+            self._signal_callbacks[self._pending_signals.popleft()](self.clock())
         participant.on_turn(self.clock())
 
     def _wait(self, timeout_ms: int) -> list[Socket | int]:
@@ -186,7 +188,7 @@ class Loop:
         reports when it uses them. Receiving is one too, so the other sockets are polled once more after they were
         ready.
         """
-        polled = [*self._always.items(), *self._sockets_to_recheck.items()]
+        polled = [*self._always_polled_sockets.items(), *self._sockets_to_recheck.items()]
         ready_flags: dict[Any, int] = dict(zmq_poll(polled, 0)) if polled else {}
         descriptors, changed = [], []
         for fd, _ in self._epoll.poll(0 if ready_flags else timeout_ms / 1_000):
@@ -199,7 +201,7 @@ class Loop:
             ready_flags.update(zmq_poll(changed, 0))
         self._sockets_to_recheck.clear()
         for socket in ready_flags:
-            if socket not in self._always:
+            if socket not in self._always_polled_sockets:
                 self._sockets_to_recheck[socket] = self._events[socket]
         return [*ready_flags, *descriptors]
 
@@ -247,7 +249,7 @@ class Loop:
         self._stopping = True
 
     def _queue_signal(self, number: int, frame: FrameType | None) -> None:
-        self._signalled.append(number)
+        self._pending_signals.append(number)
 
     def _drain_wakeups(self, now: ClockReading) -> None:
         os.read(self._wake_read, 4_096)

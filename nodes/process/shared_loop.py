@@ -26,7 +26,7 @@ class SharedLoopView:
         self.was_called = True
         """Whether the participant has run since its last `on_turn`. Set it when calling the participant directly."""
         self._loop = loop
-        self._sending: set[Socket] = set()
+        self._sending_sockets: set[Socket] = set()
 
     def register(
         self, source: Socket | int, on_ready: Callable[[ClockReading], None], *, until_writable: bool = False
@@ -40,15 +40,15 @@ class SharedLoopView:
 
         self._loop.register(source, deliver, until_writable=until_writable, reports_use=True)
         if not isinstance(source, int) and can_send(source):
-            self._sending.add(source)
+            self._sending_sockets.add(source)
 
     def unregister(self, source: Socket | int) -> None:
         self._loop.unregister(source)
-        self._sending.discard(source)
+        self._sending_sockets.discard(source)
 
     def poll_again(self) -> None:
         """Make the loop poll the sockets on which the participant may have sent."""
-        self._loop.poll_again(self._sending)
+        self._loop.poll_again(self._sending_sockets)
 
     @property
     def is_stopping(self) -> bool:

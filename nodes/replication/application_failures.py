@@ -39,7 +39,7 @@ class FailureReporter(Collector):
     def __init__(self, steps: Sequence[str] = (*FAILED_STEPS, FRONTEND)) -> None:
         self._counts = dict.fromkeys(steps, 0)
         self._logged_us: deque[int] = deque(maxlen=LINES_PER_SECOND)
-        self._suppressed = 0
+        self._suppressed_count = 0
 
     def report(self, failure: ApplicationFailed, now: ClockReading) -> None:
         """Count and log a failure of a state machine."""
@@ -57,11 +57,11 @@ class FailureReporter(Collector):
         """Count a failure and log it. `suppressed` in the line is the number of failures skipped before it."""
         self._counts[step] += 1
         if len(self._logged_us) == LINES_PER_SECOND and now.boot_us - self._logged_us[0] < SECOND_US:
-            self._suppressed += 1
+            self._suppressed_count += 1
             return
         self._logged_us.append(now.boot_us)
-        logger().error(message, step=step, **fields, suppressed=self._suppressed)
-        self._suppressed = 0
+        logger().error(message, step=step, **fields, suppressed=self._suppressed_count)
+        self._suppressed_count = 0
 
     def collect(self) -> Iterator[Metric]:
         failures = CounterMetricFamily(

@@ -60,7 +60,7 @@ class LatencyFileWriter:
         self._file_bytes = file_bytes
         self._pending_max = pending_max
         self._pack: Callable[[Sequence[Measured | MeasuredResult]], bytes] = msgpack.Packer().pack
-        self._pending: deque[tuple[int, bytes]] = deque()
+        self._pending_blocks: deque[tuple[int, bytes]] = deque()
         self._queued_count = 0
         self._dequeued_count = 0
         self._file: FileIO | None = None
@@ -86,7 +86,7 @@ class LatencyFileWriter:
             self._overflow_count += len(samples)
             return
         self._queued_count += len(samples)
-        self._pending.append((len(samples), self._pack(samples)))
+        self._pending_blocks.append((len(samples), self._pack(samples)))
         if not self._is_awake:
             self._is_awake = True
             self._wake.set()
@@ -108,7 +108,7 @@ class LatencyFileWriter:
         self._close_file()
 
     def _flush(self) -> None:
-        pending_blocks = [self._pending.popleft() for _ in range(len(self._pending))]
+        pending_blocks = [self._pending_blocks.popleft() for _ in range(len(self._pending_blocks))]
         if not pending_blocks:
             return
         records = sum(size for size, _ in pending_blocks)

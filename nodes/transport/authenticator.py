@@ -75,7 +75,7 @@ class Authenticator:
         self._listeners: list[AuthenticatedListener] = []
         self._peers: dict[str, AuthenticatedPeer] = {}
         self._check_us = 0
-        self._dropped: deque[DroppedConnection] = deque(maxlen=ENDED_MAX)
+        self._dropped_connections: deque[DroppedConnection] = deque(maxlen=ENDED_MAX)
         self._zap_handler = gate or ZapHandler(loop, context)
         self._owns_zap_handler = gate is None
         if isinstance(security, CurveSecurity):
@@ -95,7 +95,7 @@ class Authenticator:
     def guards(self, listener: AuthenticatedListener) -> None:
         """Register a listener, so that it is notified of revoked keys and its inbound traffic is monitored."""
         self._listeners.append(listener)
-        self._zap_handler.inbound.add(listener, self._dropped)
+        self._zap_handler.inbound.add(listener, self._dropped_connections)
 
     def leaves(self, listener: AuthenticatedListener) -> None:
         """Unregister a listener that was passed to `guards`."""
@@ -136,8 +136,8 @@ class Authenticator:
         if now.boot_us < self._check_us:
             return False
         self._check_us = now.boot_us + CHECK_US
-        while self._dropped:
-            dropped = self._dropped.popleft()
+        while self._dropped_connections:
+            dropped = self._dropped_connections.popleft()
             self.refuse(dropped.door, OVERRUN, address=dropped.address, key=dropped.owner if self.is_asked else None)
         if not isinstance(self.security, CurveSecurity):
             return False

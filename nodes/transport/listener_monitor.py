@@ -58,14 +58,14 @@ class ListenerMonitor:
         refuse: RejectionCallback,
         on_end: Callable[[int], bool],
     ) -> None:
-        self._watched = socket
+        self._watched_socket = socket
         self.events = monitor(context, socket)
-        self._polled = [(self.events, int(zmq.POLLIN))]
+        self._poll_items = [(self.events, int(zmq.POLLIN))]
         self._refuse = refuse
         self._on_connection_end = on_end
         self._limiter = limiter
         self._open: dict[int, _AcceptedConnection] = {}
-        self._evicted: set[int] = set()
+        self._evicted_fds: set[int] = set()
         self._handshakes = 0
         self._maybe_handshaking: set[int] = set()
         self._refused_keys: Counter[str] = Counter()
@@ -93,7 +93,7 @@ class ListenerMonitor:
 
     def read_connection_events(self) -> None:
         """Process pending monitor events now, without waiting for the event loop."""
-        while zmq_poll(self._polled, 0):
+        while zmq_poll(self._poll_items, 0):
             self.on_ready(read_clock())
 
     def is_open(self, fd: int) -> bool:
@@ -104,8 +104,8 @@ class ListenerMonitor:
         connection, has_sent = self._open.pop(fd, None), self._on_connection_end(fd)
         reason, self._failure_reason = self._failure_reason, None
         self._limiter.ended(fd)
-        was_evicted, may_have_failed = fd in self._evicted, fd in self._maybe_handshaking
-        self._evicted.discard(fd)
+        was_evicted, may_have_failed = fd in self._evicted_fds, fd in self._maybe_handshaking
+        self._evicted_fds.discard(fd)
         self._maybe_handshaking.discard(fd)
         if reason is None:
             if was_evicted or has_sent or connection is None or not may_have_failed:
@@ -159,11 +159,11 @@ class ListenerMonitor:
         for fd, owner in excess:
             connection = self._open.get(fd)
             if connection is not None:
-                self._evicted.add(fd)
+                self._evicted_fds.add(fd)
                 tcp_inspection.shut(fd, connection.address)
                 self._refuse(rejection_log.TOO_MANY, connection.address, owner)
 
     def close(self) -> None:
         """Stop monitoring. Call this before closing the listening socket."""
-        self._watched.disable_monitor()
+        self._watched_socket.disable_monitor()
         self.events.close()

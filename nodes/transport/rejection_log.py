@@ -55,7 +55,7 @@ class RejectionLog(Collector):
             {(name, reason): 0 for name in listener_names for reason in REASONS}
         )
         self._second = 0
-        self._logged = 0
+        self._logged_count = 0
         self._not_logged = 0
 
     def add(
@@ -74,9 +74,9 @@ class RejectionLog(Collector):
         if second != self._second:
             if self._not_logged:
                 logger().warning("peers refused", not_told_one_by_one=self._not_logged)
-            self._second, self._logged, self._not_logged = second, 0, 0
-        if self._logged < LOGGED_A_SECOND_MAX:
-            self._logged += 1
+            self._second, self._logged_count, self._not_logged = second, 0, 0
+        if self._logged_count < LOGGED_A_SECOND_MAX:
+            self._logged_count += 1
             fields = {"why": why} if why else {}
             logger().warning("peer refused", socket=listener_name, reason=reason, address=address, key=key, **fields)
         else:

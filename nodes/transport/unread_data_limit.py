@@ -102,7 +102,7 @@ class UnreadDataLimiter:
 
     def __init__(self) -> None:
         self._ports: dict[int, _MonitoredPort] = {}
-        self._accounted: dict[int, int] = {}
+        self._accounted_bytes: dict[int, int] = {}
         self._checked_s = time.monotonic()
         self._closed = Event()
         self._thread: Thread | None = None
@@ -135,7 +135,7 @@ class UnreadDataLimiter:
             active_fds |= listener_fds
         before_s, self._checked_s = self._checked_s, time.monotonic()
         heartbeats_bytes = int((self._checked_s - before_s) * HEARTBEATS_BYTES_PER_S)
-        before, self._accounted = self._accounted, {}
+        before, self._accounted_bytes = self._accounted_bytes, {}
         for fd in _descriptors():
             received_bytes = tcp_inspection.received_bytes(fd)
             if received_bytes is None:
@@ -144,7 +144,7 @@ class UnreadDataLimiter:
             if accounted > received_bytes:  # the descriptor was reused by another connection
                 accounted = 0
             accounted = received_bytes if fd in active_fds else min(accounted + heartbeats_bytes, received_bytes)
-            self._accounted[fd] = accounted
+            self._accounted_bytes[fd] = accounted
             if received_bytes - accounted > SUBSCRIBER_BYTES_MAX:  # the smallest limit of any listener
                 listener_port = ports.get(tcp_inspection.local_port(fd) or 0)
                 if listener_port is not None and received_bytes - accounted > listener_port.bytes_max:

@@ -168,7 +168,7 @@ class _Copies:
     """Track the in-sync set: the servers that store every new event."""
 
     def __init__(self, servers: Iterable[str], in_sync: Iterable[str]) -> None:
-        self._reported_in_sync = self._expected = frozenset(servers)
+        self._reported_in_sync = self._expected_servers = frozenset(servers)
         self._in_sync = frozenset(in_sync)
         self._rejoin_by_s = REJOIN_WITHIN_S
         self._changed_us: int | None = None
@@ -177,14 +177,14 @@ class _Copies:
         self._in_sync = frozenset(epoch["in_sync"])
         self._changed_us = epoch["ts_us"]
         if epoch["cause"] == "shrink":
-            self._expected = self._in_sync
+            self._expected_servers = self._in_sync
         elif epoch["cause"] != "grow":
             failed_servers = {previous_primary} if epoch["cause"] == "failover" else set()
-            self._expected = self._reported_in_sync - failed_servers
+            self._expected_servers = self._reported_in_sync - failed_servers
             self._rejoin_by_s = now_s + REJOIN_WITHIN_S
 
     def changes(self, now_s: float) -> Iterator[EventLine]:
-        if now_s < self._rejoin_by_s and not self._expected <= self._in_sync:
+        if now_s < self._rejoin_by_s and not self._expected_servers <= self._in_sync:
             return
         previous_in_sync, current_in_sync = self._reported_in_sync, self._in_sync
         if previous_in_sync == current_in_sync or not current_in_sync:
@@ -209,17 +209,17 @@ class _Standbys:
 
     def __init__(self, servers: Iterable[str]) -> None:
         self._last_ready_s = dict.fromkeys(servers, 0.0)
-        self._lost: set[str] = set()
+        self._lost_servers: set[str] = set()
 
     def update(self, statuses: Iterable[Plain], now_s: float) -> Iterator[EventLine]:
         for status in statuses:
             name = status["name"]
             if status["ready"] or status["active"]:  # a primary that cannot reach NATS is reported as an outage
                 self._last_ready_s[name] = now_s
-                if name in self._lost:
-                    self._lost.remove(name)
+                if name in self._lost_servers:
+                    self._lost_servers.remove(name)
                     yield EventLine(f"server {name} is back and in sync with the log in NATS")
         for name, ready_s in self._last_ready_s.items():
-            if name not in self._lost and now_s - ready_s >= REJOIN_WITHIN_S:
-                self._lost.add(name)
+            if name not in self._lost_servers and now_s - ready_s >= REJOIN_WITHIN_S:
+                self._lost_servers.add(name)
                 yield EventLine(f"server {name} is down or not in sync with the log in NATS, and cannot take over")

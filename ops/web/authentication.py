@@ -70,7 +70,7 @@ class UserSessions:
         self._config = config
         self._configured_people = dict(_parse_people(config.web.people))
         self._directory = directory
-        self._allowed = str(allowed_directory(config.keys))
+        self._allowed_dir = str(allowed_directory(config.keys))
         self._signer = signer_of(directory)
 
     @property
@@ -152,7 +152,7 @@ class UserSessions:
     def _is_allowed(self, owner: Principal, fingerprint: str) -> bool:
         if self._config.security != CURVE:
             return True
-        return os.path.exists(f"{self._allowed}/{file_name(owner)}.{fingerprint}.toml")  # every request gets here
+        return os.path.exists(f"{self._allowed_dir}/{file_name(owner)}.{fingerprint}.toml")  # every request gets here
 
     def _local_principals(self) -> tuple[Principal, ...]:
         """Return the key owners that have an allowed key on this host, or all of them if the cluster uses no keys."""

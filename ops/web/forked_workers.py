@@ -48,7 +48,7 @@ class ForkedWorkerPool:
     def __init__(self, time_limit_s: float = TIME_LIMIT_S) -> None:
         self._time_limit_s = time_limit_s
         self._slots = asyncio.Semaphore(RUNNING_MAX)
-        self._pending = 0
+        self._pending_count = 0
 
     async def call(self, function: Callable[[], _Result]) -> _Result:
         """Return the result of `function`, which must be picklable."""
@@ -70,14 +70,14 @@ class ForkedWorkerPool:
         return response
 
     async def _run(self, job: _Job) -> tuple[Any, IO[bytes]]:
-        if self._pending >= PENDING_MAX:
+        if self._pending_count >= PENDING_MAX:
             raise HTTPException(503)
-        self._pending += 1
+        self._pending_count += 1
         try:
             async with self._slots:
                 return await self._fork(job)
         finally:
-            self._pending -= 1
+            self._pending_count -= 1
 
     async def _fork(self, job: _Job) -> tuple[Any, IO[bytes]]:
         with ExitStack() as on_error:

@@ -70,7 +70,7 @@ class LiveUpdateHub:
         self._open_pages = 0
         self._turns_left = 0
         """The number of further frames until every page has had its turn since the last change."""
-        self._pending: dict[str, Callable[[], Mapping[str, object]]] = {}
+        self._pending_updates: dict[str, Callable[[], Mapping[str, object]]] = {}
         self._has_changes = asyncio.Event()
         self._emitted = asyncio.Event()
         self._is_closed = False
@@ -95,7 +95,7 @@ class LiveUpdateHub:
 
     def publish_lazily(self, subject: str, describe: Callable[[], Mapping[str, object]]) -> None:
         """Like `publish`, for a change that is costly to describe. `describe` is called at most once per frame."""
-        self._pending[subject] = describe
+        self._pending_updates[subject] = describe
         self._has_changes.set()
 
     async def run(self) -> None:
@@ -139,7 +139,7 @@ class LiveUpdateHub:
 
     def _emit_frame(self) -> None:
         self._has_changes.clear()
-        pending_updates, self._pending = self._pending, {}
+        pending_updates, self._pending_updates = self._pending_updates, {}
         self._next += 1
         self.version += bool(pending_updates)
         turns = min(max(ceil(self._open_pages / PAGES_PER_TURN), 1), TURNS_MAX)

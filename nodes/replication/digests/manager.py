@@ -57,9 +57,9 @@ class DigestManager:
         self.status: dict[str, Any] | None = None
         """The latest digest and comparisons. It is replaced, never modified, so other threads can read it."""
         self._job: _DigestJob | None = None
-        self._killed: DigestProcess | None = None
-        self._uncommitted: StateDigest | None = None
-        self._latest: StateDigest | None = None
+        self._killed_process: DigestProcess | None = None
+        self._uncommitted_digest: StateDigest | None = None
+        self._latest_digest: StateDigest | None = None
         self._resend_us = 0
         self._logged_failure: str | None = None
         self._logged_differing: list[str] = []
@@ -72,16 +72,16 @@ class DigestManager:
     def on_turn(self, now: ClockReading) -> list[SendMessage]:
         """Collect a finished state hash, publish it once its events have committed, and return messages to send."""
         self._reap()
-        digest = self._uncommitted
+        digest = self._uncommitted_digest
         if digest is not None and digest.seq <= self._node.commit_seq:
-            self._uncommitted = None
+            self._uncommitted_digest = None
             if self._node.chain.hash_at(digest.seq) == digest.hash:  # otherwise a new primary replaced the batch
-                self._latest, self._resend_us = digest, now.boot_us
+                self._latest_digest, self._resend_us = digest, now.boot_us
                 self._compare(digest)
-        if self._latest is None or now.boot_us < self._resend_us:
+        if self._latest_digest is None or now.boot_us < self._resend_us:
             return []
         self._resend_us = now.boot_us + RESEND_US
-        return [SendMessage(peer, self._latest) for peer in self._peers]
+        return [SendMessage(peer, self._latest_digest) for peer in self._peers]
 
     def on_message(self, digest: StateDigest) -> None:
         """Compare a peer's state hash with this server's, now or as soon as this server has computed its own."""
@@ -97,9 +97,9 @@ class DigestManager:
         self._node.on_digest_point = None
         if self._job is not None:
             self._job.process.close()
-        if self._killed is not None:
-            self._killed.close()
-        self._job = self._killed = None
+        if self._killed_process is not None:
+            self._killed_process.close()
+        self._job = self._killed_process = None
 
     # -- hashing
 
@@ -108,12 +108,12 @@ class DigestManager:
         self._reap()
         state, job = self._node.fold, self._job
         if job is not None:
-            if log_time_us // RESTART_US == job.log_time_us // RESTART_US or self._killed is not None:
+            if log_time_us // RESTART_US == job.log_time_us // RESTART_US or self._killed_process is not None:
                 return
             self._log_failure(job.seq, "the process did not finish in time")
             job.process.kill()
-            self._job, self._killed = None, job.process
-        if self._latest is not None and state.seq <= self._latest.seq:
+            self._job, self._killed_process = None, job.process
+        if self._latest_digest is not None and state.seq <= self._latest_digest.seq:
             return
         try:
             self._job = _DigestJob(DigestProcess(state), state.seq, batch_hash, log_time_us)
@@ -121,12 +121,12 @@ class DigestManager:
             self._log_failure(state.seq, f"could not start a process: {error}")
 
     def _reap(self) -> None:
-        if self._killed is not None:
+        if self._killed_process is not None:
             try:
-                if self._killed.poll() is not None:
-                    self._killed = None
+                if self._killed_process.poll() is not None:
+                    self._killed_process = None
             except DigestFailed:
-                self._killed = None
+                self._killed_process = None
         job, node = self._job, self._node
         if job is None:
             return
@@ -138,7 +138,9 @@ class DigestManager:
             return
         if digest is not None:
             self._job = self._logged_failure = None
-            self._uncommitted = StateDigest(node.cluster_id, node.me.node, job.seq, job.hash, self._layout, digest)
+            self._uncommitted_digest = StateDigest(
+                node.cluster_id, node.me.node, job.seq, job.hash, self._layout, digest
+            )
 
     # -- reporting
 
@@ -149,7 +151,7 @@ class DigestManager:
             logger().warning(NO_DIGEST, seq=seq, why=reason)
 
     def _compare(self, digest: StateDigest) -> None:
-        comparer, own_digest = self.comparer, self._latest
+        comparer, own_digest = self.comparer, self._latest_digest
         comparer.add(digest)
         if own_digest is None:
             return

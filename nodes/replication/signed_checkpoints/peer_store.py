@@ -67,14 +67,14 @@ class PeerCheckpointStore:
         self._store = store
         self._is_plausible = is_plausible
         self.ignored: Counter[str] = Counter(dict.fromkeys(WHYS, 0))
-        self._stored = {name: self._load(head_path(data, name), name) for name in names}
+        self._stored_checkpoints = {name: self._load(head_path(data, name), name) for name in names}
         self._verification_cache: dict[str, tuple[tuple[bytes, ...], Kept]] = {}
         self._checks = 0
         self._checks_from_us = 0
 
     def kept(self, node: str) -> tuple[SignedCheckpoint, ...]:
         """Return a node's valid stored checkpoints: the newest for each data directory that it has had."""
-        return tuple(self._valid(node).values()) if node in self._stored else ()
+        return tuple(self._valid(node).values()) if node in self._stored_checkpoints else ()
 
     def read(self, encoded_bytes: bytes, now_us: int) -> SignedCheckpoint | None:
         """Decode a checkpoint without checking its signature.
@@ -104,7 +104,7 @@ class PeerCheckpointStore:
         """
         checkpoint = signed_checkpoint.checkpoint
         node = checkpoint.node
-        if node not in self._stored:
+        if node not in self._stored_checkpoints:
             self.ignored[STRANGER] += 1
             return None
         valid = self._valid(node)
@@ -123,7 +123,7 @@ class PeerCheckpointStore:
             logger().error("a server signed conflicting checkpoints", node=node, seq=checkpoint.seq)
             self.ignored[TWO_HISTORIES] += 1
             return None
-        self._keep(signed_checkpoint, self._stored[node], valid)
+        self._keep(signed_checkpoint, self._stored_checkpoints[node], valid)
         return None
 
     def _keep(self, signed_checkpoint: SignedCheckpoint, stored: Kept, valid: Kept) -> None:
@@ -141,8 +141,8 @@ class PeerCheckpointStore:
         keys = self._keys.of(node)
         cached_result = self._verification_cache.get(node)
         if cached_result is None or cached_result[0] != keys:
-            valid = {inc: entry for inc, entry in self._stored[node].items() if is_signed_by(entry, keys)}
-            if len(valid) < len(self._stored[node]):
+            valid = {inc: entry for inc, entry in self._stored_checkpoints[node].items() if is_signed_by(entry, keys)}
+            if len(valid) < len(self._stored_checkpoints[node]):
                 logger().warning("ignoring stored checkpoints that no allowed key has signed", node=node)
             cached_result = self._verification_cache[node] = keys, valid
         return cached_result[1]

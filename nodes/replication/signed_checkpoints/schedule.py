@@ -31,7 +31,7 @@ class CheckpointSchedule:
     """
 
     def __init__(self, signed: LogHead = EMPTY, last_permanent: LogHead = EMPTY) -> None:
-        self._signed = signed
+        self._signed_head = signed
         self._last_permanent = last_permanent
         self._newest = signed
         self._uncovered_us = 0
@@ -41,13 +41,13 @@ class CheckpointSchedule:
         """Record that the log has committed up to `head`, the end of a batch."""
         if head.seq <= self._newest.seq:
             return
-        if self._newest == self._signed:
+        if self._newest == self._signed_head:
             self._uncovered_us = now_us
         self._newest = head
 
     def begin_again(self, now_us: int) -> None:
         """Treat the whole log as unsigned, because the signing key has changed."""
-        self._signed = self._last_permanent = EMPTY
+        self._signed_head = self._last_permanent = EMPTY
         self._uncovered_us = now_us
 
     def due_us(self, durable_seq: int) -> int | None:
@@ -56,7 +56,7 @@ class CheckpointSchedule:
         Only locally durable events are signed: a node that is not in sync may learn of a commit before its own disk has
         the batch.
         """
-        if self._newest == self._signed or self._newest.seq > durable_seq:
+        if self._newest == self._signed_head or self._newest.seq > durable_seq:
             return None
         at_us = self._uncovered_us if self._is_permanent() else self._uncovered_us + DELAY_US
         return max(at_us, self._signed_us + INTERVAL_US)
@@ -70,7 +70,7 @@ class CheckpointSchedule:
         if due_us is None or (now_us < due_us and not last):
             return None
         due_checkpoint = DueCheckpoint(self._newest, self._is_permanent())
-        self._signed, self._signed_us = self._newest, now_us
+        self._signed_head, self._signed_us = self._newest, now_us
         if due_checkpoint.lasting:
             self._last_permanent = self._newest
         return due_checkpoint

@@ -25,9 +25,9 @@ class CheckpointWriter:
 
     def __init__(self, data: Path) -> None:
         self._data = data
-        self._changed = Condition()
-        self._appended: deque[SignedCheckpoint] = deque()
-        self._heads: dict[str, tuple[SignedCheckpoint, ...]] = {}
+        self._condition = Condition()
+        self._appended_checkpoints: deque[SignedCheckpoint] = deque()
+        self._checkpoints_by_server: dict[str, tuple[SignedCheckpoint, ...]] = {}
         self._stopping = False
         self.failures = 0
         self._thread = Thread(target=self._run, name="checkpoint-writer", daemon=True)
@@ -35,34 +35,36 @@ class CheckpointWriter:
 
     def append(self, signed_checkpoint: SignedCheckpoint) -> None:
         """Queue a checkpoint to be appended to the server's own history file."""
-        with self._changed:
-            if len(self._appended) == APPENDED_MAX:
+        with self._condition:
+            if len(self._appended_checkpoints) == APPENDED_MAX:
                 self.failures += 1
                 return
-            self._appended.append(signed_checkpoint)
-            self._changed.notify()
+            self._appended_checkpoints.append(signed_checkpoint)
+            self._condition.notify()
 
     def keep(self, node: str, checkpoints: Iterable[SignedCheckpoint]) -> None:
         """Queue a write that replaces the stored newest checkpoints of one server."""
-        with self._changed:
-            self._heads[node] = tuple(checkpoints)
-            self._changed.notify()
+        with self._condition:
+            self._checkpoints_by_server[node] = tuple(checkpoints)
+            self._condition.notify()
 
     def close(self, time_limit_s: float = 2.0) -> None:
         """Write and flush the queued checkpoints, then stop the thread, waiting at most `time_limit_s`."""
-        with self._changed:
+        with self._condition:
             self._stopping = True
-            self._changed.notify()
+            self._condition.notify()
         self._thread.join(time_limit_s)
 
     def _run(self) -> None:
         stopping = False
         while not stopping:
-            with self._changed:
-                self._changed.wait_for(lambda: self._appended or self._heads or self._stopping)
+            with self._condition:
+                self._condition.wait_for(
+                    lambda: self._appended_checkpoints or self._checkpoints_by_server or self._stopping
+                )
                 stopping = self._stopping
-                appended_checkpoints, self._appended = self._appended, deque()
-                checkpoints_by_server, self._heads = self._heads, {}
+                appended_checkpoints, self._appended_checkpoints = self._appended_checkpoints, deque()
+                checkpoints_by_server, self._checkpoints_by_server = self._checkpoints_by_server, {}
             try:
                 self._store(appended_checkpoints, checkpoints_by_server, durable=stopping)
             except OSError:

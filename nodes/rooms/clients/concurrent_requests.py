@@ -103,7 +103,7 @@ class _ConcurrentRunner:
         self.journal = journal
         self.on_result = on_result
         self._on_outcome = on_outcome
-        self._waiting = deque(requests)
+        self._waiting_requests = deque(requests)
         self._in_flight_max = in_flight_max
         self._in_flight: set[_ProgramCall] = set()
 
@@ -117,8 +117,8 @@ class _ConcurrentRunner:
         """Retry the attempts that timed out, and start waiting programs up to the concurrency limit."""
         for program in [call for call in self._in_flight if now.boot_us >= call.until_us]:
             program.on_timeout(now)
-        while self._waiting and len(self._in_flight) < self._in_flight_max:
-            program = _ProgramCall(self, self._waiting.popleft())
+        while self._waiting_requests and len(self._in_flight) < self._in_flight_max:
+            program = _ProgramCall(self, self._waiting_requests.popleft())
             self._in_flight.add(program)
             program.begin()
         if not self._in_flight:

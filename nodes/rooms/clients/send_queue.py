@@ -37,7 +37,7 @@ class SendQueue:
     ) -> None:
         self._requests, self._at_once_max, self._keeps_order = requests, at_once_max, keeps_order
         self._slots = [_slots_of(request_to_send.request) for request_to_send in requests]
-        self._waiting = deque(range(len(requests)))
+        self._waiting_indexes = deque(range(len(requests)))
         self._in_flight: dict[int, int] = {}
         """The value of `at_once_max` for each request in flight, as it was when the request was sent."""
 
@@ -54,12 +54,12 @@ class SendQueue:
         busy_ids = {self._requests[position].request.transaction_id for position in self._in_flight}
         for position in self._in_flight:
             busy_slots[self._requests[position].faculty.id] |= self._slots[position]
-        while self._waiting and len(blocked_positions) < LOOKAHEAD and blocked_slots != _WHOLE_WEEK:
-            request_to_send, slots = self._requests[self._waiting[0]], self._slots[self._waiting[0]]
+        while self._waiting_indexes and len(blocked_positions) < LOOKAHEAD and blocked_slots != _WHOLE_WEEK:
+            request_to_send, slots = self._requests[self._waiting_indexes[0]], self._slots[self._waiting_indexes[0]]
             request_limit = self._at_once_max(request_to_send)
             if len(self._in_flight) >= min(limit, request_limit) or request_to_send.request.transaction_id in busy_ids:
                 break
-            position = self._waiting.popleft()
+            position = self._waiting_indexes.popleft()
             if slots & blocked_slots or any(
                 slots & faculty_slots
                 and not (faculty_id == request_to_send.faculty.id and self._keeps_order(request_to_send.faculty))
@@ -72,7 +72,7 @@ class SendQueue:
                 self._in_flight[position], limit = request_limit, min(limit, request_limit)
                 busy_slots[request_to_send.faculty.id] |= slots
                 busy_ids.add(request_to_send.request.transaction_id)
-        self._waiting.extendleft(reversed(blocked_positions))
+        self._waiting_indexes.extendleft(reversed(blocked_positions))
         return positions_to_send
 
     def finish(self, position: int) -> None:
@@ -81,7 +81,7 @@ class SendQueue:
 
     def retry(self, positions: Iterable[int]) -> None:
         """Put finished requests back at the front of the queue."""
-        self._waiting.extendleft(sorted(positions, reverse=True))
+        self._waiting_indexes.extendleft(sorted(positions, reverse=True))
 
 
 def _slots_of(request: ProgramRequest) -> int:

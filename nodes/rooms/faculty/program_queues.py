@@ -76,7 +76,7 @@ class ProgramQueues(Generic[S]):
         self._on_failure = on_failure
         self._in_flight_max = UNDER_WAY_MAX[pattern]
         self._core = core
-        self._ignored = ignored
+        self._ignored_counts = ignored
         self.refused = 0
         self.queues: FairQueue[_QueuedRequest[S]] = FairQueue(
             limits, self._process_request, self._is_revoked_or_late,
@@ -98,7 +98,7 @@ class ProgramQueues(Generic[S]):
             if self.queues.may_answer_refused(len(refused_request.payload)):
                 self._dispatch(self._core.on_excess, refused_request, now)
             else:
-                self._ignored[BACKLOG_FULL] += 1
+                self._ignored_counts[BACKLOG_FULL] += 1
         return self._take_effects()
 
     def admit(self, now: ClockReading) -> list[Effect]:
@@ -135,7 +135,7 @@ class ProgramQueues(Generic[S]):
         try:
             request, encoding = wire.decode_program_request(bytes(queued_request.payload))
             if isinstance(request, DroppedMessage):
-                self._ignored[request.why] += 1
+                self._ignored_counts[request.why] += 1
             self._effects += handler(
                 ReplyRoute(queued_request.session, encoding, queued_request.identity),
                 request,

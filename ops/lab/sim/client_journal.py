@@ -51,8 +51,8 @@ class ClientJournal:
         self.acts: dict[str, tuple[TermChangeResult, int]] = {}
         """Replies to operator commands on terms, with their sequence numbers, by transaction id."""
         self.closing: set[str] = set()
-        self._closed: dict[str, tuple[TermResult, int | None]] = {}
-        self._opened: dict[str, bool] = {}
+        self._closed_terms: dict[str, tuple[TermResult, int | None]] = {}
+        self._opened_terms: dict[str, bool] = {}
         self._floors: dict[tuple[type[Any], Transaction], int] = {}
 
     def asked(self, command: commands.Command) -> None:
@@ -60,7 +60,9 @@ class ClientJournal:
         if isinstance(command, CloseTerm):
             self.closing.add(command.term)
             answered_transactions = (*self.proposals, *self.results)
-            self._opened[command.term] = any(self.reserves[key].term == command.term for key in answered_transactions)
+            self._opened_terms[command.term] = any(
+                self.reserves[key].term == command.term for key in answered_transactions
+            )
         elif isinstance(command, Reserve | Answer | Release):
             transaction = _transaction(command)
             self._floors.setdefault((type(command), transaction), self.checker.acknowledged_seq)
@@ -116,9 +118,9 @@ class ClientJournal:
         """
         assert isinstance(answer, TermResult)
         if answer.status == commands.ACCEPTED:
-            first_reply = self._closed.setdefault(command.term, (answer, seq))
+            first_reply = self._closed_terms.setdefault(command.term, (answer, seq))
             _expect((answer, seq) == first_reply, command, (answer, seq), first_reply)
-        is_unknown_term = answer.code == commands.UNKNOWN_TERM and not self._opened[command.term]
+        is_unknown_term = answer.code == commands.UNKNOWN_TERM and not self._opened_terms[command.term]
         _expect(is_unknown_term or answer.status == commands.ACCEPTED, command, answer)
 
     def _check_proposal(self, command: Any, transaction: Transaction, proposal: Proposal, seq: int | None) -> None:

@@ -35,10 +35,10 @@ class FacultiesToAdd:
         *,
         yes: bool,
     ) -> None:
-        self.config = self._current = config
+        self.config = self._current_config = config
         self._cluster = cluster
         self._is_requested = is_requested or bool(confirmed_names)
-        self._confirmed = confirmed_names
+        self._confirmed_names = confirmed_names
         self._may_ask = not yes and sys.stdin.isatty()
         self._offer = FacultyOffer((), {})
         self._is_accepted = False
@@ -48,9 +48,9 @@ class FacultiesToAdd:
 
         Raise CommandExit if they were requested but cannot be added.
         """
-        self.config = self._current
+        self.config = self._current_config
         parsed_file = read(data, faculties=self.config.faculty_names(), **options)
-        self._offer = offer_faculties(self._cluster, self.config, parsed_file.unknown_faculties, self._confirmed)
+        self._offer = offer_faculties(self._cluster, self.config, parsed_file.unknown_faculties, self._confirmed_names)
         self._is_accepted = bool(self._offer.names) and self._accepts()
         if not self._is_accepted:
             return parsed_file
@@ -70,7 +70,7 @@ class FacultiesToAdd:
     def add(self) -> None:
         """Create the accepted faculties, if any. Raise EsError."""
         if self._is_accepted:
-            add_faculties(self._cluster, self._current, self._offer, OPERATOR)
+            add_faculties(self._cluster, self._current_config, self._offer, OPERATOR)
             echo(f"added {_faculties(self._offer)} to the cluster and its aulario.toml", err=True)
 
     def _accepts(self) -> bool:

@@ -75,7 +75,7 @@ class WebSocketSession:
     ) -> None:
         """Create the chat client that suits the person's role: user, censor or advertiser. Raises KeysError."""
         self._message_reader = message_reader
-        self._websocket, self._principal, self._shared, self._translate = websocket, principal, shared, translate
+        self._websocket, self._principal, self._chat_state, self._translate = websocket, principal, shared, translate
         self._frames: asyncio.Queue[Frame | None] = asyncio.Queue(WAITING_MAX)
         self._in_flight: set[asyncio.Task[None]] = set()
         self._group = ""
@@ -150,7 +150,7 @@ class WebSocketSession:
         """Add a message's display time, and translate it if it is an announcement."""
         text = fields["text"]
         if fields["author"] == ANNOUNCER:
-            text = self._shared.announcer.in_language(text, self._translate.language)
+            text = self._chat_state.announcer.in_language(text, self._translate.language)
         return {**fields, "text": text, "clock": moment(fields["at_us"])[:-3]}
 
     async def _missed_by_group(self, frame: Frame) -> Sequence[Frame]:
@@ -189,11 +189,11 @@ class WebSocketSession:
 
     def _sort_groups(self, groups: Iterable[str]) -> Sequence[str]:
         """Sort groups by name, with programs first, because most people come to look up their program's rooms."""
-        return sorted(groups, key=lambda group: (not self._shared.rooms.is_program(group), plain(group)))
+        return sorted(groups, key=lambda group: (not self._chat_state.rooms.is_program(group), plain(group)))
 
     def _show_rooms(self) -> None:
         """Send the page the room schedule of the program whose group it displays, if the schedule has changed."""
-        rooms = self._shared.rooms.of(self._group, self._translate)
+        rooms = self._chat_state.rooms.of(self._group, self._translate)
         if rooms is not None and rooms != self._rooms:
             self._push({"tipo": "ROOMS", "group": self._group, **rooms._asdict()})
         self._rooms = rooms
@@ -248,7 +248,7 @@ class WebSocketSession:
                 return {"messages": await self._history(group)} if fields.get("earlier") else {}
             case (User() | Advertiser()) as writer, "send":
                 name = str(self._principal), str(fields.get("name"))
-                screens = await self._shared.sendings.send(writer, name, group, text)
+                screens = await self._chat_state.sendings.send(writer, name, group, text)
                 return {"screens": screens}
             case User() as user, "members":
                 membership = await user.members(group)
@@ -258,7 +258,7 @@ class WebSocketSession:
                 await user.logout()
             case Censor() as censor, "follow":
                 await censor.follow(group, displayed)
-                notes = notes_of(self._shared.place.directory, self._principal.name, group)
+                notes = notes_of(self._chat_state.place.directory, self._principal.name, group)
                 return {"notes": [{**note, "clock": moment(_timestamp_us(note["time"]))} for note in notes]}
             case Censor() as censor, "leave":
                 await censor.stop()
@@ -270,7 +270,7 @@ class WebSocketSession:
                     "text": text,
                 }
                 take_note(
-                    self._shared.place.directory, self._principal.name, message_fields, str(fields.get("note", ""))
+                    self._chat_state.place.directory, self._principal.name, message_fields, str(fields.get("note", ""))
                 )
         return {}
 

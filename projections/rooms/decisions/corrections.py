@@ -131,10 +131,10 @@ class _Correction:
             raise CorrectionRefused(commands.BAD_FIELD, f"a correction may have at most {limit} changes (cambios)")
         if isinstance(command, Correct) and not all(change.room for change in command.changes):
             raise CorrectionRefused(commands.NO_SUCH_ROOM, "a change (cambios) must name the old room (de)")
-        self._requested = RequestedChanges(state, term, self._command)
+        self._requested_changes = RequestedChanges(state, term, self._command)
 
     def event(self) -> events.Corrected:
-        requested_changes, event = self._requested, self._closure_event()
+        requested_changes, event = self._requested_changes, self._closure_event()
         closures = closures_after(event, self._catalog, self._term.closed_times)
         free_rooms = self._vacated(closures)
         self._keep_rooms(free_rooms)
@@ -179,7 +179,7 @@ class _Correction:
 
     def _closure_event(self) -> events.Corrected:
         """Return the event without changes and amendments, listing only rooms whose closure changes."""
-        catalog, command, scope = self._catalog, self._command, self._requested.scope
+        catalog, command, scope = self._catalog, self._command, self._requested_changes.scope
         rooms_to_close, rooms_to_reopen = (
             [position_of(catalog, room) for room in rooms] for rooms in (command.closes, command.reopens)
         )
@@ -221,7 +221,7 @@ class _Correction:
 
     def _periods(self) -> tuple[Period, ...] | None:
         """Return the event's `at`: the command's own periods, unless its days limit them further."""
-        scope, periods = self._requested.scope, self._command.at
+        scope, periods = self._requested_changes.scope, self._command.at
         if scope == ALWAYS:
             return None
         if periods is not None and Times.during(periods) == scope:
@@ -238,14 +238,14 @@ class _Correction:
     def _vacated(self, closures: Iterable[int]) -> FreeRooms:
         """Return the term's occupancy without the affected allocations and closures."""
         free_rooms = FreeRooms(self._term)
-        for key in self._requested.sections:
+        for key in self._requested_changes.sections:
             free_rooms.vacate(self._state, key)
         for room in closures:
             free_rooms.reopen(room)
         return free_rooms
 
     def _keep_rooms(self, free_rooms: FreeRooms) -> None:
-        for section in self._requested.sections.values():
+        for section in self._requested_changes.sections.values():
             for room, times, _ in section.staying():
                 # An amendment may leave the room for only the meetings in its scope, so those are taken separately.
                 untouched_times = times & section.untouched if section.is_amended else times
@@ -269,13 +269,13 @@ class _Correction:
                 continue
             is_too_small = self._catalog.rooms[room].seats < section.seats_during(move.times)
             if not exact and is_too_small and self._needs_larger_room(free_rooms, section, move):
-                self._requested.add(Step(section, move, is_open=True, is_optional=True))
+                self._requested_changes.add(Step(section, move, is_open=True, is_optional=True))
         if section.is_rescheduled and not exact:
             for old_room, times, as_lab in missing_rooms(free_rooms, section):
                 preferred_room = (
-                    old_room if old_room is not None and self._requested.may_take(section, old_room) else None
+                    old_room if old_room is not None and self._requested_changes.may_take(section, old_room) else None
                 )
-                self._requested.add(
+                self._requested_changes.add(
                     Step(section, Move(None, None, times, as_lab), is_open=True, preferred=preferred_room)
                 )
 
@@ -288,15 +288,15 @@ class _Correction:
         """Take a rescheduled section's room at its new times. If that is impossible, add a step to replace it."""
         room, times, hours = move.room, move.times, section.fit.times
         assert room is not None
-        is_forbidden = not self._requested.may_take(section, room) and section.extends(room, times)
+        is_forbidden = not self._requested_changes.may_take(section, room) and section.extends(room, times)
         free_mask = free_rooms.free_in_term(times, hours) & ~self._term.taken_by_neighbors(
             self._gain(free_rooms, section, room, times)
         )
         if not self._command.exact and (is_forbidden or self._catalog.bits[room] & ~free_mask):
-            self._requested.add(Step(section, move, is_open=True, preferred=None if is_forbidden else room))
+            self._requested_changes.add(Step(section, move, is_open=True, preferred=None if is_forbidden else room))
             return False
         if is_forbidden:
-            self._requested.check_allowed(section, room)
+            self._requested_changes.check_allowed(section, room)
         self._take(free_rooms, room, times, hours)
         return True
 
@@ -308,7 +308,7 @@ class _Correction:
     def _changes(self) -> Iterator[events.Moved | events.PlacementMoved]:
         """Yield the decided moves in their shortest stored form."""
         times_by_move: dict[tuple[AffectedAllocation, int | None, int | None, bool], Times] = {}
-        for step in self._requested.steps:
+        for step in self._requested_changes.steps:
             for room, destination, times, as_lab in step.result:
                 if room != destination:
                     key = step.section, room, destination, as_lab and room is None
@@ -327,7 +327,7 @@ class _Correction:
     def _needs_own_times(self, section: AffectedAllocation, move: Move) -> bool:
         """Return whether a move cannot be stated without times, both in the log and when a page sends it back."""
         room, destination, times, _ = move
-        hours, scopes = section.fit.times, {self._requested.scope, section.scope}
+        hours, scopes = section.fit.times, {self._requested_changes.scope, section.scope}
         if any(times != move_during(section.placements, hours, room, destination, scope).times for scope in scopes):
             return True
         # A limited change without times is refused if it concerns only breaks or weeks outside the term.
@@ -341,7 +341,7 @@ class _Correction:
         new_allocations, free_rooms = allocations_after(event, self._state.placements), self._vacated(closures)
         self._check_past(event, new_allocations)
         self._close(free_rooms, event, closures)
-        for key, section in self._requested.sections.items():
+        for key, section in self._requested_changes.sections.items():
             for room, times, _ in new_allocations[key].placements if key in new_allocations else section.placements:
                 self._take(free_rooms, room, times, section.fit.times)
                 if self._term.neighbors:
@@ -355,8 +355,10 @@ class _Correction:
         if event.at is None or self._term.calendar is None:
             return
         for faculty_id, request_id, *_ in event.amendments:
-            section = self._requested.sections[faculty_id, request_id]
-            if day := changed_past_day(section, results[section.key], self._requested.scope, self._term.calendar):
+            section = self._requested_changes.sections[faculty_id, request_id]
+            if day := changed_past_day(
+                section, results[section.key], self._requested_changes.scope, self._term.calendar
+            ):
                 name = section_name(self._state, section.key)
                 message = f"the meeting of {name} on {day} would change, although it is before the correction's dates"
                 raise CorrectionRefused(commands.OVERTAKEN if self._command.exact else commands.BAD_FIELD, message)
@@ -397,7 +399,9 @@ class _Correction:
             if not self._catalog.bits[other] & blocked_rooms:
                 continue
             staying_times, own_hours = placed_times, allocation.hours
-            if (section := self._requested.sections.get((allocation.faculty_id, allocation.request_id))) is not None:
+            if (
+                section := self._requested_changes.sections.get((allocation.faculty_id, allocation.request_id))
+            ) is not None:
                 staying_times = next(
                     (placement.times for placement in section.staying() if placement.room == other), NEVER
                 )

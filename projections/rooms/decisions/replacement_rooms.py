@@ -34,7 +34,7 @@ class ReplacementSearch:
         self._date_searches = 0
         self._steps = [step for step in steps if step.is_open]
         vacated_rooms = (step.move.room for step in self._steps if not step.section.is_amended)
-        self._excluded = catalog.mask(room for room in vacated_rooms if room is not None)
+        self._excluded_rooms = catalog.mask(room for room in vacated_rooms if room is not None)
 
     def run(self) -> list[Step]:
         """Set the result of each step, starting with the one that has the fewest candidates.
@@ -118,7 +118,7 @@ class ReplacementSearch:
         return self._allowed_rooms(step, self._scratch.free_during(times, step.section.fit.times))
 
     def _allowed_rooms(self, step: Step, room_mask: int) -> int:
-        free_rooms = room_mask & ~self._excluded
+        free_rooms = room_mask & ~self._excluded_rooms
         allowed_rooms = self._catalog.open_to(step.section.key[0])
         return free_rooms & (
             allowed_rooms if step.preferred is None else allowed_rooms | self._catalog.bits[step.preferred]

@@ -140,8 +140,8 @@ def _is_same_activity(row: Requirements, existing_request: Requirements) -> bool
 class _Matcher:
     def __init__(self, rows: _Rows, state: WriteModel, term: Term, since: str, corrects_rounding: bool) -> None:
         self._rows, self._state, self._term = rows, state, term
-        self._since, self._corrects_rounding = since, corrects_rounding
-        self._listed = {name for row in rows.values() for name in names_of(row.program, row.fit)}
+        self._since_date, self._corrects_rounding = since, corrects_rounding
+        self._listed_names = {name for row in rows.values() for name in names_of(row.program, row.fit)}
         self._unmatched = {
             existing_request.original.key: existing_request for existing_request in _existing_requests(state, term)
         }
@@ -217,7 +217,7 @@ class _Matcher:
     def _has_times(self, row: Requirements, existing_request: ExistingRequest) -> bool:
         if not self._corrects_rounding and was_rounded(row, existing_request.outcome.fit):
             return True
-        return existing_request.has_times_of(row, self._term, self._since)
+        return existing_request.has_times_of(row, self._term, self._since_date)
 
     def _is_new(self, row: ImportedRequest, retries: bool) -> bool:
         key = row.faculty_id, request_id_of(row.transaction_id)
@@ -231,7 +231,7 @@ class _Matcher:
         """
         requirements, outcome = row.fit or ANY, existing_request.outcome
         is_same_size = (row.classrooms, row.labs) == (outcome.asked_classrooms, outcome.asked_labs)
-        if not is_same_size or names_of(row.program, requirements) != existing_request.names & self._listed:
+        if not is_same_size or names_of(row.program, requirements) != existing_request.names & self._listed_names:
             return False
         if set(requirements.needs) <= set(outcome.fit.needs):
             return True

@@ -55,7 +55,7 @@ class _Chain:
     """One search, limited to ATTEMPTS_MAX. `unmoved` holds the existing allocations that are in their own rooms."""
 
     def __init__(self, assignment: Assignment, unmoved_sections: int) -> None:
-        self._assignment, self._unmoved, self._attempts = assignment, unmoved_sections, 0
+        self._assignment, self._unmoved_sections, self._attempts = assignment, unmoved_sections, 0
 
     def place(self, pending: Sequence[int], placed_sections: int, moves: int, displaced: int) -> bool:
         """Find rooms for all `pending` sections, or change nothing and return False.
@@ -90,7 +90,7 @@ class _Chain:
         options = [(0, 0, room) for room in positions_in(free_rooms)][:FREE_ROOMS_TRIED]
         for room in positions_in(assignment.problem.candidates[section] & ~free_rooms if displaced else 0):
             blockers = assignment.blockers(section, room)
-            moved_count, displaced_count = (blockers & self._unmoved).bit_count(), blockers.bit_count()
+            moved_count, displaced_count = (blockers & self._unmoved_sections).bit_count(), blockers.bit_count()
             if moved_count <= moves and displaced_count <= displaced and not blockers & placed_sections:
                 options.append((moved_count, displaced_count, room))
         return sorted(options)

@@ -84,7 +84,7 @@ class _Exchanges:
         self.random, self.total = Random(0), 0
         self.changed: set[int] = set()
         self._undo: list[tuple[int, int]] = []
-        self._pinned = assignment.unmoved()
+        self._pinned_sections = assignment.unmoved()
         self._rooms_by_building = Counter[int]()
         for room, building in enumerate(problem.building):
             self._rooms_by_building[building] |= 1 << room
@@ -102,7 +102,7 @@ class _Exchanges:
 
     def improve_section(self, section: int, displaced_max: int) -> None:
         """Move a section to a better room if that lowers the total cost."""
-        if self._pinned >> section & 1:
+        if self._pinned_sections >> section & 1:
             return
         cost_before, room = self.total, self._assignment.rooms[section]
         self._put(section, NO_ROOM)
@@ -136,7 +136,7 @@ class _Exchanges:
                 return
 
     def _move_into(self, section: int, room_mask: int) -> bool:
-        if self._pinned >> section & 1:
+        if self._pinned_sections >> section & 1:
             return False
         self._put(section, NO_ROOM)
         return self._place(
@@ -152,7 +152,7 @@ class _Exchanges:
         assignment, best_room = self._assignment, NO_ROOM
         for room in rooms:
             blockers = assignment.blockers(section, room)
-            if blockers.bit_count() > displaced_max or blockers & self._pinned:
+            if blockers.bit_count() > displaced_max or blockers & self._pinned_sections:
                 continue
             cost = self._cost(section, room)
             if limit is not None and cost >= limit:

@@ -58,7 +58,7 @@ class Search:
     """
 
     def __init__(self, assignment: Assignment, required: int, goes_on: Callable[[int], bool]) -> None:
-        self._assignment, self._required, self._goes_on = assignment, required, goes_on
+        self._assignment, self._required_sections, self._goes_on = assignment, required, goes_on
         self._random = Random(0).random
         self._room_list = cache(lambda rooms: list(positions_in(rooms)))
         self._placeable_count = sum(map(bool, assignment.problem.candidates))
@@ -82,7 +82,7 @@ class Search:
                 if not self._goes_on(self._placeable_count - fewest_pending - excluded.bit_count()):
                     break
             index = int(self._random() * len(pending_sections))
-            dropped_sections = self._insert(pending_sections[index], self._required)
+            dropped_sections = self._insert(pending_sections[index], self._required_sections)
             if dropped_sections is None or (
                 len(dropped_sections) > 1 and self._random() > SETBACK_CHANCE ** (len(dropped_sections) - 1)
             ):
@@ -96,7 +96,7 @@ class Search:
 
     def prioritize(self, order: Sequence[int]) -> None:
         """Try to add each unassigned section in `order`, if need be in exchange for one that comes later in it."""
-        assignment, protected = self._assignment, self._required
+        assignment, protected = self._assignment, self._required_sections
         for section in order:
             if assignment.unassigned >> section & 1:
                 if not self._goes_on(self._placeable_count - assignment.unassigned.bit_count()):

@@ -52,8 +52,8 @@ class Availability:
         self.catalog, self.calendar = catalog, calendar
         self.other_terms: Sequence[str] = ()
         # Bitmasks of rooms by times. Many sections have the same times, which keeps these small.
-        self._used: defaultdict[Times, int] = defaultdict(int)
-        self._closed: defaultdict[Times, int] = defaultdict(int)
+        self._used_rooms: defaultdict[Times, int] = defaultdict(int)
+        self._closed_rooms: defaultdict[Times, int] = defaultdict(int)
 
     @classmethod
     def of(cls, history: RequestHistory, term: str) -> Availability:
@@ -63,26 +63,28 @@ class Availability:
         self = cls(term_history.catalog_at(seq), term_history.calendar_at(seq))
         occupancy = Occupancy(history, term_history, seq)
         for use in occupancy.other_uses:
-            (self._closed if use.holder is None else self._used)[use.times] |= use.rooms & self.catalog.every
+            (self._closed_rooms if use.holder is None else self._used_rooms)[use.times] |= (
+                use.rooms & self.catalog.every
+            )
         self.other_terms = [*dict.fromkeys(use.term for use in occupancy.other_uses if use.term != term)]
         for (position, row, _, _), rooms in occupancy.groups:
             times = history.placed_times(row, position, seq)
-            self._used[occupied(self.calendar, times, is_weekly(history.hours(row)))] |= rooms
+            self._used_rooms[occupied(self.calendar, times, is_weekly(history.hours(row)))] |= rooms
         for position, times in term_history.closures_at(seq).items():
-            self._closed[occupied(self.calendar, times)] |= 1 << position
+            self._closed_rooms[occupied(self.calendar, times)] |= 1 << position
         return self
 
     def free_during(self, wanted: Times) -> int:
         """Return the bitmask of the rooms that are free at all these times."""
         free_mask = self.catalog.every
-        for times, rooms in (*self._used.items(), *self._closed.items()):
+        for times, rooms in (*self._used_rooms.items(), *self._closed_rooms.items()):
             if free_mask & rooms and times.overlaps(wanted):
                 free_mask &= ~rooms
         return free_mask
 
     def on(self, day: date) -> DayAvailability:
         """Return the free rooms on a day of the term. Without dates, a room must be free on that weekday every week."""
-        used_by_hour, closed_by_hour = self._by_hour(self._used, day), self._by_hour(self._closed, day)
+        used_by_hour, closed_by_hour = self._by_hour(self._used_rooms, day), self._by_hour(self._closed_rooms, day)
         free = [
             self.catalog.every & ~(used_rooms | closed_rooms)
             for used_rooms, closed_rooms in zip(used_by_hour, closed_by_hour, strict=True)

@@ -72,7 +72,7 @@ class UtilizationQuery:
     def __init__(self, past: RequestHistory, term: str, hours: Hours = WORKING_HOURS) -> None:
         proration = _Proration(past, term, hours)
         self.stays: Sequence[RoomUsage] = list(_room_usages(past, term, proration))
-        self._closed = proration.closed_minutes()
+        self._closed_minutes = proration.closed_minutes()
         self._minutes = SLOT_MINUTES * slots_in_common(hours, hours)
         self._rooms = {usage.room for usage in self.stays}
 
@@ -117,7 +117,7 @@ class UtilizationQuery:
         seats = sum(seats for _, seats, _ in seat_samples)
         return Utilization(
             rooms=len({usage.room for usage in usages}),
-            open=sum(self._minutes - self._closed.get(room.id, 0) for room in open_rooms),
+            open=sum(self._minutes - self._closed_minutes.get(room.id, 0) for room in open_rooms),
             used=sum(usage.minutes for usage in usages),
             known=sum(minutes for minutes, _, _ in seat_samples),
             filled=sum(seats * fill_ratio for _, seats, fill_ratio in seat_samples) / seats if seats else None,

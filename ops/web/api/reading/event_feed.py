@@ -66,12 +66,12 @@ class EventFeed:
 
     def __init__(self, follower: LogFollower, data_dirs: Sequence[Path]) -> None:
         self._history, self._data_dirs = follower.history, list(data_dirs)
-        self._recent: OrderedDict[int, bytes] = OrderedDict()
+        self._recent_events: OrderedDict[int, bytes] = OrderedDict()
         """Encoded batches by their first event."""
         self._windows: list[_Window] = []
         """The most recently used is last."""
-        self._appended = asyncio.Event()
-        self._loading: asyncio.Task[bool] | None = None
+        self._append_signal = asyncio.Event()
+        self._load_task: asyncio.Task[bool] | None = None
         follower.on_batch = self._on_batch
 
     async def read(self, after_seq: int, limit: int) -> list[bytes]:
@@ -99,14 +99,14 @@ class EventFeed:
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
                 while self._history.seq <= after_seq:
-                    await self._appended.wait()
+                    await self._append_signal.wait()
 
     def _on_batch(self, batch: Batch) -> None:
-        self._recent[batch.first_seq] = batch.data
-        while next(iter(self._recent)) < batch.first_seq - RECENT_EVENTS:
-            self._recent.popitem(last=False)
-        self._appended.set()
-        self._appended.clear()
+        self._recent_events[batch.first_seq] = batch.data
+        while next(iter(self._recent_events)) < batch.first_seq - RECENT_EVENTS:
+            self._recent_events.popitem(last=False)
+        self._append_signal.set()
+        self._append_signal.clear()
 
     def _use(self, window: _Window) -> None:
         self._windows = [*(cached_window for cached_window in self._windows if cached_window is not window), window][
@@ -117,16 +117,16 @@ class EventFeed:
         """Make progress toward a window that has the event after `position`."""
         earlier_windows = (cached_window for cached_window in self._windows if cached_window.end <= position)
         window = max(earlier_windows, key=lambda cached_window: cached_window.end, default=None) or _Window()
-        if window.end + 1 in self._recent:
+        if window.end + 1 in self._recent_events:
             self._use(window)
             goal = window.end + _STEP_EVENTS
-            while window.end < goal and (data := self._recent.get(window.end + 1)):
+            while window.end < goal and (data := self._recent_events.get(window.end + 1)):
                 window.export(decode_batch(data))
             await asyncio.sleep(0)
             return
-        if self._loading is None or self._loading.done():
-            self._loading = asyncio.create_task(self._load(window, position))
-        if not await asyncio.shield(self._loading):  # a caller that gives up will ask again
+        if self._load_task is None or self._load_task.done():
+            self._load_task = asyncio.create_task(self._load(window, position))
+        if not await asyncio.shield(self._load_task):  # a caller that gives up will ask again
             raise LogUnreadable
 
     async def _load(self, base: _Window, position: int) -> bool:
