@@ -8,7 +8,7 @@ import re
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.process.running_cluster import aulario, wait_for
+from tests.process.running_cluster import aulario
 from tests.web.site import Site, Visitor
 
 SETTINGS = {"AULARIO_NOW": "2026-08-24"}
@@ -176,13 +176,16 @@ def test_held_rooms_can_be_accepted_or_rejected(site: Site, visit: Visitor) -> N
         expect(other.locator("h1")).to_have_text(result)
 
 
-def test_form_books_several_dates(site, visit):
-    assert (
-        aulario("term", "dates", "verano", "2027-01-04", "2027-02-26", "--dir", site.cluster.directory).returncode == 0
-    )
-    page = visit("/pedir")
-    wait_for(lambda: page.reload() and "verano" in page.content(), "the new term")
-    page.goto("/pedir?periodo=verano")
+@pytest.fixture
+def summer_term(site):
+    """Open a second term for one test only, because it adds a field to the form and so changes the tab order."""
+    site.run("term", "dates", "verano", "2027-01-04", "2027-02-26")
+    yield
+    site.run("term", "close", "verano", "--yes")
+
+
+def test_form_books_several_dates(site, visit, summer_term):
+    page = visit("/pedir?periodo=verano")
     fill(page, "Soldadura", "1", "")
     page.get_by_label("Horario").fill("12 ene 10-12, 20 ene 14-16")
     page.get_by_label("Horario").press("Tab")
