@@ -113,6 +113,8 @@ class Section:
     weeks: frozenset[int] = frozenset()
     first: date | None = None
     last: date | None = None
+    since: date | None = None
+    """The day of the request, if the section began then. Unlike `first`, it has no bearing on breaks."""
     cancelled: frozenset[date] = frozenset()
     moved: frozenset[Meeting] = frozenset()
     details: dict[str, str] = field(default_factory=dict)
@@ -130,7 +132,7 @@ class Section:
         return term.is_running(today) and any(meeting.day < today for meeting in self.meetings(term))
 
     def series_days(self, term):
-        days = days_between(self.first, self.last) - self.cancelled
+        days = days_between(self.first or self.since, self.last) - self.cancelled
         return {day for day in days if not self.weeks or term.week_of(day) in self.weeks}
 
     def as_series(self, term):
@@ -144,7 +146,7 @@ class Section:
     def as_dates(self, meetings):
         return replace(
             self, planned=frozenset(meetings), skips_breaks=False, hours=(), weeks=frozenset(), first=None, last=None,
-            cancelled=frozenset(), moved=frozenset(),
+            since=None, cancelled=frozenset(), moved=frozenset(),
         )  # fmt: skip
 
     def without(self, days):

@@ -185,7 +185,7 @@ class Operations:
         section, scope = self._model.sections[name], replace(self._scope_of(name), last=None)
         if weeks == section.weeks:
             raise NotApplicable
-        target = replace(section, weeks=weeks, first=None, last=None)
+        target = replace(section, weeks=weeks, first=None, last=None, since=None)
         return self._other_series_days(name, scope, target, set() if scope.first else set(DAYS), weeks=to_weeks(weeks))
 
     def amend_first_or_last(self):
@@ -283,9 +283,8 @@ class Operations:
         if may_start_today and not (has_day and whole_term):
             # Without a day or without hours, only a conflict in the past makes a request start today.
             is_default = has_day and not section.is_all_week
-            if is_default or not room_rules.has_rooms(self._model, section, classrooms, labs):
-                from_today = replace(section, first=self._today).as_series(term)
-                section = replace(from_today, skips_breaks=section.skips_breaks)
+            if is_default or not self._has_rooms(section, classrooms, labs):
+                section = replace(section, since=self._today).as_series(term)
         expected = self._model.copy()
         expected.sections[name] = section
         return Operation(
@@ -293,8 +292,17 @@ class Operations:
             expected=expected,
             check_rooms=room_rules.granted(name),
             stated_days=set(DAYS) if is_stated or whole_term or not has_day else set(),
-            must_find_rooms=room_rules.has_rooms(self._model, section, classrooms, labs),
+            must_find_rooms=self._has_rooms(section, classrooms, labs),
         )
+
+    def _has_rooms(self, section, classrooms, labs):
+        rooms = ROOMS
+        if section.is_all_week and not section.since:
+            # It takes its rooms outright, so even a meeting that a break or the term's end suppresses is in the way.
+            used = {room for placed in self._campus.sections(section.term) for room, _ in placed.placements}
+            used |= {room for room, _, _ in self._model.closed[section.term]}
+            rooms = [room for room in ROOMS if not any(parts(room) & parts(other) for other in used)]
+        return room_rules.has_rooms(self._model, section, rooms, classrooms, labs)
 
     def _relocation(self, term, scope, command, targets):
         names = self._model.active(term)

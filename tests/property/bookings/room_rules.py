@@ -18,18 +18,22 @@ def _changes(before, after):
 
 def _in_scope(model, name, scope):
     section = model.sections[name]
-    return scope.select(model.rooms[name], scope.days(model.terms[section.term], section))
+    selected = scope.select(model.rooms[name], scope.days(model.terms[section.term], section))
+    if section.is_all_week and section.since:  # each of its days is one meeting, which moves as a whole
+        days = {meeting.day for meeting in selected}
+        return {meeting for meeting in model.rooms[name] if meeting.day in days}
+    return selected
 
 
 def _is_free(owners, room, meetings):
     return not any(fact in owners for meeting in meetings for fact in facts(room, meeting))
 
 
-def has_rooms(model, section, classrooms, labs):
-    """Return whether enough rooms are free for all meetings of a new section. A classroom can serve as a lab."""
+def has_rooms(model, section, candidates, classrooms, labs):
+    """Return whether enough candidates are free for all meetings of a new section. A classroom can serve as a lab."""
     owners, meetings = model.owners(), section.meetings(model.terms[section.term])
     seats = max(section.seats.values())
-    free = [room for room in SEATS if SEATS[room] >= seats and _is_free(owners, room, meetings)]
+    free = [room for room in candidates if SEATS[room] >= seats and _is_free(owners, room, meetings)]
     return bool(meetings) and any(
         len(set(rooms) - LABS) >= classrooms and not any(parts(a) & parts(b) for a, b in combinations(rooms, 2))
         for rooms in combinations(free, classrooms + labs)
