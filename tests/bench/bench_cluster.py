@@ -67,7 +67,8 @@ def bench_cluster(
 ) -> Iterator[BenchCluster]:
     """Run a cluster with enough rooms for any benchmark term.
 
-    Faculties 1 to `clients` get keys for its servers. It also runs `faculties` faculties, each with these `programs`.
+    Faculty ids 1 to `clients` get keys for connecting to the servers. The cluster also runs `faculties` faculty
+    processes, each with the given `programs`.
     """
     numbers = range(1, 1 + faculties)
     names = {number: FacultyName("Ingeniería", programs) for number in numbers} if programs else None

@@ -45,9 +45,10 @@ EVENTS_PER_SECTION_MIN: Final = 2
 
 
 class Round(NamedTuple):
-    """The results of one checkout in one round. `events` is the number of events read while pages were open.
+    """The results of one checkout in one benchmark round.
 
-    `processor_s` is the web server's processor time meanwhile.
+    `events` is the number of log events read while pages were open, and `processor_s` is the web server's CPU time
+    during that period.
     """
 
     slowest_s: float
@@ -59,7 +60,7 @@ class Round(NamedTuple):
 
 
 class _Site(NamedTuple):
-    """The numbers of the newest requests, and whether this release has the page Today."""
+    """The newest request numbers of the site under test, and whether its release has the "Today" page."""
 
     requests: Sequence[str]
     has_today: bool
@@ -147,7 +148,7 @@ def _create(directory: Path, oldest: Path, sections: int) -> int:
 
 @contextmanager
 def _cluster(original: Path, checkout: Path, events: int) -> Iterator[tuple[Path, ClusterConfig]]:
-    """Run a copy of the cluster with a checkout, and wait until its pages have read the log."""
+    """Run a copy of the cluster with a checkout's code, and wait until its web server has read the log."""
     directory = Path(shutil.copytree(original, original.with_name("cluster")))
     config = next_config(directory)
     with _aulario(checkout, "up", "--dir", directory, "--profile", "slow") as process:
@@ -169,7 +170,10 @@ def _explore(directory: Path, config: ClusterConfig) -> _Site:
 
 
 def _during_exports(directory: Path, config: ClusterConfig, site: _Site) -> tuple[float, str, float]:
-    """Visit the everyday pages in turn during EXPORTS. Return the slowest time, its page and the exports' time."""
+    """Visit the everyday pages in turn while EXPORTS are downloaded.
+
+    Return the slowest response time, the page that took it, and the duration of the exports.
+    """
     paths = ["/aulas", f"/aulas/semana?aula={room_id(3)}", "/solicitudes", "/registro"]
     paths.append(f"/solicitudes/{site.requests[0]}")
     visits, order = list[tuple[float, str]](), ["/hoy", *paths] if site.has_today else paths
@@ -210,7 +214,7 @@ def _open_pages(directory: Path, config: ClusterConfig, site: _Site, sections: i
 def _during_import(
     directory: Path, config: ClusterConfig, file: str, settings: Settings, seconds: float
 ) -> tuple[Figures, int, float]:
-    """Upload a file and send it while pages are open. Return the last three fields of a `Round`."""
+    """Upload and import a file while pages are open. Return the last three fields of a `Round`."""
     form = f'--B\r\nContent-Disposition: form-data; name="archivo"; filename="new.csv"\r\n\r\n{file}\r\n--B--\r\n'
     with closing(Browser(new_link(directory, config))) as browser:
         path = browser.post("/pedir/lista", form, "multipart/form-data; boundary=B")
@@ -241,7 +245,7 @@ def _during_import(
 
 
 def _events_read(config: ClusterConfig) -> int:
-    """Return the number of events that the pages have read, or 0 if they do not answer promptly."""
+    """Return the number of log events that the web server has read, or 0 if it does not answer promptly."""
     return int((fetch_status(page_url(config)) or {}).get("read", {}).get("rooms", 0))
 
 

@@ -36,7 +36,10 @@ class Checkout(NamedTuple):
         return {**os.environ, "PYTHONPATH": str(self.root)}
 
     def python(self, *arguments: str | Path) -> str:
-        """Run Python in this tree and return its output. Exit status 1 with output is a refusal, not a failure."""
+        """Run Python in this tree and return its output.
+
+        Exit status 1 with output means that a request was refused, and is not treated as a failure.
+        """
         process = subprocess.run(
             [sys.executable, *arguments], cwd=self.root, env=self._environment, stdin=subprocess.DEVNULL,
             capture_output=True, text=True, timeout=RUN_WITHIN_S, check=False,

@@ -46,7 +46,7 @@ STATE_COLUMNS: Final = ("in_flight", "events", "fork_ms", "child_cpu_s", "child_
 
 @dataclass(slots=True)
 class Samples:
-    """The measurements of one load. `forks_ms` and `children` are the primary's."""
+    """The measurements of one load run. `forks_ms` and `children` describe the primary's digest processes."""
 
     enabled_ms: list[float] = field(default_factory=list)
     disabled_ms: list[float] = field(default_factory=list)
@@ -56,7 +56,7 @@ class Samples:
 
 
 class SlicedLoad(Generator):
-    """The load of tests.bench.throughput, with each latency filed by the second in which its transaction ended."""
+    """The load generator of tests.bench.throughput, with latencies grouped by the second in which they ended."""
 
     def __init__(self, settings: Settings, samples: Samples) -> None:
         super().__init__(settings)
@@ -139,7 +139,10 @@ def _run(load: int, seconds: float, samples: Samples) -> None:
 
 
 def _ratios(samples: Samples) -> dict[str, Any]:
-    """Compare the latencies. At the real rate, each minute has as many enabled seconds as one digest had here."""
+    """Return the ratios of latency with state digests to latency without them.
+
+    The real rate is one digest a minute, so each minute counts as many seconds with digests as one digest took here.
+    """
     enabled_s_per_digest = samples.seconds / 2 / len(samples.forks_ms)
     share = min(1.0, enabled_s_per_digest / (INTERVAL_US / 1e6))
     row: dict[str, Any] = {"digests": len(samples.forks_ms)}

@@ -94,7 +94,7 @@ def _write(api: Api, stop: threading.Event) -> None:
 
 
 def _web_processor_s(api: Api) -> float:
-    """Return the processor time of the web process and its log readers."""
+    """Return the CPU time of the web process and its log readers."""
     web = api.cluster.wait_alive(api.url)["pid"]
     return sum(map(processor_s, (web, *children_of(web))))
 

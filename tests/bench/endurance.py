@@ -52,7 +52,7 @@ def bench(minutes: int, share: float) -> None:
 
 
 def _measured(cluster: BenchCluster) -> Iterator[float]:
-    """The transactions a second of each measurement."""
+    """Measure the maximum throughput several times, and yield each result in transactions per second."""
     first = 0
     for _ in range(MEASURED):
         figures = run_load(cluster, 50, MEASURED_S, 1, first=first)
@@ -63,7 +63,7 @@ def _measured(cluster: BenchCluster) -> Iterator[float]:
 
 
 def _minute(cluster: BenchCluster, name: str, per_second: float) -> Iterator[object]:
-    """The values of HEAD."""
+    """Run one minute of load, and yield a value for each table column in HEAD."""
     config, pids = cluster.running.config, cluster.running.supervisor.pids()
     target = Target(cluster.config_file, cluster.root, REQUESTS, config.preferred, str(principals.faculty(1)))
     settings = Settings(target, "async", name, per_second, MINUTE_S, PER_TERM)

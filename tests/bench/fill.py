@@ -96,7 +96,10 @@ class _History:
         self, started: kernel.EpochStarted, transactions: int, request: Callable[[int], Reserve],
         before: Callable[[Sequence[int]], Iterable[Command]],
     ) -> Iterator[Batch]:  # fmt: skip
-        """A new epoch, then all transactions. Each proposal is accepted in the batch after that of its request."""
+        """Yield the batches of a log that starts an epoch and then contains all transactions.
+
+        Each proposal is accepted one batch after its request.
+        """
         builder = self._next()
         builder.add(kernel.APPLICATION, kernel.record(started))
         yield self._sealed(builder)
@@ -131,7 +134,7 @@ class _History:
 
 
 class _Load:
-    """Small requests of all faculties, in many terms."""
+    """Generates small room requests from all faculties, spread over many terms."""
 
     def __init__(self, faculties: Sequence[FacultyConfig]) -> None:
         self._faculties = faculties
@@ -145,7 +148,7 @@ class _Load:
         )  # fmt: skip
 
     def ended(self, numbers: Sequence[int]) -> Iterator[Command]:
-        """Yield the releases and the term closing that precede these requests."""
+        """Yield the commands that release rooms and close a term before these requests are sent."""
         for number in numbers:
             if number % RELEASED_EVERY == 0 and number >= RELEASED_EVERY:
                 old = self.request(number - RELEASED_EVERY)

@@ -49,7 +49,7 @@ COLUMNS: Final = ("beside", "transactions", "accepted", "p50_ms", "p99_ms", "rat
 
 @dataclass(slots=True)
 class FloodWindow:
-    """The totals of all windows of one kind, with each window's latencies.
+    """The totals and latencies of all measurement periods ("windows") with one kind of competing load.
 
     `resident_mb` is the flooded process's memory after the last window, and `peak_mb` its maximum.
     """
@@ -125,7 +125,7 @@ def flood(
 
 
 def _targets(cluster: BenchCluster, where: str, numbers: Iterable[int]) -> list[Target]:
-    """The first server for faculties of those numbers, or the faculty for its programs."""
+    """Return a target for each client number: the first server for faculty clients, or the faculty for programs."""
     cluster_paths = cluster.config_file, cluster.root
     if where == SERVER:
         server = cluster.running.config.preferred
@@ -137,7 +137,7 @@ def _targets(cluster: BenchCluster, where: str, numbers: Iterable[int]) -> list[
 
 
 def _settle(config: ClusterConfig) -> None:
-    """Wait until the log has been idle for longer than a hold lasts, so that expiries do not affect the next window."""
+    """Wait until all room holds have expired, so that their expiry does not affect the next measurement."""
     http = config.server(config.preferred).http
     limit_s, quiet_s = time.monotonic() + SETTLED_WITHIN_S, config.timing.ack_timeout_ms / 1_000 + 1
     seq, since_s = _status(http)["seq"], time.monotonic()
@@ -150,7 +150,7 @@ def _settle(config: ClusterConfig) -> None:
 
 
 def _record_memory(window: FloodWindow, http: str) -> None:
-    """The memory of the process that is flooded, from proc(5)."""
+    """Record the flooded process's memory use, as read from /proc."""
     lines = Path(f"/proc/{_status(http)['pid']}/status").read_text(encoding="utf-8").splitlines()
     sizes = dict(line.split(":", 1) for line in lines)
     window.resident_mb, window.peak_mb = (int(sizes[name].split()[0]) >> 10 for name in ("VmRSS", "VmHWM"))

@@ -1,11 +1,11 @@
-"""Clients that flood a server or a faculty, as fast as TCP takes it.
+"""Clients that flood a server or a faculty as fast as TCP allows.
 
-Each is a process, `python -m tests.bench.flooding_client`. It reads one JSON line of settings from stdin, prints a
-line FLOODING once it is at work, and when stdin ends one object with what it sent and got. Kinds:
+Each client is a process, `python -m tests.bench.flooding_client`. It reads one JSON line of settings from stdin and
+prints FLOODING once it has started. When stdin closes, it prints its counters as JSON. There are three kinds:
 
-    requests   arrays of 1 000 valid SOLs that are never confirmed, or valid requests of a program
-    garbage    frames of all sizes that mean nothing, from a client that never reads an answer
-    burn       nothing is sent, but computed: it tells a flood from a busy machine
+- requests: sends arrays of 1,000 valid room requests that it never confirms, or a program's valid requests.
+- garbage: sends meaningless frames of all sizes and never reads a reply.
+- burn: sends nothing and only uses CPU time, to distinguish the effect of a flood from that of a busy machine.
 """
 
 from __future__ import annotations
@@ -53,8 +53,11 @@ _ROUND: Final = b"RRRRRRRR"
 
 @dataclass(slots=True)
 class Settings:
-    """`pattern` is `async` (one lasting connection) or `lbb` (many, each of which waits for its answer). `run` keeps
-    the ids of several runs apart."""
+    """The settings of one flooding client.
+
+    `pattern` is `async` (one persistent connection) or `lbb` (many request-reply connections, each of which waits for
+    its reply). `run` makes transaction ids unique across runs.
+    """
 
     target: Target
     kind: str
@@ -63,7 +66,10 @@ class Settings:
 
 
 class Flood:
-    """`frames` and `bytes` were sent; `answers` counts what came back by status, PROP for proposals."""
+    """A flooding client and its counters.
+
+    `frames` and `bytes` count the data sent. `answers` counts replies by status, with proposals under the key "PROP".
+    """
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
@@ -76,7 +82,7 @@ class Flood:
         self.answers: Counter[str] = Counter()
 
     def run(self, stop: Event) -> None:
-        """Flood until then."""
+        """Flood the target until `stop` is set."""
         if self._settings.kind == BURN:
             self._announce_flooding()
             while not stop.is_set():
@@ -87,7 +93,7 @@ class Flood:
             self._ask(stop)
 
     def _stream(self, stop: Event) -> None:
-        """Never wait for an answer, nor read one that is worth nothing."""
+        """Send continuously on one connection without waiting for replies. Replies to garbage are never read."""
         reads = zmq.POLLIN if self._settings.kind == REQUESTS else 0
         dealer = self._caller.lasting(FRAMES_AHEAD_MAX)
         self._poller.register(dealer, zmq.POLLOUT | reads)
@@ -100,7 +106,7 @@ class Flood:
                         self._send(dealer, b"")
 
     def _ask(self, stop: Event) -> None:
-        """Wait for an answer, many times at once."""
+        """Keep many request-reply connections open, each waiting for the reply to one message."""
         while not stop.is_set():
             now_s = time.perf_counter()
             for late in [socket for socket, since_s in self._since_s.items() if now_s - since_s > FRESH_LIMIT_S]:
@@ -140,7 +146,7 @@ class Flood:
             sys.stdout.flush()
 
     def close(self) -> None:
-        """Give the connections back."""
+        """Close the connections."""
         for socket, _ in list(self._poller.sockets):
             socket.close()
         self._caller.context.term()
@@ -158,13 +164,13 @@ def _of_kind(settings: Settings, caller: Caller) -> Iterator[bytes]:
 
 
 def _numbered(payload: bytes) -> Iterator[bytes]:
-    """Ever new transactions, at little cost: in the same bytes the number of the frame is replaced."""
+    """Yield payloads with new transaction ids. Replacing a counter in the bytes is cheaper than encoding again."""
     for frame in count(1):
         yield payload.replace(_ROUND, b"%08d" % frame)
 
 
 def _garbage(seed: str) -> Iterator[bytes]:
-    """Bytes of all sizes, and messages that are broken but have an id, so that there are answers to be ignored."""
+    """Yield random bytes of all sizes, and malformed messages whose valid id makes the target send a reply."""
     rng = random.Random(seed)
     frames = [rng.randbytes(rng.choice((20, 200, 2_000, 20_000))) for _ in range(50)]
     frames += [json.dumps({"tipo": "SOL", "transaction_id": f"garbage-{number}"}).encode() for number in range(50)]
@@ -179,7 +185,10 @@ def _await_end(stop: Event) -> None:
 
 @contextmanager
 def flooding(clients: Sequence[Settings], enter: Callable[[], object]) -> Iterator[list[dict[str, Any]]]:
-    """Run flooders during the block, each of which first calls `enter`. Afterwards the list has their reports."""
+    """Run flooding processes during the block. Each process first calls `enter`.
+
+    Yield a list that receives their reports when the block ends.
+    """
     reports: list[dict[str, Any]] = []
     command = (sys.executable, "-m", "tests.bench.flooding_client")
     processes = [
@@ -206,7 +215,7 @@ def flooding(clients: Sequence[Settings], enter: Callable[[], object]) -> Iterat
 
 
 def main() -> None:
-    """See the module."""
+    """Read the settings from stdin, flood until stdin closes, and print the counters."""
     settings = json.loads(sys.stdin.readline())
     flood = Flood(Settings(target=Target(**settings.pop("target")), **settings))
     stop = Event()

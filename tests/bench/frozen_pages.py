@@ -1,4 +1,4 @@
-"""Check that chat pages which are frozen in turn neither miss messages silently nor show or send any twice.
+"""Freeze chat pages in turn, and check that no message is silently missed, shown twice or sent twice.
 
 python -m tests.bench.frozen_pages --pages 20
 """
@@ -39,7 +39,7 @@ one.textContent === name); found.forEach(one => one.click()); return found.lengt
 
 
 class FrozenPage:
-    """One person's page, which can be frozen and be without a network."""
+    """One user's chat page in a browser, which can be frozen and taken offline."""
 
     def __init__(self, browser: Browser, link: str) -> None:
         self.page: Page = browser.new_context(locale="en-GB").new_page()
@@ -53,7 +53,7 @@ class FrozenPage:
         self.page.locator("#text").press("Enter")
 
     def freeze(self, text: str, *, is_late: bool) -> None:
-        """Write something, and be gone at once; `is_late`: the network is gone before."""
+        """Send a message, then go offline and freeze the page. With `is_late`, go offline before sending."""
         if is_late:
             self.page.context.set_offline(offline=True)
         self.write(text)
@@ -61,13 +61,13 @@ class FrozenPage:
         self._devtools.send("Page.setWebLifecycleState", {"state": "frozen"})
 
     def thaw(self) -> None:
-        """Come back."""
+        """Resume the page and bring it back online."""
         self._devtools.send("Page.setWebLifecycleState", {"state": "active"})
         self.page.context.set_offline(offline=False)
 
 
 def measure(running: RunningCluster, pages: Sequence[FrozenPage], rounds: int) -> dict[str, int]:
-    """Freeze each page in each round while others write."""
+    """Freeze each page once per round while the other pages send messages."""
     count = len(pages)
     texts: list[str] = []
     frozen: deque[FrozenPage] = deque()

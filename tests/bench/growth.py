@@ -64,7 +64,7 @@ def bench(transactions: str, picture: Path | None) -> None:
 
 
 def _figures(transactions: str) -> dict[str, float]:
-    """By the keys of FIGURES."""
+    """Measure a cluster whose log has this many transactions. Return a value for each key of FIGURES."""
     with TemporaryDirectory(prefix="aulario-bench-") as root:
         dir_option = "--dir", root
         _run("ops.cli", "init", *dir_option, "--base-port", str(free_base_port()))
@@ -85,7 +85,7 @@ def _figures(transactions: str) -> dict[str, float]:
 
 
 def _run(module: str, *arguments: str) -> float:
-    """How many seconds a command takes."""
+    """Run a command and return its duration in seconds."""
     began_s = time.monotonic()
     subprocess.run([sys.executable, "-m", module, *arguments], stdout=subprocess.DEVNULL, check=True)
     return time.monotonic() - began_s

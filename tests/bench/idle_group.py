@@ -1,7 +1,7 @@
-"""A group of processes that run only while a processor is idle: a control group of Linux with `cpu.idle`.
+"""A Linux control group with `cpu.idle`, whose processes run only while a CPU is idle.
 
-The policy SCHED_IDLE alone does not do it: processors are shared among sessions first (autogroups), and one of a
-session of its own holds a processor until its slice is over: milliseconds that others have to wait for it.
+The SCHED_IDLE policy alone is not enough, because the kernel first shares CPUs among sessions (autogroups). A process
+in its own session keeps a CPU until its time slice ends, which delays other processes by milliseconds.
 """
 
 from __future__ import annotations

@@ -23,7 +23,7 @@ SECTIONS_PER_COURSE: Final = 3
 
 
 def write_list(path: Path, sections: int, faculties: int) -> None:
-    """Write sections that meet once or twice a week, for one to three hours between 7:00 and 21:00."""
+    """Write an import file of sections that meet once or twice a week, for 1 to 3 hours between 7:00 and 21:00."""
     random = Random(sections)
     with path.open("w", encoding="utf-8", newline="") as file:
         rows = csv.writer(file)

@@ -1,7 +1,7 @@
-"""`python -m tests.bench.kills`: how long programs get no result when the leading server is killed, and again when its
-successor is. A pair survives one such kill, three servers two.
+"""`python -m tests.bench.kills`: measure how long clients get no result after each of several primary kills.
 
-It prints figures, and fails if a result was lost or given twice.
+A cluster of two servers survives one kill, and a cluster of three survives two. The command prints figures, and fails
+if a result was lost or duplicated.
 """
 
 from __future__ import annotations
@@ -78,8 +78,10 @@ def _under_load(servers: int) -> Iterator[tuple[RunningCluster, SustainedLoad]]:
 
 
 def _killed_in_a_row(cluster: RunningCluster, load: SustainedLoad) -> Iterator[float]:
-    """Kill the server that leads as long as another one is left, then start all again. Gives the time from each kill to
-    the next server's first result, in ms."""
+    """Kill each primary in turn until one server is left, then restart the killed servers.
+
+    Return the milliseconds from each kill to the next primary's first result.
+    """
     await_ready(cluster)
     rush([load], FULL_LOAD)
     killed = []
@@ -98,7 +100,7 @@ def _killed_in_a_row(cluster: RunningCluster, load: SustainedLoad) -> Iterator[f
 
 
 def _primary(cluster: RunningCluster, load: SustainedLoad, in_sync: int) -> dict[str, Any]:
-    """The status of the server that leads, once so many are in sync."""
+    """Wait until the given number of servers are in sync, and return the primary's status."""
     leading: list[dict[str, Any]] = []
 
     def has_primary() -> bool:

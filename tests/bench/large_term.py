@@ -1,4 +1,4 @@
-"""A generated campus for benchmarks: its rooms, its sections as an import file, and a log in which they have rooms."""
+"""Generate a large campus for benchmarks: a room catalog, an import file of sections, and a log of allocations."""
 
 from __future__ import annotations
 

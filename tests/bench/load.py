@@ -1,8 +1,10 @@
-"""A load of complete transactions through lasting connections: on one server (SOL, PROP, ACK, RES), or on the
-faculties, as their programs (request, RES).
+"""Generate a load of complete transactions over persistent connections.
 
-`python -m tests.bench.load` reads one JSON object of settings from stdin and prints one with the
-figures. It is a process of its own, so that its work does not share an interpreter with anything measured.
+The load either acts as faculties towards one server (request, proposal, acceptance, result) or as programs towards the
+faculties (request, result).
+
+`python -m tests.bench.load` reads its settings from stdin and prints its figures, both as JSON. It runs in a separate
+process so that it does not share an interpreter with the code being measured.
 """
 
 from __future__ import annotations
@@ -30,7 +32,7 @@ ANSWER_LIMIT_S = 10.0
 
 
 class Reply(msgspec.Struct):
-    """The fields of a PROP or RES that the load needs. The others are skipped."""
+    """The fields of a proposal or result message that the load generator needs. Other fields are not decoded."""
 
     tipo: str
     transaction_id: str
@@ -42,11 +44,14 @@ _decode = msgspec.msgpack.Decoder(Reply | list[Reply]).decode
 
 @dataclass(slots=True)
 class Settings:
-    """The settings of a load of `in_flight` transactions over `connections`, sent as faculties 1 and up to `server`.
+    """The settings of a load that keeps `in_flight` transactions running over `connections` connections.
+
+    The connections go to `server` and act as faculties 1, 2 and so on. With `through_faculties`, they act as programs
+    spread over the faculties, and `server` is ignored.
 
     The paths in `config_file` are relative to `root`. A new term starts every `per_term` transactions, so that rooms
-    never run out. With `lone`, each message has its own frame. `first` keeps the ids of several runs apart. With
-    `through_faculties`, the connections are those of programs, spread over the faculties, and `server` is ignored.
+    never run out. With `lone`, each message has its own frame. `first` is the first transaction number, which keeps ids
+    unique across runs.
     """
 
     config_file: str
@@ -64,7 +69,10 @@ class Settings:
 
 @dataclass(slots=True)
 class Figures:
-    """Durations in milliseconds. `transaction_ms` is SOL sent → RES received, `step_ms` one round trip."""
+    """The results of a load, with durations in milliseconds.
+
+    `transaction_ms` runs from sending a request to receiving its result. `step_ms` is one round trip.
+    """
 
     transactions: int = 0
     seconds: float = 0.0
@@ -74,7 +82,7 @@ class Figures:
 
 
 class Generator:
-    """Keeps `in_flight` transactions going; each connection speaks for one faculty."""
+    """Keeps `in_flight` transactions running. Each connection acts as one faculty."""
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
@@ -90,7 +98,7 @@ class Generator:
         self.figures = Figures()
 
     def run(self) -> Figures:
-        """Warm up, measure, drain."""
+        """Warm up, measure, and then wait for the remaining transactions to finish."""
         settings, figures = self._settings, self.figures
         self._await_connections()
         outbox = [[self._request(index) for index in range(settings.in_flight) if index % len(self._dealers) == faculty]
@@ -168,14 +176,14 @@ class Generator:
                 sockets.send_parts(dealer, b"", payload)
 
     def close(self) -> None:
-        """Give the connections back."""
+        """Close the connections."""
         for dealer in self._dealers:
             dealer.close()
         self._context.term()
 
 
 def _targets(settings: Settings) -> list[Target]:
-    """One for each connection."""
+    """Return the target of each connection."""
     cluster_paths, numbers = (settings.config_file, settings.root), range(settings.connections)
     if not settings.through_faculties:
         faculty_principals = [str(principals.faculty(1 + number)) for number in numbers]
@@ -188,12 +196,12 @@ def _targets(settings: Settings) -> list[Target]:
 
 
 def percentile(ordered: list[float], share: float) -> float:
-    """The value below which that share of a sorted list lies; 0 for an empty one."""
+    """Return the value below which the given share of a sorted list lies, or 0 if the list is empty."""
     return ordered[min(len(ordered) - 1, int(len(ordered) * share))] if ordered else 0.0
 
 
 def main() -> None:
-    """See the module."""
+    """Read the settings from stdin, run the load, and print the figures."""
     settings = Settings(**json.load(sys.stdin))
     generator = Generator(settings)
     try:

@@ -70,7 +70,7 @@ def message_kills(victim: str, kills: int, output: str) -> None:
 
 @contextmanager
 def _chat(directory: Path) -> Iterator[ClusterConfig]:
-    """One whose dead processes are started again."""
+    """Run a chat cluster that restarts its processes when they die."""
     directory.mkdir()
     config_path(directory).write_text(render(new_config(directory, "kills", free_base_port()), directory))
     with up(directory, "--no-web", "--restart") as config:
@@ -154,7 +154,7 @@ async def _measure(config: ClusterConfig, victim: str, kills: int) -> dict[str, 
 
 
 async def _send_again(user: User, error: DeliveryUnknown) -> None:
-    """Until it is known that the message was sent."""
+    """Resend a message until it is acknowledged."""
     while True:
         try:
             await user.send_again(error.message)
@@ -164,7 +164,7 @@ async def _send_again(user: User, error: DeliveryUnknown) -> None:
 
 
 async def _stored_texts(operator: RpcClient) -> list[set[str]]:
-    """The texts that each store has."""
+    """Return the message texts in each store."""
     return [{record.text for record in await _all_of(operator, store)} for store in STORES]
 
 

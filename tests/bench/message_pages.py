@@ -1,4 +1,4 @@
-"""What many open pages of the messages cost, and how soon all of them show a message.
+"""Measure the cost of many open chat pages, and the time until all of them show a new message.
 
 python -m tests.bench.message_pages --pages 1000
 """
@@ -36,20 +36,20 @@ MESSAGES = 20
 
 
 class OpenPage:
-    """One browser's page, without the browser."""
+    """A simulated chat page that talks to the web server without a browser."""
 
     def __init__(self, socket: ClientConnection) -> None:
         self._socket = socket
         self.missed = 0
 
     async def ask(self, action: str, **fields: object) -> None:
-        """Ask for something, and wait until it is done."""
+        """Send a request and wait for its reply."""
         await self._socket.send(json.dumps({"id": 1, "do": action, **fields}))
         answer = await self._next("DONE", "FAILED", "NOT_KNOWN")
         assert answer["tipo"] == "DONE", answer
 
     async def shows(self, text: str) -> float:
-        """When the page shows a message."""
+        """Wait until the page receives a message, and return the time of its arrival."""
         while (await self._next("MESSAGE"))["text"] != text:
             pass
         return time.monotonic()
@@ -64,7 +64,7 @@ class OpenPage:
 
 
 async def measure(running: RunningCluster, pages: int) -> dict[str, object]:
-    """Open the pages, wait, and send some messages from one page more."""
+    """Open the pages, measure them while idle, and then send messages from one additional page."""
     location, url = place_of(running.directory), page_url(running.config)
     names = [f"page {number}" for number in range(pages + 1)]
     await asyncio.to_thread(add_people, location, USER, dict.fromkeys(names, (GROUP,)))
@@ -100,7 +100,7 @@ async def measure(running: RunningCluster, pages: int) -> dict[str, object]:
 
 
 async def _send(writer: OpenPage, readers: Sequence[OpenPage], text: str) -> float:
-    """How long it takes until the last page shows a message, in ms."""
+    """Send a message, and return the milliseconds until the last page shows it."""
     displays = [asyncio.create_task(page.shows(text)) for page in readers]
     began_s = time.monotonic()
     await writer.ask("send", group=GROUP, text=text, name=text)

@@ -40,7 +40,11 @@ COLUMNS: Final = ("what", "messages_per_s", "deliveries_per_s", "sent_ms", "last
 
 
 class Room(NamedTuple):
-    """Where messages go: `send` gives once one is through; `seen(text)` counts the screens that have it."""
+    """A chat system under test, with `screens` receiving clients.
+
+    Each function in `senders` sends one message and returns when it is done. `seen` maps each text to its arrival
+    times.
+    """
 
     senders: Sequence[Callable[[str], Awaitable[object]]]
     seen: dict[str, list[float]]
@@ -68,7 +72,7 @@ def messages(screens: int, senders: int, seconds: float, beside: str | None, out
 
 
 async def _measure(name: str, room: Room, seconds: float) -> list[dict[str, Any]]:
-    """One message after the other from one sender, then all senders at a time."""
+    """Measure sequential messages from one sender, then concurrent messages from all senders."""
 
     async def write(index: int, count: int, until_s: float) -> list[tuple[str, float, float]]:
         sent = []
@@ -114,7 +118,7 @@ def _chat(directory: Path) -> Iterator[ClusterConfig]:
 
 
 async def _measure_chat(config: ClusterConfig, screens: int, senders: int, seconds: float) -> list[dict[str, Any]]:
-    """Each sender writes to a group of its own; all users are in all groups."""
+    """Measure the messenger. Each sender writes to its own group, and all users are in all groups."""
     seen: dict[str, list[float]] = {}
 
     def see(event: ChatEvent) -> None:
@@ -144,7 +148,7 @@ async def _measure_chat(config: ClusterConfig, screens: int, senders: int, secon
 
 
 def _processor_s(config: ClusterConfig) -> float:
-    """What the server that leads has taken of a processor."""
+    """Return the CPU seconds that the primary server has used."""
     statuses = [status for server in config.servers if (status := fetch_status(server.http))]
     pid = next(status["pid"] for status in statuses if status["active"])
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
@@ -170,7 +174,7 @@ def _broker(directory: Path, screens: int, senders: int, seconds: float) -> list
 
 
 async def _measure_broker(port: int, screens: int, senders: int, seconds: float) -> list[dict[str, Any]]:
-    """Sending is over when the sender's own screen has the message: the broker says nothing of it."""
+    """Measure the MQTT broker. It does not acknowledge messages, so a send ends when the sender receives its copy."""
     seen: dict[str, list[float]] = {}
     pending: dict[str, asyncio.Future[None]] = {}
 

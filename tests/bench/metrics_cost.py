@@ -1,7 +1,7 @@
-"""`python -m tests.bench.metrics_cost`: what metrics and timings cost a server under load.
+"""`python -m tests.bench.metrics_cost`: measure the overhead of metrics and timings on a server under load.
 
-Two processes differ by more than that, by where their memory lies and what else the machine does. So one server
-measures in every other quarter of a second, and each slice is compared with the one beside it. It prints figures and
+Memory layout and other activity make two processes differ by more than this overhead. One server therefore turns its
+metrics on and off every quarter of a second, and adjacent time slices are compared. The command prints figures and
 asserts none.
 """
 
@@ -69,14 +69,14 @@ def _run(load: int, seconds: float, connections: int, security: str) -> list[Sli
 
 
 def pairs(slices: Iterable[Slice]) -> Iterator[tuple[Slice, Slice]]:
-    """Neighbours under load, each as (measured, unmeasured)."""
+    """Yield each pair of adjacent time slices under load, as (with metrics, without metrics)."""
     for current, following in pairwise(slices):
         if min(current.answers, following.answers) >= ANSWERS_MIN:
             yield (current, following) if current.is_measured else (following, current)
 
 
 def compared(slice_pairs: Sequence[tuple[Slice, Slice]]) -> dict[str, Any]:
-    """The row of one load: a transaction is two answers."""
+    """Return the table row that compares the slices of one load. Each transaction counts as two replies."""
     cpu = [_cpu_us(measured) / _cpu_us(unmeasured) - 1 for measured, unmeasured in slice_pairs]
     rate = [1 - _rate(measured) / _rate(unmeasured) for measured, unmeasured in slice_pairs]
     lower, _, upper = quantiles(cpu, n=4)

@@ -1,8 +1,6 @@
-"""`python -m tests.bench.metrics_switch FILE …`: runs the process whose command line follows, and has it count and
-time what it does in every other slice of time only.
+"""`python -m tests.bench.metrics_switch FILE …`: run a server command with metrics on in alternate time slices.
 
-Only for tests.bench.metrics_cost, which compares the two. A cluster has no switch for this. Each slice becomes a line
-of FILE.
+Only tests.bench.metrics_cost uses this; the product has no such switch. Each slice is appended to FILE as one line.
 """
 
 from __future__ import annotations
@@ -36,8 +34,7 @@ WHAT_IS_MEASURED: Final = {
 
 
 class Slice(NamedTuple):
-    """What a server did in one slice of time: processor time of all its threads, answers that left, and how long it
-    was, all times in ns."""
+    """A server's CPU time (all threads), replies sent and elapsed time in one time slice. Times are in ns."""
 
     is_measured: bool
     cpu_ns: int
@@ -46,14 +43,14 @@ class Slice(NamedTuple):
 
 
 class Switch:
-    """Lets measurements be taken while it `is_on`, and counts answers by itself."""
+    """Enables the server's metrics only while `is_on` is true, and always keeps its own count of replies."""
 
     def __init__(self) -> None:
         self.is_on = True
         self.answers = 0
 
     def install(self) -> None:
-        """Before anything is made that could hold on to a method."""
+        """Patch the metrics methods. Call this before creating any object that could keep a reference to one."""
         for measured_class, names in WHAT_IS_MEASURED.items():
             for name in names:
                 setattr(measured_class, name, self._switched(vars(measured_class)[name]))
@@ -77,7 +74,7 @@ class Switch:
         return counted
 
     def slice(self, is_on: bool) -> Slice:
-        """One slice of time."""
+        """Turn metrics on or off, and measure one time slice."""
         self.is_on = is_on
         time.sleep(SETTLE_S)
         cpu_ns, answers, began_ns = time.process_time_ns(), self.answers, time.monotonic_ns()
@@ -96,7 +93,7 @@ def _alternate(switch: Switch, path: Path) -> None:
 
 
 def main(file: str, *command: str) -> None:
-    """`command` is an interpreter's, with `-m ops.cli` and the arguments of `aulario`."""
+    """Run the `aulario` arguments in `command`, which has the form `python -m ops.cli ARGUMENTS`."""
     switch = Switch()
     switch.install()
     Thread(target=_alternate, args=(switch, Path(file)), daemon=True).start()

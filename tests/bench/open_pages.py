@@ -1,8 +1,7 @@
-"""`python -m tests.bench.open_pages`: what many open pages cost the process that serves them, and the cluster beside
-it. It prints figures and asserts none.
+"""`python -m tests.bench.open_pages`: measure how many open pages affect the web server and the cluster.
 
-Windows with and without open pages take turns under the same load. The browsers' own work is not counted: what reads
-the pages runs only while a processor is idle.
+Periods with and without open pages alternate under the same load. The simulated browsers run at idle priority, so their
+own work is not counted. The command prints figures and asserts none.
 """
 
 from __future__ import annotations
@@ -46,7 +45,7 @@ COLUMNS: Final = ("pages", "p50_ms", "cpu", "followers_cpu", "memory_mb", "frame
 
 @dataclass(slots=True)
 class WindowFigures:
-    """Of the windows with so many open pages, one figure each."""
+    """The figures for a given number of open pages, with one value per measurement period."""
 
     p50_ms: list[float] = field(default_factory=list)
     cpu: list[float] = field(default_factory=list)
@@ -124,7 +123,7 @@ def _row(pages: int, window: WindowFigures) -> Mapping[str, Any]:
 
 @contextmanager
 def _site(cluster: BenchCluster) -> Iterator[int]:
-    """`aulario web` beside the cluster; gives its process once it answers."""
+    """Run `aulario web` for the cluster, and yield its process once it responds."""
     command = [sys.executable, "-P", "-m", "ops.cli", "web", "--dir", cluster.root]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
         try:
@@ -142,7 +141,7 @@ def _processor_s(pid: int) -> tuple[float, float]:
 
 
 def own_mb(pid: int) -> float:
-    """The memory of a process, where pages of several count for each in part (proc(5), `Pss`)."""
+    """Return a process's memory in MB, counting shared pages proportionally (`Pss` in proc(5))."""
     match = re.search(r"^Pss:\s+(\d+) kB$", Path(f"/proc/{pid}/smaps_rollup").read_text(), re.MULTILINE)
     assert match is not None
     return int(match[1]) / 1_024

@@ -1,8 +1,8 @@
-"""One polite client: so many transactions a second, whatever becomes of them, and how long each took.
+"""A well-behaved client that starts transactions at a fixed rate and measures their latency.
 
-`python -m tests.bench.paced_load` reads one JSON object of settings from stdin and prints one with the figures. A
-transaction is due at its time even if the one before has not ended, and its latency counts from then, so that a stall
-shows in every one that it delays.
+`python -m tests.bench.paced_load` reads its settings from stdin and prints its figures, both as JSON. Each transaction
+is due on schedule even if the previous one has not ended. Latency counts from the due time, so a stall shows in every
+transaction that it delays.
 """
 
 from __future__ import annotations
@@ -26,9 +26,12 @@ ANSWER_LIMIT_S: Final = 20.0
 
 @dataclass(slots=True)
 class Settings:
-    """For one target. A faculty's `pattern` is `async` (one lasting connection) or `lbb` (one for each transaction, as
-    programs always do). `run` keeps the ids of several runs apart; each has a term of its own for every `per_term`
-    transactions."""
+    """The settings of a fixed-rate load on one target.
+
+    When the client acts as a faculty, `pattern` is `async` (one persistent connection) or `lbb` (a new connection for
+    each transaction, which programs always use). `run` makes transaction ids unique across runs. Each run starts a new
+    term every `per_term` transactions.
+    """
 
     target: Target
     pattern: str
@@ -39,7 +42,10 @@ class Settings:
 
 
 class PacedLoad:
-    """`latencies_ms` from the time a SOL was due to its RES; `statuses` of every RES, `unanswered` in the end."""
+    """A fixed-rate client and its results.
+
+    `latencies_ms` has the time from when each request was due to its result. `statuses` counts the results by status.
+    """
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
@@ -53,7 +59,7 @@ class PacedLoad:
         self.statuses: Counter[str] = Counter()
 
     def run(self) -> None:
-        """Send what is due, answer what is proposed, until the last is answered."""
+        """Send requests as they become due and answer their proposals, until the last request has a result."""
         settings = self._settings
         if self._dealer is not None:
             if not self._dealer.poll(int(ANSWER_LIMIT_S * 1_000), zmq.POLLOUT):
@@ -75,7 +81,7 @@ class PacedLoad:
 
     @property
     def unanswered(self) -> int:
-        """Transactions without a result."""
+        """The number of transactions that have no result yet."""
         return len(self._due_s)
 
     def _ask(self, number: int, due_s: float) -> None:
@@ -107,14 +113,14 @@ class PacedLoad:
         source.send_multipart((b"", payload) if source is self._dealer else (payload,))
 
     def close(self) -> None:
-        """Give the connections back."""
+        """Close the connections."""
         for source, _ in list(self._poller.sockets):
             source.close()
         self._caller.context.term()
 
 
 def main() -> None:
-    """See the module."""
+    """Read the settings from stdin, run the load, and print the figures."""
     settings = json.load(sys.stdin)
     client = PacedLoad(Settings(target=Target(**settings.pop("target")), **settings))
     try:

@@ -33,9 +33,10 @@ REST_S: Final = 1.0
 
 @dataclass(slots=True)
 class Settings:
-    """`links` sign in once each. Every page has one of these sessions and one of two languages, chosen at random.
+    """The settings of the simulated pages.
 
-    `paths` has the path of each page and its `data-live` value. A page without one only listens.
+    Each of the sign-in `links` creates one session. Every page gets a random session and one of two languages. `paths`
+    has each page's path and its `data-live` value; a page without that value receives updates but never reloads.
     """
 
     links: Sequence[str]
@@ -45,10 +46,11 @@ class Settings:
 
 @dataclass(slots=True)
 class Figures:
-    """`ended` counts the connections that the server closed, and `failed` the refetches without a status of 200.
+    """The results of the simulated pages.
 
-    `waits_s` has the time that each refetch took, and `lags_s` the time from the change to the end of its refetch. A
-    refetch that is still pending at the end counts with its time so far.
+    `ended` counts the connections that the server closed, and `failed` the refetches whose status was not 200.
+    `waits_s` has the duration of each refetch, and `lags_s` the time from a change to the end of its refetch. A refetch
+    that is still pending at the end counts with its time so far.
     """
 
     frames: int = 0
@@ -75,7 +77,10 @@ def signed_in(link: str) -> tuple[str, str]:
 
 
 class _Page:
-    """A visible page that refetches itself by the rules of live.js, in releases with and without turns."""
+    """A simulated page that refetches itself after a live update, as live.js does.
+
+    It works both with releases that stagger refetches into turns and with those that do not.
+    """
 
     def __init__(self, site: str, headers: Mapping[str, str], path: str, live: str, figures: Figures) -> None:
         self._site, self._live, self._figures = site, live, figures
@@ -135,7 +140,7 @@ class _Page:
 
 
 async def read(settings: Settings) -> Figures:
-    """Return the figures of the time during which stdin was open."""
+    """Keep the pages open until stdin closes, and return their figures."""
     sessions = [signed_in(link) for link in settings.links]
     site, position = urlsplit(settings.links[0]).netloc, sessions[-1][1]
     gate, random, figures = asyncio.Semaphore(AT_ONCE), Random(0), Figures()

@@ -1,8 +1,8 @@
-"""What people would use instead, on the same two-step work: a hold of nine rooms, then its confirmation, each on two
-servers before it is answered. Redis with a replica and `WAIT 1`; PostgreSQL with a synchronous standby.
+"""Baselines for comparison: Redis with a replica and `WAIT 1`, and PostgreSQL with a synchronous standby.
 
-Both only store the given rooms: neither searches for free ones nor refuses a request. "postgresql-1" writes the
-confirmed hold in one statement, which corresponds to one round trip.
+Both do the same two steps as Aulario: hold nine rooms, then confirm them. Each step is stored on two servers before it
+is answered. They only store the given rooms, and neither search for free ones nor refuse a request. "postgresql-1"
+writes the confirmed hold in one statement, which corresponds to one round trip.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ Run = Callable[[int, float], dict[str, Any]]
 
 @contextmanager
 def running_peers(directory: Path) -> Iterator[dict[str, Run]]:
-    """Both, ready. Raises click's ClickException with the Debian package that is missing."""
+    """Run Redis and PostgreSQL until the block ends. Raises ClickException that names any missing Debian package."""
     with ExitStack() as stack:
         yield {
             "redis": stack.enter_context(_redis(directory / "redis")),
@@ -78,7 +78,7 @@ def _await(condition: Callable[[], bool], what: str) -> None:
 
 
 class _Redis:
-    """One connection."""
+    """A connection to Redis."""
 
     def __init__(self, port: int) -> None:
         self.socket = socket.create_connection(("127.0.0.1", port), READY_WITHIN_S)
@@ -86,12 +86,12 @@ class _Redis:
         self._read = self.socket.makefile("rb")
 
     def send(self, *commands: Sequence[object]) -> None:
-        """Send commands, all at once."""
+        """Send several commands in one write."""
         words = (f"*{len(command)}\r\n" + "".join(map(_bulk, command)) for command in commands)
         self.socket.sendall("".join(words).encode())
 
     def answer(self) -> bytes:
-        """The next reply, which must be no error."""
+        """Return the next reply, which must not be an error."""
         line = self._read.readline()
         if line.startswith(b"-"):
             raise click.ClickException(f"redis: {line.decode().strip()}")
@@ -146,7 +146,7 @@ class _Hold(NamedTuple):
 
 
 def _load_redis(port: int, in_flight: int, seconds: float) -> dict[str, Any]:
-    """Each connection has one hold under way: two writes, and after each a WAIT until the replica has it."""
+    """Load Redis with one transaction per connection at a time: two writes, each followed by a WAIT for the replica."""
     took_ms: list[float] = []
     wait = "WAIT", 1, REPLICATED_WITHIN_MS
     holds: dict[_Redis, _Hold] = {}

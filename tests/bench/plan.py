@@ -79,7 +79,7 @@ def bench(directory: Path) -> None:
 
 
 def _read(directory: Path, name: str) -> Scenario:
-    """Read a list without its preferences, which are the rooms that the sections really had."""
+    """Read a list of sections without their room preferences, which would reveal the rooms that they really had."""
     requests = read_requests((directory / f"{name}.csv").read_bytes(), "bench", {1: "Faculty"}, faculty_id=1).requests
     courses: dict[str, int] = {}
     sections = [
@@ -132,7 +132,7 @@ def _in_order(scenario: Scenario) -> Iterator[str | None]:
 
 
 def _quality(scenario: Scenario, room_ids: Sequence[str | None]) -> Quality:
-    """Measure an assignment. Raises ClickException if the server would refuse one of its rooms."""
+    """Measure the quality of a room assignment. Raises ClickException if the server would refuse one of its rooms."""
     catalog, rooms = scenario.catalog, TermRooms(Term("bench", 0, scenario.catalog))
     buildings = defaultdict[int, set[str]](set)
     student_hours = empty_hours = 0.0
@@ -152,7 +152,10 @@ def _quality(scenario: Scenario, room_ids: Sequence[str | None]) -> Quality:
 
 
 def _cost(directory: Path, name: str, copies: int) -> str:
-    """Plan a list with its rooms, buildings and courses copied. Any section may use the rooms of any copy."""
+    """Measure the planner on a list enlarged by copying its rooms, buildings and courses.
+
+    Any section may use the rooms of any copy.
+    """
     catalog, sections = _read(directory, name)
     rooms = [
         room._replace(id=f"{room.id}/{copy}", building=f"{room.building}/{copy}")

@@ -1,7 +1,7 @@
-"""`python -m tests.bench.rebuild`: how long the primary is blocked after `evolve` raises.
+"""`python -m tests.bench.rebuild`: measure how long the primary blocks to rebuild its state after a failed event.
 
-It runs the rooms in one process with the log in memory, and prints processor time. A real server also reads the
-snapshot from disk and verifies it.
+An event fails when the application's `evolve` method raises. The benchmark runs the rooms application in one process
+with the log in memory, and prints CPU time. A real server also reads the snapshot from disk and verifies it.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ PER_BATCH: Final = 20
 
 
 class BuggyRooms(RoomsMachine):
-    """The rooms, plus the command None, whose event cannot be applied."""
+    """The rooms application with a deliberate bug: the command None produces an event that cannot be applied."""
 
     def decide(self, command: Any, now_us: int) -> Any:
         if command is None:
@@ -42,7 +42,7 @@ class BuggyRooms(RoomsMachine):
 
 
 def measure(transactions: int) -> tuple[int, float]:
-    """Return the number of events and the seconds of one rebuild, with the oldest snapshot that a server would have."""
+    """Return the number of events and the seconds of one state rebuild from the oldest snapshot a server would have."""
     machines = [BuggyRooms(default_catalog())]
     log = MemoryLog(NodeIdentity("bench", "a", "1"))
     snapshot: Snapshot | None = None

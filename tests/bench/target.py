@@ -18,10 +18,10 @@ from nodes.transport.sockets import Context, Socket, SocketSecurity
 
 @dataclass(slots=True)
 class Target:
-    """A port of a cluster: that of server `name`, or the programs' port of faculty `name`.
+    """The port that a benchmark client connects to: the request port of the server or faculty called `name`.
 
-    The paths in `config_file` are relative to `root`. `own` is the caller, such as `faculty:3`, `program:1/2`,
-    or `program:1/*` for all programs of a faculty.
+    The paths in `config_file` are relative to `root`. `own` is the client's identity, such as `faculty:3`,
+    `program:1/2`, or `program:1/*` for all programs of a faculty.
     """
 
     config_file: str
@@ -51,15 +51,18 @@ class Caller:
             self.program = "Sistemas"
 
     def lasting(self, messages_max: int = sockets.MESSAGES_MAX) -> Socket:
-        """Return a DEALER with a queue of `messages_max` each way. It accepts no message before it is connected."""
+        """Return a persistent DEALER socket that queues up to `messages_max` messages in each direction.
+
+        The socket accepts no message before it is connected.
+        """
         return sockets.request_dealer(self.context, self.endpoint, self.peer, self.security, messages_max)
 
     def fresh(self) -> Socket:
-        """A REQ, for one transaction."""
+        """Return a new REQ socket for a single transaction."""
         return sockets.request_req(self.context, self.endpoint, self.peer, self.security)
 
     def request(self, transaction_id: str, term: str, classrooms: int = 7, labs: int = 2) -> bytes:
-        """A faculty's SOL, or what a program asks."""
+        """Build a room request, in a faculty's format if the target is a server and otherwise in a program's format."""
         fields: dict[str, Any] = {"transaction_id": transaction_id, "programa": self.program, "salones": classrooms,
                                  "laboratorios": labs}  # fmt: skip
         if self.is_program:
@@ -70,6 +73,6 @@ class Caller:
         return encode(fields)
 
     def accept(self, transaction_id: str) -> bytes:
-        """A faculty's ACK."""
+        """Build the message with which a faculty accepts a proposal."""
         return encode({"tipo": "ACK", "transaction_id": transaction_id, "confirm": "ACCEPT",
                        "faculty_id": int(self.faculty_id)})  # fmt: skip

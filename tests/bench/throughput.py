@@ -42,7 +42,7 @@ Start = Callable[[], AbstractContextManager[Run]]
 
 
 class System(NamedTuple):
-    """The labels of a measured system. `pattern` is that of its faculties, if the load goes through them."""
+    """The labels of a measured system. `pattern` is the faculties' messaging pattern, if the load goes through them."""
 
     system: str
     security: str = "none"
@@ -116,7 +116,7 @@ def bench(
 
 
 def _running_peer(run: Run) -> AbstractContextManager[Run]:
-    """Leave a peer running between its turns, because it uses almost no processor time when idle."""
+    """Keep Redis or PostgreSQL running between measurements, because it uses almost no CPU time when idle."""
     return nullcontext(run)
 
 

@@ -1,4 +1,4 @@
-"""A fixture that runs a proof, or skips it and prints the reason if this host does not support it."""
+"""A fixture that runs a randomized reliability check (a "proof"), or skips it if this host does not support it."""
 
 from __future__ import annotations
 

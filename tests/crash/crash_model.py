@@ -36,7 +36,10 @@ class CrashPoint(NamedTuple):
 
 
 def crash_points(calls: Sequence[Call], *, ignore_flushes: bool = False) -> Iterator[CrashPoint]:
-    """Yield every crash point from the first acknowledgement on. With `ignore_flushes`, flushes have no effect."""
+    """Yield every point at which a crash can occur after the first acknowledged write.
+
+    With `ignore_flushes`, flushes have no effect.
+    """
     durable = bytearray()
     pending: list[Pending] = []
     acknowledged: int | None = None

@@ -52,14 +52,17 @@ _fork = multiprocessing.get_context("fork")
 
 
 class BrokenState(NamedTuple):
-    """A crash state in which the log has a fault."""
+    """A possible file state after a crash in which the log has lost data or is damaged."""
 
     state: int
     fault: LogFault
 
 
 def crash_states(count: int, seed: int) -> RunSeriesSummary:
-    """Run the two controls, then check at least `count` crash states generated from `seed`."""
+    """Check at least `count` crash states generated from `seed`.
+
+    Two control runs with deliberately weakened logs come first, to show that the check can fail.
+    """
     started_s = time.monotonic()
     details: dict[str, Any] = {"seed": seed, "verified page by page": f"1 in {VERIFY_EVERY}"}
     failures: list[CheckFailure] = []
@@ -87,9 +90,10 @@ def crash_states(count: int, seed: int) -> RunSeriesSummary:
 
 
 def _run_control(control: str, library: Path, directory: Path, seed: int) -> Counter[str]:
-    """Count, by kind, the faults of a log whose flushes have no effect or that does not flush its meta page.
+    """Check a log with deliberately weakened flushes, and count its faults by kind.
 
-    Such a log must lose data, but must never serve altered data.
+    Either its flushes have no effect or it does not flush LMDB's meta page. Such a log must lose data, but must never
+    serve altered data.
     """
     ignores_flushes = control == "lying flush"
     control_directory = directory / control.replace(" ", "-")
@@ -105,7 +109,10 @@ def _run_control(control: str, library: Path, directory: Path, seed: int) -> Cou
 
 
 def _broken_states(points: Sequence[CrashPoint], seed: int, states: int, path: Path) -> Iterator[BrokenState]:
-    """Check `states` states in a child process. A state that crashes the child is a fault; a new child continues."""
+    """Check `states` crash states in a child process.
+
+    A state that crashes the child counts as a fault, and a new child continues with the next state.
+    """
     state = _fork.Value("Q", 0)
     while state.value < states:
         receiver, sender = _fork.Pipe(duplex=False)
@@ -136,7 +143,10 @@ def _check_states(
     parent: int, points: Sequence[CrashPoint], seed: int, state: Synchronized[int], states: int, path: Path,
     sender: Connection,
 ) -> None:  # fmt: skip
-    """Check states in the child. States cycle through the crash points; each depends on the seed and its number."""
+    """Check crash states in the child process.
+
+    The states cycle through the crash points. The seed and a state's number determine its content.
+    """
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent also receives it, and terminates the child
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)

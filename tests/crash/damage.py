@@ -71,7 +71,7 @@ def put_an_old_page_back(rng: random.Random, versions: Sequence[bytes]) -> bytes
 
 
 def put_an_old_meta_page_back(rng: random.Random, versions: Sequence[bytes]) -> bytes:
-    """Restore an older version of a meta page. LMDB then uses either an older root or the newer one."""
+    """Restore an older version of one of LMDB's two meta pages. LMDB then opens an older state or the latest one."""
     page = rng.randrange(META_PAGES)
     return _with_page(versions[-1], page, _read(rng.choice(versions[:-1]), page))
 

@@ -65,7 +65,7 @@ def failing_calls(count: int, seed: int) -> RunSeriesSummary:
 
 
 def _run_with_fault(path: Path, seed: int, injection: Injection, *weaknesses: str) -> tuple[str, LogFault | None]:
-    """Run a writer with an injected fault. Returns its outcome, and any fault in that outcome or in the log."""
+    """Run a log writer with an injected fault. Return its outcome, and any problem with that outcome or the log."""
     trace_path = path.with_name(f"{path.name}.strace")
     prefix = ["strace", "-o", str(trace_path), "-qq", "-y", *injection.options()]
     with WriterProcess(path, seed, WRITES, *weaknesses, prefix=prefix) as writer:

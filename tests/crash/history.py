@@ -101,7 +101,10 @@ class LogFault(NamedTuple):
 
 
 def fault(log: EventLog, history: History, acknowledged: int, started: int) -> LogFault | None:
-    """Return the log's fault, or None if it contains exactly the first n writes, `acknowledged` <= n <= `started`."""
+    """Describe what is wrong with the log, or return None if it is correct.
+
+    A correct log contains exactly the first n writes, where `acknowledged` <= n <= `started`.
+    """
     write_count = writes_in(log)
     if write_count < acknowledged:
         return LogFault("lost", f"the log has {write_count} writes, but {acknowledged} were acknowledged")

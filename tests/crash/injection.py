@@ -18,7 +18,10 @@ POLL_S = 0.01
 
 
 class Injection(NamedTuple):
-    """A fault for a thread's `when`-th `call`, in strace's syntax (`3+` means the third and all later calls)."""
+    """A fault to inject into the system call `call`.
+
+    `when` selects a thread's invocations in strace's syntax: `3+` means the third and all later ones.
+    """
 
     call: str
     fault: str

@@ -34,14 +34,20 @@ CONTROLS = {"no-metasync": 150, "no-sync": 40}
 
 
 class Cut(NamedTuple):
-    """The result of a power cut: the last acknowledged write (-1 if not even the creation) and the log's fault."""
+    """The result of a power cut: the number of the last acknowledged write, and any fault found in the log.
+
+    The number is -1 if not even the creation of the log was acknowledged.
+    """
 
     acknowledged: int
     fault: LogFault | None
 
 
 def power_cuts(count: int, seed: int, controls: Mapping[str, int] = CONTROLS) -> RunSeriesSummary:
-    """Run each control until it loses data, then cut the power `count` times with the unmodified log."""
+    """Cut the power `count` times while a log is being written.
+
+    First, as a control, cut the power to each deliberately weakened log until it loses data.
+    """
     started_s = time.monotonic()
     failures: list[CheckFailure] = []
     details: dict[str, object] = {"seed": seed}

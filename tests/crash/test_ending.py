@@ -1,4 +1,4 @@
-"""An interrupted proof cleans up and exits with status 130. The next proof removes what a killed one left behind."""
+"""An interrupted crash check cleans up and exits with status 130. The next run removes a killed run's files."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Short runs, with a fixed seed, of the proofs in `make prove`, including their controls."""
+"""Short, fixed-seed runs of the crash checks in `make prove`, including their controls with weakened logs."""
 
 from __future__ import annotations
 
@@ -22,7 +22,11 @@ RunProof = Callable[[Callable[[int, int], RunSeriesSummary], int], RunSeriesSumm
 
 @pytest.mark.prove
 def test_power_cuts_lose_no_acknowledged_write(run_proof: RunProof) -> None:
-    """The no-metasync control can need 150 cuts, so the crash-state test covers it instead."""
+    """Use only the control with all flushes disabled.
+
+    The control that only skips the flush of LMDB's meta page can need 150 power cuts to lose data, so
+    `test_no_crash_state_loses_or_alters_data` covers that one.
+    """
     control = "no-sync"
     outcome = run_proof(partial(power_cuts, controls={control: CONTROLS[control]}), 8)
     assert outcome.details[f"control: {control}"].startswith("lost at cut")

@@ -1,4 +1,4 @@
-"""A disk that lost its last write is detected by the last-write marker, or else by the primary (R2)."""
+"""A disk that lost its last write is detected by the last-write marker file or by the primary (rule R2)."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from tests.unit.replication.driver import CLUSTER, A, B, Driver
 
 @pytest.fixture
 def primary() -> Driver:
-    """Primary `a` with backup `b` in sync, after two further batches."""
+    """Return primary `a` after it has replicated two further batches to its in-sync backup `b`."""
     driver = Driver()
     driver.become_primary()
     driver.join()
@@ -36,7 +36,7 @@ def primary() -> Driver:
 
 @pytest.fixture
 def path(primary: Driver, tmp_path: Path) -> Path:
-    """The log of `b`, which stored all of the primary's batches before its disk restored old meta pages."""
+    """Return the path of backup `b`'s log, rolled back by restoring old LMDB meta pages after it stored all batches."""
     path = tmp_path / "b"
     *earlier_batches, last_batch = primary.log.batches()
     with closing(LmdbLog.create(path, NodeIdentity(CLUSTER, B.node, B.incarnation))) as log:

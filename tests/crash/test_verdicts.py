@@ -1,4 +1,4 @@
-"""How the proofs classify a log: lost, altered, rolled back or served."""
+"""How the crash checks classify a log that has lost writes, altered data, a rollback or undetected damage."""
 
 from __future__ import annotations
 

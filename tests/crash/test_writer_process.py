@@ -1,4 +1,4 @@
-"""A writer exits when its parent dies, even if it runs under another program."""
+"""The log writer process exits when its parent dies, even if it runs under a wrapper command."""
 
 from __future__ import annotations
 

@@ -30,7 +30,7 @@ MESSAGE = b"\x01\x00\x00\x64" + bytes(100)
 
 
 def subscriber() -> int:
-    """A publisher fills the subscriber's queue again and again."""
+    """Run a subscriber whose queue a publisher fills repeatedly."""
     publishing, subscribing = sockets.context(), sockets.context()
     pub = sockets.batch_pub(publishing, "tcp://127.0.0.1:*", OPEN)
     sub = sockets.batch_sub(subscribing, sockets.bound_endpoint(pub), principals.server("a"), OPEN)
@@ -57,7 +57,7 @@ def subscriber() -> int:
 
 
 def router() -> int:
-    """A client fills the router's queue and resets its connection, again and again."""
+    """Run a ROUTER socket whose client repeatedly fills its queue and resets the connection."""
     context = sockets.context()
     router_socket = sockets.request_router(context, "tcp://127.0.0.1:*", OPEN)
     port = int(sockets.bound_endpoint(router_socket).rpartition(":")[2])

@@ -67,7 +67,7 @@ def running(
 
 @pytest.fixture
 def healed(running: RunningCluster) -> Iterator[RunningCluster]:
-    """Wait until the cluster has recovered from the previous test. Resume frozen processes afterwards."""
+    """Wait until the cluster has recovered from the previous test. Resume frozen processes after this test."""
     running.wait_ready()
     yield running
     running.thaw()
@@ -75,7 +75,7 @@ def healed(running: RunningCluster) -> Iterator[RunningCluster]:
 
 @pytest.fixture
 def clients(running: RunningCluster) -> Iterator[Clients]:
-    """Wire clients of the module's cluster, closed after the test."""
+    """Yield a factory of protocol clients for the module's cluster, and close them after the test."""
     with wire_clients(WireKeys(running)) as new_clients:
         yield new_clients
 

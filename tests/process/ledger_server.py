@@ -1,4 +1,4 @@
-"""The ledger (es.testing.example_ledger) behind real servers.
+"""Run the example ledger application (es.testing.example_ledger) on real server processes.
 
 python -m tests.process.ledger_server DIRECTORY BASE_PORT a|b|witness
 """
@@ -32,7 +32,10 @@ ROLES: Final = RolePermissions(
 
 
 class LedgerFront(ApplicationFrontend):
-    """Takes `{"id": "r1", "amount": 5}` and `{"ask": "total"}`, answers `{"total": 5}` or `{"refused": "…"}`."""
+    """The ledger's JSON front end.
+
+    It accepts `{"id": "r1", "amount": 5}` and `{"ask": "total"}`, and replies `{"total": 5}` or `{"refused": "…"}`.
+    """
 
     def __init__(self, runtime: FrontendContext) -> None:
         self._replica = runtime.replica
@@ -72,7 +75,7 @@ def command_of(payload: bytes) -> Credit | ReadTotal | None:
 
 
 def cluster(directory: str, base_port: str) -> ClusterConfig:
-    """Two servers and a witness on this host."""
+    """Describe a cluster of two servers and a witness on this host."""
     return one_host(Path(directory), cluster_id="ledger", faculties=0, base_port=int(base_port))
 
 

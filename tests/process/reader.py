@@ -41,7 +41,7 @@ class Example(NamedTuple):
 
 
 def examples_in(text: str) -> Iterator[Example]:
-    """Every command after a `$` in the code blocks."""
+    """Extract every command that follows a `$` prompt in the code blocks."""
     text = re.sub(r"(?m)^ready: .*[,;]\n(  .*\n)+", lambda lines: lines[0].replace("\n  ", " "), text)  # as in a pipe
     for block in re.findall(r"^```\w*\n(.*?)^```", text, re.MULTILINE | re.DOTALL):
         for session in re.findall(r"^\$ (.*\n(?:(?!\$ ).*\n)*)", block, re.MULTILINE):
@@ -71,7 +71,7 @@ class Reader:
     def type(self, shown: Example) -> str:
         """Run a command, in the background if it is long-running.
 
-        Return its output without log lines, and with the page's paths.
+        Return its output without log lines, and with temporary paths replaced by those that the manual shows.
         """
         command = re.sub(r"[\w-]+", lambda word: self._real_ids.get(word[0], word[0]), shown.command)
         output = self._start_background(command, shown.output) if is_long_running(shown) else self._run_to_end(command)
@@ -86,7 +86,7 @@ class Reader:
             wait_for(lambda http=server.http: is_signed(http), f"signatures of {server.name}")
 
     def stop(self) -> None:
-        """Ctrl-C in every terminal."""
+        """Interrupt every background command, as Ctrl-C would."""
         for process in self._background:
             process.terminate()
         while self._background:
@@ -106,7 +106,7 @@ class Reader:
         return output
 
     def _start_background(self, command: str, output: str) -> str:
-        """Start a background command, and wait until it prints the page's output or logs that it has started."""
+        """Start a background command, and wait until it prints the documented output or logs that it has started."""
         self._terminals += 1
         terminal = self.home.parent / f"terminal-{self._terminals}"
         with terminal.open("wb") as screen:
@@ -131,7 +131,7 @@ class Reader:
 
 
 def is_signed(http: str) -> bool:
-    """Whether a server has signed its whole log, which it does within a second."""
+    """Return whether a server has signed its whole log, which takes at most a second."""
     status = fetch_status(http)
     return status is not None and status["signed"] == status["seq"]
 

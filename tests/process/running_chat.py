@@ -25,21 +25,21 @@ Role = TypeVar("Role", User, Censor)
 
 
 class RunningChat(RunningCluster):
-    """`aulario up` on a chat's directory."""
+    """A chat cluster run by `aulario up`."""
 
     def start(self) -> None:
-        """Write its configuration first."""
+        """Write the chat's configuration and start the cluster."""
         self.directory.mkdir(parents=True)
         config = new_config(self.directory, "chat", self.base_port)
         config_path(self.directory).write_text(render(config, self.directory), encoding="utf-8")
         super().start()
 
     def part(self, name: str) -> dict[str, Any]:
-        """The status of one of its parts."""
+        """Return the status of the named chat service."""
         return next(part for part in self.status()["parts"] if part["part"] == name)
 
     def pids(self, names: Sequence[str]) -> list[int]:
-        """Return the process ids of the named parts, waiting until all of them answer."""
+        """Return the process ids of the named chat services, waiting until all of them respond."""
 
         def answering() -> list[int] | None:
             pids = {part["part"]: part["pid"] for part in self.status()["parts"]}
@@ -70,13 +70,13 @@ def running_chat(directory: Path, *options: object) -> Iterator[RunningChat]:
 
 
 class Guest(NamedTuple, Generic[Role]):
-    """A client and the events that it has received."""
+    """A chat client and the events that it has received."""
 
     person: Role
     seen: list[ChatEvent]
 
     def texts(self) -> list[str]:
-        """The messages and adverts, in order."""
+        """Return the texts of the received messages and advertisements, in order."""
         return [event.said["text"] for event in self.seen if "text" in event.said]
 
     def notices(self) -> list[tuple[str, str]]:
@@ -89,7 +89,7 @@ class Guest(NamedTuple, Generic[Role]):
 
 
 class Party(NamedTuple):
-    """The clients of a test by name. None has logged in yet."""
+    """A test's chat clients by user name, not yet logged in."""
 
     users: Mapping[str, Guest[User]]
     censors: Mapping[str, Guest[Censor]]

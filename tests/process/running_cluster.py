@@ -82,7 +82,7 @@ def spawn(*arguments: object, settings: Mapping[str, str] | None = None, stderr:
 
 
 class RunningCluster:
-    """One `aulario up`. `ready` is its parsed ready line."""
+    """A cluster run by `aulario up`. `ready` is the parsed line with which the command reports readiness."""
 
     def __init__(
         self, directory: Path, *options: object, settings: Mapping[str, str] | None = None, pages: bool = False
@@ -97,7 +97,7 @@ class RunningCluster:
         self.ready: dict[str, Any] = {}
 
     def start(self) -> None:
-        """Run `aulario up` until its ready line is there. Fails the test if it ends instead."""
+        """Start `aulario up` and wait until it reports readiness. Fail the test if it exits first."""
         self._up = spawn(
             "up", "--dir", self.directory, "--base-port", self.base_port, "-o", "json", *BOTH_PATTERNS,
             *SERVERS, *self._options,
@@ -129,15 +129,15 @@ class RunningCluster:
 
     @property
     def config(self) -> ClusterConfig:
-        """The configuration it runs with."""
+        """The cluster's configuration."""
         return config_in_force(self.directory)
 
     def status(self) -> dict[str, Any]:
-        """The object of `aulario status`."""
+        """Return the parsed JSON output of `aulario status`."""
         return observe(self.config)
 
     def active(self) -> dict[str, Any]:
-        """The status of the one active server; waits for there to be one."""
+        """Wait until exactly one server is active, and return its status."""
         return wait_for(self._active, f"one active server: {self.status()['servers']}")
 
     def _active(self) -> dict[str, Any] | None:
@@ -145,27 +145,27 @@ class RunningCluster:
         return active[0] if len(active) == 1 else None
 
     def passive(self) -> dict[str, Any]:
-        """The status of the server that is not active; waits until it answers."""
+        """Wait until the passive server responds, and return its status."""
         active = self.active()["name"]
         return self._answering("servers", lambda server: server["name"] != active)
 
     def server(self, name: str) -> dict[str, Any]:
-        """The status of one server."""
+        """Return the status of one server."""
         return next(server for server in self.status()["servers"] if server["name"] == name)
 
     def faculty(self, pattern: str) -> dict[str, Any]:
-        """Return the status of the first faculty with this pattern, waiting until it answers."""
+        """Return the status of the first faculty that uses this messaging pattern, waiting until it responds."""
         return self._answering("faculties", lambda faculty: faculty["pattern"] == pattern)
 
     def _answering(self, kind: str, matches: Callable[[dict[str, Any]], bool]) -> dict[str, Any]:
-        """Retry, because a process on a busy machine may miss a status request."""
+        """Poll for a process's status, because on a busy machine it may miss a status request."""
         return wait_for(
             lambda: next((process for process in self.status()[kind] if process["pid"] and matches(process)), None),
             f"one of the {kind}",
         )
 
     def wait_ready(self) -> None:
-        """Every process answers, both servers are in sync, every faculty follows the active one."""
+        """Wait until every process responds, both servers are in sync, and every faculty follows the active server."""
         wait_for(lambda: unreadiness(self.status()) is None, f"a ready cluster: {unreadiness(self.status())}")
 
     def wait_in_sync(self) -> None:
@@ -198,7 +198,7 @@ class RunningCluster:
         return process
 
     def stop_process(self) -> int:
-        """End the process that was started last; give its exit code."""
+        """Stop the most recently started process, and return its exit code."""
         process = self._own.pop()
         process.terminate()
         code = process.wait(WITHIN_S)
@@ -207,12 +207,12 @@ class RunningCluster:
         return code
 
     def wait_alive(self, http: str) -> dict[str, Any]:
-        """The status of the process with that HTTP endpoint, once it answers."""
+        """Wait until the process at this HTTP endpoint responds, and return its status."""
         return wait_for(lambda: fetch_status(http), f"an answer from {http}")
 
 
 def _runs(pid: int) -> bool:
-    """True unless it is gone or a zombie that nobody has waited for yet."""
+    """Return whether the process exists and is not a zombie."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
     except (FileNotFoundError, ProcessLookupError):

@@ -26,7 +26,7 @@ BACKUP, RESTORE, _ = examples_in(PAGE.split("## Backup")[1])
 
 
 def run_documented(example: Example, paths: Mapping[str, Path]) -> CompletedProcess[str]:
-    """Run a command from the page with other paths."""
+    """Run a command from docs/deploy.md, substituting the test's paths."""
     result = aulario(*(paths.get(word, word) for word in example.command.split()[1:]))
     assert result.returncode == 0, result.stderr
     return result

@@ -1,4 +1,4 @@
-"""The backup dies: the primary continues alone, reports one copy, and readmits the backup later."""
+"""When the backup dies, the primary continues alone, reports a single copy, and later readmits the backup."""
 
 from __future__ import annotations
 

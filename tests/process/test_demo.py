@@ -1,4 +1,4 @@
-"""`aulario demo` narrates what really happened, fails if it was not as expected, and fits a screen."""
+"""`aulario demo` describes the actual events, fails on an unexpected outcome, and fits on one screen."""
 
 from __future__ import annotations
 

@@ -29,7 +29,7 @@ PROCESSES = {("server", "b"): 12, ("witness",): 13, ("faculty", "1"): 13, ("serv
 
 
 class Machines:
-    """Simulates the page's machines with one directory and one unused loopback address each."""
+    """Simulates each machine in docs/deploy.md with a directory and an unused loopback address."""
 
     def __init__(self, root: Path) -> None:
         self._root = root
@@ -51,7 +51,7 @@ class Machines:
         return self._root / f"{self._network}{machine}"
 
     def type(self, heading: str, blocks: slice = slice(None)) -> None:
-        """Run the selected command blocks of a section on 10.0.0.11."""
+        """Run the selected command blocks of a manual section on the simulated machine 10.0.0.11."""
         section = re.search(rf"^##+ {heading}\n(.*?)(?=^##)", PAGE, re.MULTILINE | re.DOTALL)
         assert section is not None
         all_blocks = re.findall(r"^```\n(?!\$)(.*?)^```", section[1], re.MULTILINE | re.DOTALL)
@@ -62,7 +62,7 @@ class Machines:
             )
 
     def restart(self, process: tuple[str, ...]) -> None:
-        """End a process if it runs, and start it."""
+        """Start a process, stopping it first if it is running."""
         self.end(process)
         directory = self.cluster(PROCESSES[process])
         self._running[process] = spawn(*process, "--dir", directory, stderr=self._root / "-".join(process))

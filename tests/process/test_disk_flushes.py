@@ -30,7 +30,7 @@ RESUMED = re.compile(rf"^\s*\d+\s+(?P<ended>\d+\.\d+) <\.\.\. ({FLUSHES}) resume
 
 
 class Flush(NamedTuple):
-    """One flush of a server, in seconds of the wall clock."""
+    """One disk flush by a server, with wall-clock times in seconds."""
 
     began_s: float
     ended_s: float
@@ -51,7 +51,7 @@ class Watched:
             pytest.skip(f"strace may not look at a process here: {stderr_path.read_text().strip()}")
 
     def flushes(self) -> list[Flush]:
-        """Every flush that succeeded, in order."""
+        """Return the successful flushes, in order."""
         flushes = []
         for line in self._trace.read_text().splitlines():
             if call := CALL.match(line):
@@ -74,7 +74,7 @@ class Watched:
 
 @pytest.fixture
 def watched(running: RunningCluster, tmp_path: Path) -> Iterator[list[Watched]]:
-    """Both servers, under strace."""
+    """Attach strace to both servers."""
     if shutil.which("strace") is None:
         pytest.skip("strace is not installed: apt-get install strace")
     all_watched: list[Watched] = []

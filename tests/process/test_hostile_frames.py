@@ -19,7 +19,7 @@ FRAMES = 200
 
 
 def _serves(running: RunningCluster, clients: Clients, journal: Journal, term: str) -> bool:
-    """A well-behaved client of each pattern gets its rooms."""
+    """Check that a well-behaved client of each messaging pattern gets its rooms."""
     for pattern in ("async", "lbb"):
         client, request = clients.peer(pattern, running.active()["requests"]), sol(term, 1, 0)
         assert client.ask(request)["tipo"] == "PROP"
@@ -126,14 +126,14 @@ def _has_ignored(http: str, count: float) -> bool:
 
 
 def ignored_by_faculty(http: str) -> float:
-    """Everything a faculty dropped so far."""
+    """Return the number of messages that a faculty has dropped so far."""
     return sum(value for name, value in metrics(http).items() if "ignored_total" in name)
 
 
 def test_client_that_never_reads_does_not_block_other_clients(
     running: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
-    """Its replies are dropped once its queue is full."""
+    """Replies to a client that never reads are dropped once its queue is full."""
     stalled_client: Dealer = clients.dealer(running.active()["requests"])
     stalled_client.socket.set(zmq.RCVHWM, 1)
     request = sol(term, 1, 0)

@@ -1,4 +1,4 @@
-"""docs/new-application.md shows programs that work, and what they print."""
+"""The example programs in docs/new-application.md run and print the output shown."""
 
 from __future__ import annotations
 

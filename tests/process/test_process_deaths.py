@@ -1,4 +1,4 @@
-"""Any one process dies or freezes at a bad moment: service continues, and no result is lost or duplicated."""
+"""When any one process dies or freezes at a bad moment, service continues and no result is lost or duplicated."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def _lived_s(pid: int) -> float:
 
 
 def _assert_serves(healed: RunningCluster, clients: Clients, journal: Journal, term: str) -> None:
-    """Check that a client of each pattern gets rooms from the primary."""
+    """Check that a client of each messaging pattern gets rooms from the primary."""
     for pattern in PATTERNS:
         client, request = clients.peer(pattern, healed.active()["requests"]), sol(term, 1, 0)
         assert client.ask(request)["tipo"] == "PROP"

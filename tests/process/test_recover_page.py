@@ -22,7 +22,7 @@ AUDIT = Example("aulario audit check --dir cluster", "")
 
 @pytest.fixture(scope="module")
 def stopped(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A cluster that was stopped, with an old copy of `server-b` beside it."""
+    """Create a stopped cluster, plus an outdated copy of its `server-b` directory."""
     reader = Reader(tmp_path_factory.mktemp("s") / "home")
     for _ in range(2):
         if (data := reader.home / "cluster/server-b").exists():

@@ -29,7 +29,7 @@ REFUSED, USAGE, UNREACHABLE, INTEGRITY = 1, 2, 3, 4
 
 @pytest.fixture(scope="module")
 def stopped(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The directory of a cluster that has served and was stopped."""
+    """Return the directory of a cluster that handled requests and was then stopped."""
     directory = tmp_path_factory.mktemp("s") / "c"
     journal = Journal()
     options = ("--faculties", 1, "--profile", "slow")
@@ -68,7 +68,7 @@ def refusal(code: int, *arguments: object) -> str:
 
 
 def config_of(directory: Path) -> ClusterConfig:
-    """The configuration in a directory."""
+    """Load the cluster configuration from a directory."""
     return config_in_force(directory)
 
 
@@ -134,7 +134,7 @@ def test_data_of_the_other_server_is_refused(directory: Path) -> None:
 
 
 def _flip(path: Path, mark: bytes) -> None:
-    """Flip a bit in every copy of `mark`, because some copies may be on pages that LMDB no longer uses."""
+    """Flip a bit in every occurrence of the bytes `mark`, because some may be on pages that LMDB no longer uses."""
     content = path.read_bytes()
     assert mark in content
     path.write_bytes(content.replace(mark, bytes([mark[0] ^ 1]) + mark[1:]))
@@ -160,7 +160,7 @@ def test_damaged_log_stops_its_server_and_is_left_unchanged(directory: Path) -> 
 
 
 def _serves_without(directory: Path, process: str, advice: str) -> None:
-    """Check that `up` starts the other processes and prints one line of advice about this one."""
+    """Check that `aulario up` starts the other processes and prints one line of advice about the broken one."""
     running = RunningCluster(directory, "--profile", "slow")
     try:
         running.start()

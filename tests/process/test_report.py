@@ -22,7 +22,7 @@ LOADS = (("async", 7, 2), ("async", 10, 4), ("lbb", 7, 2), ("lbb", 10, 4))
 
 @pytest.fixture(scope="module")
 def run(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A finished run of everything, each load once."""
+    """Run `aulario report --run --all` with each load once, and return its output directory."""
     directory = tmp_path_factory.mktemp("r") / "run"
     process = aulario("report", directory, "--run", "--all", "--repeat", 1, within_s=600)
     assert process.returncode == 0, process.stdout + process.stderr
@@ -41,13 +41,13 @@ def read_figures(directory: Path) -> dict[str, Any]:
 
 
 def of_table3(directory: Path) -> Rows:
-    """The requests of Table 3's loads."""
+    """Return the rows of requests.csv that belong to the loads in the report's Table 3."""
     terms = {f"{pattern}-{classrooms}-{labs}-1" for pattern, classrooms, labs in LOADS}
     return [row for row in rows(directory / "requests.csv") if row["term"] in terms]
 
 
 def percentile_ms(durations_us: list[int], percent: int) -> Decimal:
-    """By the definition of the nearest rank: the smallest that at least `percent` of all do not exceed."""
+    """Return the nearest-rank percentile: the smallest value that at least `percent` of the values do not exceed."""
     for us in sorted(durations_us):
         if sum(other <= us for other in durations_us) * 100 >= percent * len(durations_us):
             return Decimal(us) / 1_000

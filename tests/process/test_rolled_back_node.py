@@ -138,7 +138,7 @@ def test_up_starts_without_a_rolled_back_server_and_prints_working_repair_comman
 
 
 def _end_of(process: subprocess.Popen[str], stderr_path: Path) -> tuple[int, str]:
-    """Exit status of a process that ends by itself, and its stderr."""
+    """Wait for a process to exit by itself, and return its exit status and stderr."""
     assert process.stdout is not None
     try:
         code = (
@@ -152,7 +152,7 @@ def _end_of(process: subprocess.Popen[str], stderr_path: Path) -> tuple[int, str
 
 
 def test_r17_witness_with_an_old_register_stops_when_a_server_contacts_it(stopped: Path, tmp_path: Path) -> None:
-    """The old register lists server b as in sync, so b could become primary without the later events."""
+    """The witness's outdated register lists server b as in sync, so b could become primary despite missing events."""
     directory = _with_old(stopped, "witness", tmp_path / "c")
     witness = spawn("witness", "--dir", directory, stderr=tmp_path / "w.stderr")
     server = spawn("server", "b", "--dir", directory, stderr=tmp_path / "b.stderr")
@@ -169,7 +169,7 @@ def test_r17_witness_with_an_old_register_stops_when_a_server_contacts_it(stoppe
 
 
 def _assert_rebuilt_register_works(directory: Path) -> None:
-    """Check that a rebuilt register keeps every confirmed event (R10)."""
+    """Check that no confirmed event is lost after the witness's register is rebuilt (rule R10)."""
     before = aulario("log", "export", directory / "server-a", "-o", "json").stdout.splitlines()
     running = RunningCluster(directory, "--profile", "slow")
     running.start_process("witness", "--rebuild")

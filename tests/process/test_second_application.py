@@ -1,4 +1,4 @@
-"""A second application runs on the server processes of the first: the ledger, with clients and keys of its own."""
+"""The server code also runs a second application, the example ledger, which has its own clients and keys."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ class LedgerCluster:
             return parse(socket.recv()).items[0] if socket.poll(ANSWER_MS, zmq.POLLIN) else None
 
     def end(self, name: str, number: signal.Signals) -> int:
-        """The exit status of a process that gets this signal."""
+        """Send a signal to a process, and return its exit status."""
         process = self.processes.pop(name)
         process.send_signal(number)
         return process.wait(WITHIN_S)
@@ -95,7 +95,7 @@ def cluster(tmp_path: Path) -> Iterator[LedgerCluster]:
 
 
 def credited(server: ServerConfig) -> list[Any]:
-    """The ids of the credits in a server's log."""
+    """Return the ids of the ledger credits in a server's log."""
     with closing(LmdbLog.open(server.data)) as log:
         entries = [entry for batch in log.batches() for entry in batch.entries]
     return [entry.request_id for entry in entries if entry.application == Ledger.name]

@@ -1,4 +1,4 @@
-"""Every command on these pages works as shown and prints the output shown below it."""
+"""Every command on the listed manual pages works and prints the output shown below it."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def test_commands_print_the_output_shown_on_the_page(page: str, tmp_path: Path) 
 
 
 def test_the_audit_page_finds_the_previous_occupant_of_a_room(tmp_path: Path) -> None:
-    """Run the page's session, replacing its "last Tuesday" with a moment between the first request and the move."""
+    """Run the manual's example, replacing "last Tuesday" with a time between the first request and the room move."""
     first, *rest = examples_in((REPOSITORY / "docs/audit.md").read_text(encoding="utf-8"))
     last_tuesday = "2026-12-22 14:30"
     assert any(last_tuesday in example.command for example in rest)

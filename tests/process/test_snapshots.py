@@ -33,7 +33,7 @@ READS_ALL = "without its snapshot"
 
 @pytest.fixture
 def directory(tmp_path: Path) -> Path:
-    """A stopped cluster. Server a has snapshots, signed with its key, of all but the last allocation."""
+    """Create a stopped cluster in which server a has signed snapshots that cover all but the last allocation."""
     directory = tmp_path / "c"
     assert aulario("init", "--dir", directory, "--faculties", 1, "--base-port", free_base_port()).returncode == 0
     config, driver = config_in_force(directory), Driver(RoomsMachine(default_catalog()))
@@ -57,7 +57,7 @@ def directory(tmp_path: Path) -> Path:
 
 
 def flip(path: Path, find_offsets: Callable[[bytes], Iterator[int]]) -> None:
-    """Flip a bit at these places of a file."""
+    """Flip a bit at each of these offsets in a file."""
     content = bytearray(path.read_bytes())
     for offset in find_offsets(bytes(content)):
         content[offset] ^= 1

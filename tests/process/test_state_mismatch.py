@@ -1,4 +1,4 @@
-"""Three real servers, of which c has a bug in `evolve`: the mismatch is reported everywhere, and ends with the fix."""
+"""When a bug makes one of three servers compute a different state, the mismatch is reported until it is fixed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A cluster of three servers goes on with one of them."""
+"""A cluster of three servers keeps working when only one server is left."""
 
 from __future__ import annotations
 

@@ -48,7 +48,7 @@ def test_a_faculty_with_a_wrong_port_names_the_server_and_the_address(tmp_path: 
 
 
 def _copied(running: RunningCluster, endpoint: str, wrong_endpoint: str) -> Path:
-    """The configuration of another machine, where an address was mistyped."""
+    """Create a copy of the configuration with a mistyped address, as another machine might have."""
     other_directory = running.directory.with_name("elsewhere")
     other_directory.mkdir()
     shutil.copytree(running.directory / "keys", other_directory / "keys")

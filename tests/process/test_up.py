@@ -1,4 +1,4 @@
-"""`aulario up`, `status`, `request` and `demo` as other programs rely on them: a whole cluster of real processes."""
+"""The behavior of `aulario up`, `status`, `request` and `demo` that scripts rely on, tested on a real cluster."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from tests.waiting import WITHIN_S
 
 @contextmanager
 def up(directory: Path, *options: str, pages: bool = False) -> Iterator[tuple[subprocess.Popen[str], dict[str, Any]]]:
-    """A cluster that is up, with its ready line."""
+    """Run `aulario up` for the duration of the block, and yield the cluster once it is ready."""
     command = ["up", "--dir", str(directory), "-o", "json", "--profile", "slow", *([] if pages else ["--no-web"])]
     process = subprocess.Popen(
         [sys.executable, "-m", "ops.cli", *command, *options],
@@ -59,7 +59,7 @@ def pids(cluster: dict[str, Any]) -> list[int | None]:
 
 
 def command_line(pid: int) -> str:
-    """As `ps` shows it."""
+    """Return a process's command line, as `ps` shows it."""
     return Path(f"/proc/{pid}/cmdline").read_text().replace("\0", " ")
 
 
@@ -201,7 +201,7 @@ def test_up_with_an_invalid_room_list_creates_no_cluster(tmp_path: Path) -> None
 
 
 def test_options_of_the_first_start_are_stored_for_the_next(tmp_path: Path) -> None:
-    """The `up` helper adds --profile slow."""
+    """The stored options also include `--profile slow`, which the `up` helper adds."""
     options = ("--base-port", str(free_base_port()), "--faculties", "1", "--pattern", "lbb", "--security", "none")
     with up(tmp_path, *options):
         running = aulario("config", "show", "--dir", tmp_path, "--running").stdout

@@ -28,7 +28,7 @@ TAKEOVER = r"server b is primary, (\d+\.\d\d) s after the last heartbeat from a 
 
 
 class Console:
-    """The lines written to a file descriptor."""
+    """Reads the console lines that are written to a file descriptor."""
 
     def __init__(self, descriptor):
         self._descriptor = descriptor

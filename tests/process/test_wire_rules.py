@@ -1,4 +1,4 @@
-"""The wire protocol's guarantees to third-party clients at the requests port, in both encodings."""
+"""The wire protocol's guarantees to third-party clients of a server's request port, in JSON and msgpack."""
 
 from __future__ import annotations
 
@@ -224,7 +224,7 @@ def test_passive_server_refuses_a_request_and_names_the_active_server(
 def test_message_without_valid_transaction_id_is_answered_with_an_empty_id(
     running: RunningCluster, clients: Clients, term: str, pattern: str, encoding: str
 ) -> None:
-    """All use one connection: a REQ socket could not send again if one message got no reply."""
+    """All messages share one REQ socket, which could not send again if any of them got no reply."""
     client = clients.peer(pattern, running.active()["requests"], encoding)
     request = sol(term, 1, 0)
     del request["transaction_id"]

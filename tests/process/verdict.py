@@ -1,4 +1,4 @@
-"""Final checks: the logs are intact, equal, break no rule, and match the results that clients received."""
+"""Checks at the end of a test: the servers' logs are intact, identical, valid and match the clients' results."""
 
 from __future__ import annotations
 
@@ -18,20 +18,20 @@ LATER_STATUSES = ("UNAVAILABLE", "UNKNOWN", "INVALID")
 
 
 class Journal:
-    """Every definite result that clients received. An id must always get the same result (A10)."""
+    """Records every final result that clients received. A transaction id must always get the same result (A10)."""
 
     def __init__(self) -> None:
         self._first: dict[tuple[int, str], Message] = {}
 
     def saw(self, faculty_id: int, result: Message) -> Message:
-        """Record a RES and return it."""
+        """Record a result message and return it."""
         if result["status"] not in LATER_STATUSES:
             first = self._first.setdefault((faculty_id, result["transaction_id"]), result)
             assert _without_copies(first) == _without_copies(result), "one transaction, two results"
         return result
 
     def accepted(self) -> list[ObservedAllocation]:
-        """Every ACCEPTED, for the checker."""
+        """Return the results with status ACCEPTED, for the log checker."""
         return [
             ObservedAllocation(
                 transaction_id, faculty_id, res["recibo"]["seq"], res["recibo"]["hash"],
@@ -43,7 +43,7 @@ class Journal:
 
 
 def _without_copies(result: Message) -> Message:
-    """Return a result without its number of copies, which may change."""
+    """Return a result without its replica count, which may differ between retries."""
     receipt = {key: value for key, value in result.get("recibo", {}).items() if key != "copias"}
     return {**result, "recibo": receipt}
 
@@ -68,14 +68,14 @@ def wait_at_rest(cluster: RunningCluster) -> int:
 
 
 def export(data: Path) -> list[dict[str, Any]]:
-    """Every committed event, as `aulario log export` prints it."""
+    """Return every committed event, as `aulario log export` prints it."""
     process = aulario("log", "export", data, "-o", "json")
     assert process.returncode == 0, process.stderr
     return [json.loads(line) for line in process.stdout.splitlines()]
 
 
 def events_of(data: Path, transaction_id: str) -> list[dict[str, Any]]:
-    """A transaction's own committed events, in order, once nothing is under way on that server."""
+    """Wait until the server is idle, and return a transaction's committed events in order."""
 
     def settled() -> bool:
         with opened(data) as log:
@@ -88,7 +88,7 @@ def events_of(data: Path, transaction_id: str) -> list[dict[str, Any]]:
 
 
 def is_written(data: Path, transaction_id: str, after_seq: int) -> bool:
-    """Whether a server has an event of that transaction, committed or not."""
+    """Return whether a server's log has an event of this transaction, committed or not."""
     with opened(data) as log:
         entries = [entry for batch in log.batches(after_seq + 1) for entry in batch.entries]
     return any(transaction_id_of(entry.request_id) == transaction_id for entry in entries)
@@ -113,7 +113,7 @@ def askers_after(cluster: RunningCluster, seq: int) -> list[str]:
 
 
 def check(cluster: RunningCluster, journal: Journal) -> None:
-    """Both logs verified, equal, free of violations, with every ACCEPTED at its seq and hash."""
+    """Check that both logs are intact, identical and valid, and contain each accepted result at its seq and hash."""
     cluster.wait_in_sync()
     end = wait_at_rest(cluster)
     for data in data_dirs(cluster):

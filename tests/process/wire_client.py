@@ -28,7 +28,7 @@ Message = dict[str, Any]
 
 
 def dump(message: Any, encoding: str) -> bytes:
-    """A message, or a list of messages, as a payload."""
+    """Encode a message or a list of messages."""
     if encoding == JSON:
         return json.dumps(message, ensure_ascii=False).encode()
     packed: bytes = msgpack.packb(message)
@@ -36,18 +36,18 @@ def dump(message: Any, encoding: str) -> bytes:
 
 
 def load(payload: bytes) -> list[Message]:
-    """The messages of a payload, in whichever encoding it is."""
+    """Decode the messages in a JSON or msgpack payload."""
     value = json.loads(payload) if payload[:1] in (b"{", b"[") else msgpack.unpackb(payload)
     return value if isinstance(value, list) else [value]
 
 
 def new_id() -> str:
-    """A transaction id nobody has used."""
+    """Return a new, unique transaction id."""
     return str(uuid.uuid4())
 
 
 def sol(term: str, classrooms: int, labs: int, **fields: Any) -> Message:
-    """Return a SOL. `fields` overrides or adds fields."""
+    """Return a room request (a SOL message). `fields` overrides or adds fields."""
     return {
         "tipo": "SOL", "transaction_id": new_id(), "faculty_id": 501, "facultad": "Facultad de pruebas",
         "program_id": 1, "programa": "Programa de pruebas", "semester": term,
@@ -56,13 +56,16 @@ def sol(term: str, classrooms: int, labs: int, **fields: Any) -> Message:
 
 
 def ack(request: Message, confirm: str = "ACCEPT", *, named: bool = True) -> Message:
-    """Return the ACK for a SOL. Unless `named`, omit the faculty id, as some clients do."""
+    """Return the ACK message that accepts or rejects the proposal for `request`.
+
+    If `named` is false, omit the faculty id, as some clients do.
+    """
     answer = {"tipo": "ACK", "transaction_id": request["transaction_id"], "confirm": confirm}
     return {**answer, "faculty_id": request["faculty_id"]} if named else answer
 
 
 def lib(request: Message, reason: str = "gotera") -> Message:
-    """Return the LIB that releases a SOL's rooms."""
+    """Return the message (LIB) that releases the rooms of `request`."""
     return {
         "tipo": "LIB", "transaction_id": request["transaction_id"], "faculty_id": request["faculty_id"],
         "reason": reason,
@@ -70,7 +73,7 @@ def lib(request: Message, reason: str = "gotera") -> Message:
 
 
 def cie(term: str) -> Message:
-    """A CIE."""
+    """Return the message (CIE) that closes a term."""
     return {"tipo": "CIE", "transaction_id": new_id(), "semester": term}
 
 
@@ -101,7 +104,7 @@ class _Client:
 
 
 class Req(_Client):
-    """A REQ socket: one answer for one request. For a server's requests port and for a faculty's."""
+    """A REQ socket, which gets one reply per request. It can connect to a server or a faculty."""
 
     def __init__(self, context: zmq.Context[zmq.Socket[bytes]], endpoint: str, encoding: str, prepare: Prepare) -> None:
         super().__init__(context, zmq.REQ, endpoint, encoding, prepare)
@@ -118,14 +121,14 @@ class Req(_Client):
         return load(frames[-1])
 
     def ask(self, message: Any, within_s: float = WITHIN_S) -> Message:
-        """The one answer to one message."""
+        """Send a message and return its only reply."""
         self.send(message)
         (answer,) = self.answers(within_s)
         return answer
 
 
 class Dealer(_Client):
-    """A DEALER socket: any number of messages and answers, matched by transaction id."""
+    """A DEALER socket, which can have many requests in flight. Replies are matched by transaction id."""
 
     def __init__(self, context: zmq.Context[zmq.Socket[bytes]], endpoint: str, encoding: str, prepare: Prepare) -> None:
         super().__init__(context, zmq.DEALER, endpoint, encoding, prepare)
@@ -166,7 +169,7 @@ class Dealer(_Client):
         self._arrived += messages
 
     def ask(self, message: Message, within_s: float = WITHIN_S) -> Message:
-        """Send one and wait for the answer about it."""
+        """Send a message and return the reply with the same transaction id."""
         self.send(message)
         return self.answer(message["transaction_id"], within_s)
 
@@ -182,7 +185,7 @@ SomeClient = TypeVar("SomeClient", bound=_Client)
 
 
 class Clients:
-    """Makes clients; closes them all in the end. `prepare` gives them their keys."""
+    """Creates clients and closes them all at the end. `prepare` sets each socket's keys."""
 
     def __init__(self, prepare: Prepare) -> None:
         self._prepare = prepare
@@ -190,15 +193,15 @@ class Clients:
         self._clients: list[_Client] = []
 
     def req(self, endpoint: str, encoding: str = MSGPACK) -> Req:
-        """A REQ peer of a server or a faculty."""
+        """Return a REQ client connected to a server or a faculty."""
         return self._keep(Req(self._context, endpoint, encoding, self._prepare))
 
     def dealer(self, endpoint: str, encoding: str = MSGPACK) -> Dealer:
-        """A DEALER peer of a server."""
+        """Return a DEALER client connected to a server."""
         return self._keep(Dealer(self._context, endpoint, encoding, self._prepare))
 
     def peer(self, pattern: str, endpoint: str, encoding: str = MSGPACK) -> Req | Dealer:
-        """A peer of a server that speaks the pattern `async` or `lbb`."""
+        """Return a client of a server: a DEALER for the pattern `async`, or a REQ for `lbb` (load-balancing broker)."""
         return self.req(endpoint, encoding) if pattern == "lbb" else self.dealer(endpoint, encoding)
 
     def _keep(self, client: SomeClient) -> SomeClient:
@@ -211,7 +214,7 @@ class Clients:
         self._context.term()
 
     def request(self, endpoint: str, request: Message, encoding: str = MSGPACK) -> Message:
-        """Send a program's request to its faculty, and retry with the same id until the result is definite."""
+        """Send a program's request to its faculty, and retry with the same id until the result is final."""
         request = {"transaction_id": new_id(), **request}
         deadline_s = time.monotonic() + 2 * WITHIN_S
         while True:
@@ -224,7 +227,7 @@ class Clients:
 
 @contextmanager
 def wire_clients(prepare: Prepare) -> Iterator[Clients]:
-    """Clients that are closed at the end."""
+    """Yield a client factory, and close its clients when the block ends."""
     clients = Clients(prepare)
     try:
         yield clients

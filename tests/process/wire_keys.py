@@ -22,9 +22,9 @@ FACULTY_PORTS = 100
 
 
 class WireKeys:
-    """Sets a socket's keys: as faculty 501 for a server, and as a program for a faculty.
+    """Sets a socket's keys: those of faculty 501 to connect to a server, and a program's to connect to a faculty.
 
-    It does nothing if the cluster has no security.
+    It does nothing if the cluster's security is disabled.
     """
 
     def __init__(self, cluster: RunningCluster) -> None:

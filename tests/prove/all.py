@@ -1,6 +1,7 @@
 """`python -m tests.prove.all`: run every proof and print the table of docs/reliability.md.
 
-A proof is a command that prints one JSON object. Its full length takes hours for all of them.
+A proof is a long-running reliability check: a command that prints one JSON object. Running all of them at full length
+takes hours.
 """
 
 from __future__ import annotations
@@ -18,7 +19,9 @@ from tests.prove.command import start
 
 
 class Proof(NamedTuple):
-    """`command` is followed by `full` at full length, and by `least` in the shortest pass."""
+    """A reliability check to run. `full` and `least` are the sizes passed to `command` for its longest and shortest
+    run.
+    """
 
     command: str
     full: int
@@ -76,7 +79,7 @@ def prove(names: tuple[str, ...], scale: float) -> None:
 
 
 def _run(name: str, proof: Proof, scale: float) -> int:
-    """Print the row of a proof and give its exit status. A proof that breaks counts as a failure."""
+    """Run a proof, print its table row and return its exit status. A proof that crashes counts as a failure."""
     command = f"{proof.command} {max(proof.least, round(proof.full * scale))}"
     program, *words = command.split()
     arguments = [sys.executable, *(["-m", "ops.cli"] if program == "aulario" else []), *words, "-o", "json"]

@@ -1,4 +1,4 @@
-"""`python -m tests.prove.api_client`: a generated client imports a list while the primary is killed twice."""
+"""`python -m tests.prove.api_client`: import sections with a generated API client while the primary is killed twice."""
 
 from __future__ import annotations
 
@@ -59,7 +59,10 @@ def prove(count: int, seed: int) -> RunSeriesSummary:
 
 
 def _rows(count: int, seed: int) -> list[_Json]:
-    """Return sections of two faculties, a seventh of them at one hour, which 3,000 sections overbook."""
+    """Return import rows for two faculties. A seventh of the sections meet at the same hour.
+
+    With 3,000 sections, that hour has too few rooms.
+    """
     rng = random.Random(seed)
     times = [f"{days} {hour}:00-{hour + 1}:50" for days in ("Mo We", "Tu Th") for hour in range(8, 18, 2)]
     return [
@@ -88,7 +91,7 @@ def _kill_primaries(api: ApiCluster, count: int) -> None:
 
 
 def _faults(rows: Sequence[_Json], entries: Sequence[_Json], events: Sequence[_Json]) -> Iterator[str]:
-    """Compare each section's entry with the log, in which it is found by name."""
+    """Report the differences between each section's import result and its entry in the log, matched by name."""
     requested, logged = {}, defaultdict[object, list[object]](list)
     for event in events:
         body, kind = event["body"], event["type"]

@@ -1,4 +1,4 @@
-"""A temporary cluster with a token, for the proofs that call the HTTP API with other tools."""
+"""A temporary cluster with an API token, for the checks that call the HTTP API with third-party tools."""
 
 from __future__ import annotations
 

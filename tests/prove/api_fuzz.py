@@ -53,7 +53,7 @@ def prove(count: int, seed: int) -> RunSeriesSummary:
 
 
 def _known_values(api: ApiCluster) -> str:
-    """Give the configured term dates and some requests, and return values that exist, by field name, as JSON."""
+    """Set the term's dates and create some requests. Return JSON that maps field names to values that now exist."""
     term, ids, rooms = api.running.config.term, [f"known-{number}" for number in range(4)], []
     api.run("term", "dates", term, "2026-08-31", "2026-12-18")
     for name in ids:

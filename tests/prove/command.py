@@ -1,4 +1,4 @@
-"""Proofs as commands: `python -m tests.crash.power_cuts --count 200 --seed 7`."""
+"""Wrap a reliability check (a "proof") as a command, as in `python -m tests.crash.power_cuts --count 200`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`python -m tests.prove.installations`: use the wheel with its lowest dependencies, and on the newest Python."""
+"""`python -m tests.prove.installations`: test the wheel with its oldest dependencies and on the newest Python."""
 
 from __future__ import annotations
 
@@ -92,7 +92,10 @@ def _run(*command: str | Path) -> None:
 
 
 def prove(count: int, oldest: Python, newest: Python) -> RunSeriesSummary:
-    """Run `count` sessions in each installation. The lowest dependencies have no wheels for a new Python."""
+    """Run `count` user sessions in each installation.
+
+    The oldest dependencies are not tested on the newest Python, because they have no wheels for it.
+    """
     began_s = time.monotonic()
     steps, problems = 0, []
     details: dict[str, Any] = {}

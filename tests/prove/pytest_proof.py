@@ -1,4 +1,4 @@
-"""Run a selection of tests as a proof."""
+"""Run a selection of pytest tests as one of the reliability checks of `make prove`."""
 
 from __future__ import annotations
 

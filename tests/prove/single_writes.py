@@ -1,4 +1,4 @@
-"""`python -m tests.prove.single_writes`: each confirmed request appears in the API without a further write."""
+"""`python -m tests.prove.single_writes`: check that a confirmed request appears in the API even if no write follows."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`make prove` goes on after a failure, and its exit status is that of the worst proof."""
+"""`make prove` continues after a failed check, and exits with the most severe status of all checks."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The proof `installations` chooses the right Pythons and versions, and notices a command that fails."""
+"""tests.prove.installations chooses the right Python and dependency versions, and detects a failing command."""
 
 from __future__ import annotations
 

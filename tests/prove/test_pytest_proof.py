@@ -1,4 +1,4 @@
-"""A proof made of tests fails if a test fails or if none is run."""
+"""`prove_with_pytest` reports a failure if a test fails or if no test is run."""
 
 from __future__ import annotations
 

@@ -50,7 +50,7 @@ LOAD_ALERTS: Final = frozenset({"LabsExhausted"})
 
 
 def upgrades(count: int, seed: int) -> RunSeriesSummary:
-    """`count` upgrades, from each of the releases in turn."""
+    """Run `count` upgrades, cycling through the earlier releases."""
     began_s = time.monotonic()
     failures, details = [], {"seed": seed}
     for number in range(count):
@@ -145,7 +145,7 @@ def _alerts_fired(config: ClusterConfig) -> set[str]:
 
 
 def _order(config: ClusterConfig) -> list[str]:
-    """Witness, backup, primary, faculties."""
+    """Return the processes in upgrade order: witness, backup, primary, faculties."""
     servers = sorted(observe(config)["servers"], key=lambda server: bool(server["active"]))
     names = ["witness", *(f"server-{server['name']}" for server in servers)]
     return names + [f"faculty-{faculty.id}" for faculty in config.faculties]

@@ -1,4 +1,4 @@
-"""A running term that an earlier release created, and that uses dated changes during and after an upgrade."""
+"""Test date-limited changes, during and after an upgrade, on a running term that an earlier release created."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ REPLY_WITHIN_US: Final = 30_000_000
 
 
 class UpgradedTerm:
-    """Create the term and its bookings with released messages. `problems` collects whatever goes wrong."""
+    """A term and its bookings, created with the earlier release's messages. `problems` collects failed checks."""
 
     def __init__(self, config: ClusterConfig) -> None:
         self._config = config
@@ -57,7 +57,7 @@ class UpgradedTerm:
         }
 
     def try_older_processes(self, upgraded: Collection[str]) -> None:
-        """Check that the processes that are still old refuse stated dates, and that ignored fields are reported."""
+        """Check that processes not yet upgraded refuse explicit dates, and that the fields they ignore are reported."""
         has_old_primary = any(f"server-{server.name}" not in upgraded for server in self._config.servers)
         if not has_old_primary and f"faculty-{FACULTY_ID}" in upgraded:
             return
@@ -123,7 +123,7 @@ class UpgradedTerm:
         return ProgramRequest(PROGRAM, 1, 0, TERM, name, fit=requirements._replace(group=name))
 
     def _reserve(self, name: str, requirements: Requirements) -> Reserve:
-        """Return the message that a new faculty would send for `_request`."""
+        """Return the message that an upgraded faculty would send to the server for `_request`."""
         faculty = self._config.faculty(FACULTY_ID)
         program_id = program_registry.load(faculty.data).id_of(PROGRAM)
         assert program_id is not None

@@ -1,4 +1,4 @@
-"""The product under test, in one process, and conversions between its values and those of the model."""
+"""Run the real booking code in one process, and convert its values to and from those of the reference model."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ WEEKDAYS = ("MO", "TU", "WE", "TH", "FR", "SA", "SU")
 
 
 class Campus(Driver):
-    """A primary, and a reader that replays and audits each batch as `aulario replay` does."""
+    """An in-process primary, plus a log reader that replays and audits each batch as `aulario replay` does."""
 
     def __init__(self, today):
         super().__init__(RoomsMachine(CATALOG, today=lambda _: self.today))
@@ -39,7 +39,7 @@ class Campus(Driver):
         self.begin_epoch()
 
     def send(self, command):
-        """Return a command's answer and its last event, which is 0 if nothing was logged."""
+        """Execute a command. Return its answer and the number of its last event, or 0 if nothing was logged."""
         answer = self.do(command)
         batches, self._replayed = self.batches[self._replayed :], len(self.batches)
         violation = self.replay.apply(batches)
@@ -91,7 +91,7 @@ def to_scope(scope):
 
 
 def split(day, start, end):
-    """Divide a time at every minute of the model, as it does with the days of an all-week section."""
+    """Split a time range at the boundaries in MINUTES, as the model does for a section that books whole days."""
     return [Meeting(day, *minutes) for minutes in pairwise(MINUTES) if start <= minutes[0] < end]
 
 

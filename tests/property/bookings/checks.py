@@ -1,4 +1,4 @@
-"""Compare the product with the model."""
+"""Assertions that compare the real booking code with the reference model."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from tests.property.bookings.model import ALL_WEEK, Meeting, facts, weekly
 
 
 def assert_same(actual, expected, subject):
-    """Compare two sets, and name a few of the differences."""
+    """Assert that two sets are equal, listing a few of the differences on failure."""
     if actual != expected:
         extra, missing = (sorted(difference, key=str)[:4] for difference in (actual - expected, expected - actual))
         raise AssertionError(f"{subject}: unexpected {extra}, missing {missing}")
 
 
 def read_rooms(campus, before, model):
-    """Copy the server's rooms into the model, after checking all that the model predicts."""
+    """Check the server's bookings against the model's predictions, then copy the chosen rooms into the model."""
     model.rooms = {name: {} for name in model.sections}
     for term in model.terms:
         for placed in campus.sections(term):
@@ -44,7 +44,7 @@ def read_rooms(campus, before, model):
 
 
 def check_report(effects, before, model, subject):
-    """Check that the reported effects turn the old meetings and rooms into the new ones."""
+    """Check that the changes that a command reports are exactly the difference between the old and new bookings."""
     reported = dict(before.rooms)
     for effect in effects:
         name, is_all_week = effect.transaction_id, model.sections[effect.transaction_id].is_all_week
@@ -73,7 +73,7 @@ def check_report(effects, before, model, subject):
 
 
 def check_past(before, model, stated_days):
-    """Check that meetings that are over in a running term have changed only on days that the user stated."""
+    """Check that a running term's past meetings changed only on dates that the user gave explicitly."""
     for name, section in model.sections.items():
         old_rooms = before.rooms.get(name, {})
         if section.is_all_week or not model.terms[section.term].is_running(model.today):
@@ -116,7 +116,7 @@ def _from_today(model, owned_facts):
 
 
 def _timetable_facts(campus, model, term, **options):
-    """Return the facts of the rows that `room week`, the pages and `GET /meetings` show, read from their cells."""
+    """Parse the timetable rows of `room week`, the web pages and `GET /meetings` into sets comparable with the model."""
     found, dates = set(), model.terms[term]
     for meeting in week_of(campus.history, term, **options):
         row = timetable_row(campus.history, meeting, texts_of("en"))
@@ -144,13 +144,16 @@ def _feed_facts(campus, term):
 
 
 def _with_whole_days(model, owned_facts):
-    """A feed shows an all-week section as all-day events, even in a room that it has for only some hours."""
+    """Extend bookings of all-week sections to whole days.
+
+    A calendar feed shows such a section as all-day events, even in a room that it has for only some hours.
+    """
     days = {(room, day, name) for room, day, _, name in owned_facts if model.sections[name].is_all_week}
     return owned_facts | {(*fact, name) for room, day, name in days for fact in facts(room, Meeting(day, 0, 1440))}
 
 
 def _check_day(campus, model, term, expected):
-    """Check the meetings of today, as the day's page and door signs show them."""
+    """Check today's meetings as the "Today" page and the door signs show them."""
     found = set()
     for day, start, end, room, section in PlacementQuery(campus.history, term).meetings_on(model.today):
         if room is not None:

@@ -62,7 +62,10 @@ class Correction(NamedTuple):
 
 
 class History:
-    """One campus and its model. `log` describes the steps so far, for the report of a failure."""
+    """A random sequence of operations, applied to both the real code and the model.
+
+    `log` describes the steps so far, for failure reports.
+    """
 
     def __init__(self, seed):
         self.random, self.log = Random(seed), []
@@ -75,7 +78,7 @@ class History:
             self.campus.send(SetTermDates(name, name, OPERATOR, str(term.first), str(term.last), breaks))
 
     def step(self):
-        """Try one operation. Return its kind, and whether it changed anything."""
+        """Try one random operation. Return its kind, and whether it changed anything."""
         os.environ[NOW_VARIABLE] = str(self.model.today)
         while True:
             [kind] = self.random.choices(list(WEIGHTS), list(WEIGHTS.values()))
@@ -157,7 +160,7 @@ class History:
 
 
 def play(history, steps):
-    """Run a history, and count the operations that succeeded by kind."""
+    """Run one random sequence of operations, and count the successful ones by kind."""
     succeeded = Counter()
     with patch.dict(os.environ):
         for step in range(1, steps + 1):
@@ -169,7 +172,7 @@ def play(history, steps):
 
 
 def histories(count, seed):
-    """Apply `count` operations, in histories with consecutive seeds."""
+    """Apply `count` random operations in total, divided into sequences with consecutive seeds."""
     began_s, succeeded, failures = time.monotonic(), Counter(), []
     for history_seed, done in enumerate(range(0, count, HISTORY_LENGTH), seed):
         history = History(history_seed)

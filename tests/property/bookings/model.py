@@ -30,7 +30,7 @@ def parts(room):
 
 @cache
 def facts(room, meeting):
-    """Return the (single room, date, minute) facts of one meeting in a room."""
+    """Return the (room, date, minute) slots that a meeting occupies. A combined room occupies each of its parts."""
     minutes = [minute for minute in MINUTES if meeting.start <= minute < meeting.end]
     return frozenset((part, meeting.day, minute) for part in parts(room) for minute in minutes)
 
@@ -40,7 +40,7 @@ def overlap(one, other):
 
 
 def weekly(hours, days):
-    """Return the meetings on `days` of a pattern of (weekday, start, end)."""
+    """Expand a weekly pattern of (weekday, start, end) into its meetings on `days`."""
     return {Meeting(day, start, end) for day in days for weekday, start, end in hours if day.weekday() == weekday}
 
 
@@ -74,7 +74,10 @@ class Term:
 
 @dataclass(frozen=True)
 class Scope:
-    """The user's `--from`, `--until` and `--during`. `today` is None for `--whole-term`."""
+    """The dates and hours that a change is limited to by `--from`, `--until` and `--during`.
+
+    `today` is None if the user passed `--whole-term`.
+    """
 
     today: date | None = None
     first: date | None = None
@@ -82,7 +85,7 @@ class Scope:
     hours: tuple = ()
 
     def days(self, term, section=None):
-        """Return the days to which a change applies, for a section or else for a closure."""
+        """Return the days on which a change to `section` applies. Pass no section for a room closure."""
         first = self.first
         if first is None and self.today and term.is_running(self.today):
             is_whole = section and not self.hours and (section.is_all_week or not section.has_met(term, self.today))
@@ -101,7 +104,10 @@ class Scope:
 
 @dataclass(frozen=True)
 class Section:
-    """What a user has asked for. `planned` includes the meetings that breaks and the term's ends now suppress."""
+    """A course section as the user requested it.
+
+    `planned` also includes meetings that do not take place because they fall in a break or outside the term.
+    """
 
     term: str
     room_count: int
@@ -136,7 +142,10 @@ class Section:
         return {day for day in days if not self.weeks or term.week_of(day) in self.weeks}
 
     def as_series(self, term):
-        """Plan the weekly pattern. A single meeting, or meetings that all lie in a break, do not skip breaks."""
+        """Return a copy whose meetings are generated from its weekly pattern.
+
+        Breaks are skipped, unless there is only one meeting or all meetings fall in a break.
+        """
         planned = weekly(self.hours, self.series_days(term))
         skips_breaks = not self.is_all_week
         if self.weeks or (self.first and self.last):
@@ -153,7 +162,10 @@ class Section:
         return replace(self, planned=frozenset(meeting for meeting in self.planned if meeting.day not in days))
 
     def with_meetings(self, term, days, meetings=frozenset()):
-        """Replace the meetings on `days` with these. Days that run to the end of the term end the series."""
+        """Return a copy in which `meetings` replace the meetings on `days`.
+
+        If `days` extend to the end of the term, the weekly series ends before the first of them.
+        """
         remaining = self.without(days)
         if not self.skips_breaks or not remaining.meetings(term):
             return self.as_dates(remaining.meetings(term) | meetings)
@@ -165,7 +177,7 @@ class Section:
         return replace(changed, cancelled=self.cancelled | {meeting.day for meeting in removed})
 
     def with_hours(self, term, days, hours):
-        """Give the series other hours on `days`. Meetings that were cancelled or moved stay so."""
+        """Return a copy that meets at `hours` on `days`. Cancelled and moved meetings remain cancelled and moved."""
         if not self.hours:
             return self.with_meetings(term, days, weekly(hours, days & {meeting.day for meeting in self.planned}))
         if DAYS[-1] not in days:  # other hours for a range of dates are exceptions
@@ -176,7 +188,10 @@ class Section:
         return self._rescheduled(term, days, target, weekly(hours, days & self.series_days(term)))
 
     def with_series_days(self, term, days, stated_days, target):
-        """Adopt other weeks or another first or last day on `days`, and add meetings on new `stated_days`."""
+        """Return a copy that follows the weeks and the first and last day of `target` on `days`.
+
+        Meetings are also added on any `stated_days` that are new to the series.
+        """
         new_days = target.series_days(term)
         added = weekly(self.hours, (new_days - self.series_days(term)) & (days | stated_days))
         kept = {meeting for meeting in self.planned - self.moved if meeting.day in days & new_days}
@@ -227,7 +242,10 @@ class Model:
         return {fact for fact in self.closed.get(term, ()) if fact[1] in days}
 
     def owners(self):
-        """Map each fact to the section that has it, or None if the room is closed. Assert that none has two."""
+        """Map each occupied (room, date, minute) slot to its section, or to None if the room is closed.
+
+        Assert that no slot is booked twice.
+        """
         owners = {fact: None for term in self.terms for fact in self.closed_facts(term)}
         for name, meetings in self.rooms.items():
             for meeting, rooms in meetings.items():
@@ -238,7 +256,7 @@ class Model:
         return owners
 
     def needs_decision(self, name):
-        """Return whether a section lacks a room or seats today or later."""
+        """Return whether a section lacks a room or enough seats for any meeting from today on."""
         section = self.sections[name]
         return any(
             len(rooms) < section.room_count or any(SEATS[room] < section.seats[meeting.day] for room in rooms)

@@ -1,4 +1,4 @@
-"""Random operations, each with the command that a front end sends for it and the result that its user expects."""
+"""Generate random booking operations, each with the command to send and the expected result."""
 
 from __future__ import annotations
 
@@ -40,12 +40,12 @@ ROOMS = list(SEATS)
 
 
 class NotApplicable(Exception):
-    """Raised if the state offers nothing to apply an operation to."""
+    """Raised if the current state has nothing that the chosen operation could apply to."""
 
 
 @dataclass
 class Operation:
-    """A command, and the model after it succeeds."""
+    """A command, and the expected state of the model after the command succeeds."""
 
     command: Any
     expected: Model
@@ -63,7 +63,7 @@ def _stated_days(scope):
 
 
 class Operations:
-    """Each public method draws one operation for the current state."""
+    """Generates random operations. Each public method returns one kind of operation for the current state."""
 
     def __init__(self, random, campus, model, corrections):
         self._random, self._campus, self._model, self._corrections = random, campus, model, corrections

@@ -1,4 +1,4 @@
-"""What users expect of the rooms after each kind of operation. A rule compares the models before and after it."""
+"""Checks of the room assignments after each kind of operation. Each compares the model before and after it."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from tests.property.bookings.model import DAYS, LABS, SEATS, facts, parts
 
 
 def _changes(before, after):
-    """Yield each meeting that exists in both models with different rooms."""
+    """Yield each meeting whose rooms differ between the two models."""
     for name, old_meetings in before.rooms.items():
         if old_meetings is not after.rooms[name]:
             for meeting, new_rooms in after.rooms[name].items():
@@ -57,7 +57,7 @@ def granted(name):
 
 
 def _departures(model, names, scope, targets, overlapping=True):
-    """Map each (section, meeting) that must leave a room to the rooms that it leaves, each with its target."""
+    """Return `{(section, meeting): {room to leave: target room}}` for the meetings that must move."""
     departures = {}
     for name in names:
         # An all-week section moves for the whole term, but not out of a room that it had only in the past.
@@ -87,7 +87,10 @@ def can_relocate(model, names, scope, targets):
 
 
 def relocated(names, scope, targets, *, overlapping=True, may_lack_rooms=False):
-    """The meetings in scope leave the rooms in `targets`: for a named room, none ("") or the server's choice (None)."""
+    """Return a check that the meetings in `scope` have left the rooms that are keys of `targets`.
+
+    Each value is the new room's name, "" for no room, or None to let the server choose.
+    """
 
     def check(before, after):
         departures = _departures(before, names, scope, targets, overlapping)
@@ -106,7 +109,7 @@ def relocated(names, scope, targets, *, overlapping=True, may_lack_rooms=False):
 
 
 def returned(term, room, scope):
-    """Meetings may only go back to a room that reopens, and only if they lose nothing by it."""
+    """Return a check that reopening `room` only moves meetings in `scope` into it, and leaves none with fewer rooms."""
 
     def check(before, after):
         for name, meeting, old_rooms, new_rooms in _changes(before, after):
@@ -125,7 +128,7 @@ def restored(earlier):
 
 
 def filled(name, scope):
-    """Meetings keep their rooms, and those in scope may gain suitable ones."""
+    """Return a check that no meeting loses a room, and that those in `scope` gain only rooms with enough seats."""
 
     def check(before, after):
         for changed_name, meeting, old_rooms, new_rooms in _changes(before, after):
@@ -137,7 +140,10 @@ def filled(name, scope):
 
 
 def amended(name, days):
-    """An amendment takes no room from a meeting, and moves it only for a reason."""
+    """Return a check that amending a section leaves no meeting with fewer rooms.
+
+    A meeting may change rooms only if meetings were added or its room is too small.
+    """
 
     def check(before, after):
         section, old_meetings, new_meetings = after.sections[name], before.rooms[name], after.rooms[name]
@@ -158,7 +164,7 @@ def amended(name, days):
 
 
 def _check_exceptions(before, after, name, added, removed):
-    """A meeting that gets another time of day keeps its own room, if that is free at all the new times."""
+    """Check that a meeting moved to another time of day keeps its room if that room is free at all the new times."""
     section, owners = after.sections[name], None
     for meeting in added:
         replaced = [other for other in removed if other.day == meeting.day]
@@ -174,7 +180,7 @@ def _check_exceptions(before, after, name, added, removed):
 
 
 def undone(earlier, corrected):
-    """Each meeting gives up the rooms that a correction gave it, and gets back those that it took."""
+    """Return a check that undoing a correction removes the rooms that it added and restores those that it removed."""
 
     def check(before, after):
         if before.terms != corrected.terms:  # the model does not know the rooms that new dates had back then
@@ -190,7 +196,7 @@ def undone(earlier, corrected):
 
 
 def followed_calendar(before, after):
-    """New dates of a term move no meeting, and neither shift nor drop a booking for specific dates."""
+    """Check that changing a term's dates changes no meeting's room, and keeps bookings for specific dates intact."""
     unchanged(before, after)
     for name in after.active():
         section = after.sections[name]
