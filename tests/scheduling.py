@@ -44,7 +44,7 @@ class GroupScheduling(LoadFileScheduling):
 
 
 def interleave(items: list[pytest.Item]) -> None:
-    """Alternate files that wait for clusters with files that compute, so that no core is idle.
+    """Alternate test files that mostly wait for clusters with CPU-bound ones, so that no core is idle.
 
     Short files come last, so that the workers finish together. The random order within a file is kept.
     """

@@ -1,4 +1,4 @@
-"""CP1 to CP4: basic request, concurrency, exact fit, shortage; through faculties of both patterns."""
+"""Acceptance cases CP1 to CP4 (basic request, concurrency, exact fit, shortage), with both messaging patterns."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ def test_latency_metrics_agree_with_the_time_measured_by_the_client(
     assert journal.saw(faculty["id"], result)["status"] == "ACCEPTED"
 
     def leg_seconds(process: dict[str, Any]) -> dict[str, float]:
-        """Return the seconds of each leg that the process has measured since the request was sent."""
+        """Return the seconds that the process has measured for each stage of a request since this one was sent."""
         old, new = metrics_before[process["http"]], metrics(process["http"])
         series = {leg: f'{{leg="{leg}",pattern="{pattern}"}}' for leg in ("sol_prop", "ack_res", "sol_res", "program")}
         sums = {leg: f"aulario_request_seconds_sum{labels}" for leg, labels in series.items()}

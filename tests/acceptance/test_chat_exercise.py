@@ -149,8 +149,11 @@ def test_5_only_users_and_advertisers_publish(chat: RunningChat) -> None:
 
 
 def test_6_to_11_each_operation_subscribes_unsubscribes_or_publishes(chat: RunningChat) -> None:
-    """OP1 subscribes and publishes, OP2 publishes, OP3 unsubscribes and publishes, OP4 subscribes, OP5 unsubscribes,
-    OP6 publishes."""
+    """Check which of the exercise's six operations subscribe, unsubscribe or publish.
+
+    Login (OP1) subscribes and publishes, send (OP2) publishes, logout (OP3) unsubscribes and publishes, follow (OP4)
+    subscribes, unfollow (OP5) unsubscribes, and advertise (OP6) publishes.
+    """
 
     async def scenario() -> None:
         await wait_for_no_subscriptions(chat)
@@ -253,7 +256,10 @@ def test_15_storage_prefers_consistency_and_fails_without_a_quorum(chat: Running
 
 
 def test_16_storage_prefers_latency_because_read_and_write_quorums_may_not_overlap() -> None:
-    """W + R = 4 < 5, so storage favors latency over consistency: some read quorums miss the latest write."""
+    """The write and read quorums total 4 of 5 stores, so a read can miss the latest write.
+
+    Storage therefore favors latency over consistency.
+    """
     write_quorum = set(STORES[:QUORUM])
     stale_quorums = [pair for pair in combinations(STORES, QUORUM) if not write_quorum & {*pair}]
     assert (len(stale_quorums), COPIES, QUORUM) == (3, 5, 2)
@@ -273,7 +279,9 @@ def test_17_lock_service_has_a_cold_standby(chat: RunningChat) -> None:
             assert new_number > old_number
 
             def running_replacements() -> list[str]:
-                """On a busy machine, either instance may be the replacement."""
+                """Return the running replacement lock services. On a busy machine, either instance may be the
+                replacement.
+                """
                 parts = map(chat.part, ("lock-a", "lock-b"))
                 return [part["part"] for part in parts if part["alive"] and part["pid"] != killed_pid]
 

@@ -1,4 +1,4 @@
-"""CP10: the connection between faculty and servers is cut and restored; the program gets one result."""
+"""Acceptance case CP10: a program gets exactly one result although its faculty loses contact with the servers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""CP6: the history of requests and allocations is complete in the log after a restart, and traceable."""
+"""Acceptance case CP6: after a restart, the log has a complete, traceable history of requests and allocations."""
 
 from __future__ import annotations
 

@@ -23,7 +23,10 @@ def json_output(process: Any) -> dict[str, Any]:
 
 
 def stable_fields(answer: dict[str, Any]) -> dict[str, Any]:
-    """Return the answer without fields that may differ on a retry: copies, elapsed time and a close request's id."""
+    """Return the answer without the fields that may differ on a retry.
+
+    These are the replica count, the elapsed time and the id of a request to close a term.
+    """
     receipt = {key: value for key, value in answer["recibo"].items() if key != "copias"}
     volatile = ("elapsed_ms", *(("transaction_id",) if answer["tipo"] == "CER" else ()))
     return {**{key: value for key, value in answer.items() if key not in volatile}, "recibo": receipt}

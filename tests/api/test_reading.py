@@ -23,7 +23,11 @@ class Campus(NamedTuple):
 
 @pytest.fixture(scope="module")
 def campus(api):
-    """Statics meets in A-102 on Mondays and Wednesdays, except on HOLIDAY and PAINTING. Archive has A-104 all week."""
+    """Book two sections.
+
+    "Statics" meets in room A-102 on Mondays and Wednesdays, except on the dates HOLIDAY and PAINTING. "Archive" has
+    room A-104 all week.
+    """
     term = f"t-{uuid4().hex[:8]}"
     api.run("term", "open", term, "--rooms", ROOMS, "--yes")
     api.run("term", "dates", term, TODAY - timedelta(7), MONDAY + timedelta(30), "--pause", f"{HOLIDAY} Holiday")

@@ -1,4 +1,4 @@
-"""Tokens, as managed by the command and the page."""
+"""Managing API tokens from the command line and the web interface."""
 
 import json
 import re

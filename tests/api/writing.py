@@ -1,4 +1,4 @@
-"""A small term and a writing client for the tests of the writing routes."""
+"""A small term and an API client with write access, for testing the routes that change data."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ class Writer:
         return self.api.cluster.active()["commit"]
 
     def events_after(self, seq):
-        """Return the events after `seq` as the web process has them now, without waiting."""
+        """Return the events after `seq` that the web process has already read, without waiting for more."""
         return self.api.get("/events", after=seq)["events"]
 
 

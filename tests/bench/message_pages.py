@@ -49,7 +49,7 @@ class OpenPage:
         assert answer["tipo"] == "DONE", answer
 
     async def shows(self, text: str) -> float:
-        """Wait until the page receives a message, and return the time of its arrival."""
+        """Wait until the page receives a message with this text, and return its arrival time."""
         while (await self._next("MESSAGE"))["text"] != text:
             pass
         return time.monotonic()

@@ -123,7 +123,7 @@ def _row(pages: int, window: WindowFigures) -> Mapping[str, Any]:
 
 @contextmanager
 def _site(cluster: BenchCluster) -> Iterator[int]:
-    """Run `aulario web` for the cluster, and yield its process once it responds."""
+    """Run `aulario web` for the cluster, and yield its process id once it responds."""
     command = [sys.executable, "-P", "-m", "ops.cli", "web", "--dir", cluster.root]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
         try:

@@ -10,7 +10,7 @@ IDENTITY = NodeIdentity(cluster_id="campus", node="a", incarnation="7f3e")
 
 
 def chain(count: int, after: LogHead = EMPTY, *, events: int = 3, body_bytes: int = 40, epoch: int = 1) -> list[Batch]:
-    """`count` batches of `events` events each that continue `after`, one millisecond apart."""
+    """Return `count` batches that follow `after`, one millisecond apart, with `events` events each."""
     batches: list[Batch] = []
     for _ in range(count):
         entries = [

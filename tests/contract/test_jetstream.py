@@ -36,7 +36,7 @@ NUMBERS = count()
 
 
 class IdleParticipant:
-    """A participant that only listens."""
+    """An event loop participant that does no work of its own."""
 
     def deadline(self) -> None:
         return None

@@ -113,7 +113,7 @@ def test_log_is_readable_while_another_process_writes(
 
 
 def reader_output_around_growth(log: LmdbLog, path: Path, *script: str) -> tuple[str, str]:
-    """Return what a reader process prints before and after 600 new events grow the map."""
+    """Return what a reader process prints before and after 600 new events enlarge LMDB's memory map."""
     command = [sys.executable, "-c", "\n".join(script), str(path)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=ROOT) as reader:
         assert reader.stdout is not None

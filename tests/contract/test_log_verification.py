@@ -196,7 +196,7 @@ META_TXNID = 16 + 8 + 16 + 48 + 48 + 8  # page header, then MDB_meta up to mm_tx
 
 @pytest.mark.parametrize("readonly", [False, True])
 def test_restored_old_meta_page_is_detected(path: Path, readonly: bool) -> None:
-    """LMDB then serves the state before the last write, in which every page is valid."""
+    """With an old meta page, LMDB serves the state before the last write, in which every page is valid."""
     old_meta_pages = (path / DATA_FILE).read_bytes()[: 2 * PAGE_BYTES]
     with closing(LmdbLog.open(path)) as log:
         log.write(LogWrite(chain(1, log.head())))

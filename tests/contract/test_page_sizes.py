@@ -1,4 +1,4 @@
-"""LMDB stores in pages as large as the system's: 4 KiB on most machines, 16 KiB on a Raspberry Pi 5, 64 KiB on some."""
+"""The log works with any system page size: 4 KiB on most machines, 16 KiB on a Raspberry Pi 5, 64 KiB on some."""
 
 from __future__ import annotations
 

@@ -55,7 +55,7 @@ def _timing() -> str:
 
 
 def _order(name: str) -> str:
-    """Return the other times that limit the time `name`."""
+    """Describe the timing settings that are upper bounds for the setting `name`."""
     return "; ".join(
         f"{'≤' if order.equal_allowed else '<'} `{order.greater}_ms`"
         for order in TIMING_ORDERS

@@ -37,7 +37,7 @@ class Flap:
 
     @contextmanager
     def applied(self, context: FaultContext) -> Iterator[IsOver]:
-        """See DrillFault."""
+        """Cut and restore the links periodically during the block."""
         links, started_s = self.cut.resolved(context), time.monotonic()
 
         def toggle_links() -> bool:
@@ -59,7 +59,7 @@ class Impair:
 
     @contextmanager
     def applied(self, context: FaultContext) -> Iterator[IsOver]:
-        """See DrillFault."""
+        """Impair all links during the block."""
         lab = context.lab
         assert isinstance(lab, PacketLab)
         lab.impair(self.impairment)
@@ -78,7 +78,7 @@ class ClockJump:
 
     @contextmanager
     def applied(self, context: FaultContext) -> Iterator[IsOver]:
-        """See DrillFault."""
+        """Shift the process's wall clock during the block."""
         directory, process = context.lab.config.witness.data.parent, context.process(self.role)
         set_clock(directory, process, self.ahead_s)
         try:
@@ -89,7 +89,7 @@ class ClockJump:
 
 @dataclass(slots=True, frozen=True)
 class KillAtCall:
-    """SIGKILL when a thread of the process enters a system call for the n-th time, with n random.
+    """Kill a process when one of its threads enters a system call for the n-th time, where n is random.
 
     The process is restarted when the fault is undone.
     """
@@ -99,7 +99,6 @@ class KillAtCall:
 
     @contextmanager
     def applied(self, context: FaultContext) -> Iterator[IsOver]:
-        """See DrillFault."""
         if shutil.which("strace") is None:
             raise UnsupportedHost("killing at a system call requires strace: apt-get install strace")
         name = context.process(self.role)
@@ -125,7 +124,7 @@ class Throttle:
 
     @contextmanager
     def applied(self, context: FaultContext) -> Iterator[IsOver]:
-        """See DrillFault."""
+        """Throttle the process during the block."""
         group, stop_event = context.cluster.supervisor.pids()[context.process(self.role)], Event()
 
         def throttle() -> None:
@@ -151,7 +150,6 @@ class NoDescriptors:
 
     @contextmanager
     def applied(self, context: FaultContext) -> Iterator[IsOver]:
-        """See DrillFault."""
         name = context.process(self.role)
         pid = context.cluster.supervisor.pids()[name]
         open_fds = {int(fd) for fd in os.listdir(f"/proc/{pid}/fd")}

@@ -1,8 +1,8 @@
 """`python -m tests.links.links`: inject link, process and clock faults into a cluster on three hosts.
 
-Each topology runs repeatedly on its own cluster, and several topologies run in parallel processes. If network
-namespaces are not permitted, TCP relays on this host are used; topologies that relays cannot simulate are skipped with
-a reason.
+Each fault scenario ("topology") runs repeatedly on its own cluster, and several run in parallel processes. If network
+namespaces are not permitted, TCP relays on this host are used; scenarios that relays cannot simulate are skipped with a
+reason.
 """
 
 from __future__ import annotations
@@ -89,7 +89,7 @@ def links(
 def _run_in_parallel(
     topologies: Sequence[FaultScenario], jobs: int, repeat: int, profile: str, seed: int, *, loopback: bool
 ) -> Iterator[Series]:
-    """Yield each topology's series as it finishes. The slowest topologies start first."""
+    """Run the fault scenarios in parallel, slowest first, and yield each one's results as it finishes."""
     remaining_topologies = sorted(topologies, key=_longest_ms)
     running: dict[Connection, tuple[FaultScenario, BaseProcess]] = {}
     try:
@@ -118,7 +118,7 @@ def _run_in_parallel(
 def _run(
     sender: Connection, parent: int, topology: FaultScenario, repeat: int, profile: str, seed: int, loopback: bool
 ) -> None:
-    """Run one series in a child process, which has its own namespaces and interpreter."""
+    """Run the trials of one fault scenario in a child process, which has its own namespaces and interpreter."""
     die_with_parent(parent)
     try:
         sender.send(run_series(topology, repeat, profile, seed, loopback=loopback))

@@ -1,7 +1,7 @@
-"""Labs of three hosts that are network namespaces, with the usual ports.
+"""Test networks ("labs") of three hosts, each of which is a network namespace that uses the default ports.
 
-bridge     a bridge joins them; links are cut in nftables' bridge family
-packets    a switch in user space joins them, which loses, delays and repeats packets
+- bridge: a Linux bridge connects the hosts, and nftables rules cut links.
+- packets: a user-space switch connects the hosts, and can drop, delay and duplicate packets.
 """
 
 from __future__ import annotations
@@ -60,23 +60,23 @@ class _Namespaces:
         )
 
     def surroundings(self, process: str) -> LaunchOptions:
-        """See DrillEnvironment."""
+        """Return launch options that run the process in its host's namespace."""
         return LaunchOptions(prefix=("ip", "netns", "exec", namespace(host_of(process))))
 
     def on(self, host: str) -> AbstractContextManager[None]:
-        """See DrillEnvironment."""
+        """Return a context manager that enters the host's namespace."""
         return inside(host)
 
     def seen_from(self, host: str) -> ClusterConfig:
-        """See DrillEnvironment: addresses are the same everywhere."""
+        """Return the cluster's configuration, whose addresses are the same on every host."""
         return self.config
 
 
 class BridgeLab(_Namespaces):
-    """Namespaces on one bridge."""
+    """Three network namespaces connected by a Linux bridge."""
 
     def cut(self, links: Collection[Link]) -> None:
-        """See DrillEnvironment. One nftables transaction cuts all links atomically."""
+        """Block exactly these links, atomically in one nftables transaction."""
         rules = [f"ip saddr {_address(source)} ip daddr {_address(target)} drop" for source, target in links]
         lines = ["table bridge faults", "delete table bridge faults"]
         if rules:
@@ -86,14 +86,14 @@ class BridgeLab(_Namespaces):
 
 
 class PacketLab(_Namespaces):
-    """Namespaces on a switch in user space."""
+    """Three network namespaces connected by a user-space switch."""
 
     def __init__(self, directory: Path, profile: str, faculties: int, switch: subprocess.Popen[str]) -> None:
         super().__init__(directory, profile, faculties)
         self._switch = switch
 
     def cut(self, links: Collection[Link]) -> None:
-        """See DrillEnvironment."""
+        """Block exactly these links."""
         raise UnsupportedHost("links are cut on a bridge")
 
     def impair(self, impairment: Impairment) -> None:

@@ -1,4 +1,4 @@
-"""Run repeated trials of a topology on one cluster, and summarize the results of all topologies."""
+"""Run repeated trials of a fault scenario ("topology") on one cluster, and summarize the results."""
 
 from __future__ import annotations
 
@@ -31,7 +31,10 @@ CLIENTS: Final = ClientCounts(programs=2, clients=1, beside_servers=1, window=4,
 
 @dataclass(slots=True)
 class Series:
-    """The trials of one topology. `skipped` is the reason for having none; `relayed` is the reason for using relays."""
+    """The trials of one fault scenario.
+
+    `skipped` explains why none were run, and `relayed` explains why TCP relays replaced network namespaces.
+    """
 
     topology: FaultScenario
     trials: list[Trial] = field(default_factory=list)

@@ -1,4 +1,4 @@
-"""`aulario drill` on a real cluster prints one JSON report and loses nothing."""
+"""`aulario drill` on a real cluster prints one JSON report and loses no results."""
 
 from __future__ import annotations
 

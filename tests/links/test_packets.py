@@ -17,7 +17,7 @@ def packet(number: int, address: bytes = ADDRESS) -> bytes:
 
 
 class Wire:
-    """A switch with one interface, which is a pipe that the test can read."""
+    """A packet switch with one interface, which is a pipe that the test can read."""
 
     def __init__(self) -> None:
         self._read_end, interface = os.pipe2(os.O_NONBLOCK | os.O_DIRECT)

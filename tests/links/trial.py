@@ -40,12 +40,12 @@ HELD_BEYOND_GRACE_MS: Final = 1_000
 
 @dataclass(slots=True, frozen=True)
 class Trial:
-    """The measurements of one trial. Times are in ms.
+    """The measurements of one trial, in milliseconds.
 
-    detect_ms, promote_ms   from the log: time until a backup acted, and from then to its first batch;
-                            None without a failover
-    first_reply_ms          from the fault to the first result of a later epoch, at the clients of host c
-    unavailable_ms          longest time without a result at the clients of host c, from the fault to the end
+    - detect_ms: the time until a backup reacted, according to the log; None without a failover.
+    - promote_ms: the time from then to the backup's first batch; None without a failover.
+    - first_reply_ms: the time from the fault until host c's clients got a result from a later epoch.
+    - unavailable_ms: the longest time after the fault during which host c's clients got no result.
     """
 
     verdict: ConsistencyReport

@@ -1,4 +1,4 @@
-"""Evaluate the committed panels as Grafana does: its variables, its steps, and its alignment of ranges to the step."""
+"""Evaluate dashboard panels as Grafana does, with its variables, step sizes and alignment of time ranges."""
 
 from __future__ import annotations
 

@@ -44,7 +44,7 @@ class Expression(NamedTuple):
 
 
 def panels(board: Path) -> list[Mapping[str, Any]]:
-    """The panels of a committed dashboard, without the headings of its rows."""
+    """Return the panels of a dashboard file, excluding row headings."""
     top_level = json.loads(board.read_text(encoding="utf-8"))["panels"]
     nested = [inner for panel in top_level for inner in panel.get("panels", [])]
     return [panel for panel in (*top_level, *nested) if panel["type"] != "row"]
@@ -105,7 +105,7 @@ def empty(url: str, expressions: Iterable[Expression]) -> list[str]:
 
 
 def documented_metrics(prefixes: str) -> set[str]:
-    """The metrics in the tables of docs/monitoring.md; `prefixes` as in a regular expression."""
+    """Return the metrics in the tables of docs/monitoring.md whose prefix matches the regular expression `prefixes`."""
     text = (REPOSITORY / "docs/monitoring.md").read_text(encoding="utf-8")
     rows = "\n".join(line for line in text.splitlines() if line.startswith("|"))
     return set(re.findall(rf"`((?:{prefixes})_[a-z_]+)`", rows))

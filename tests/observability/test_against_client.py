@@ -215,7 +215,7 @@ def bucket(seconds):
 
 
 def failover_table(url, range_s):
-    """Return the column Total, oldest first."""
+    """Return the "Total" column of the dashboard's table of failovers, oldest first."""
     rows = query(url, "cluster", "Failovers", range_s, ref="B")
     return [values[0] for _, values in sorted(rows, key=lambda row: int(row[0]["epoch"]))]
 

@@ -102,7 +102,10 @@ def test_chat_option_adds_the_messengers_targets(tmp_path: Path) -> None:
 
 
 def scraped(values: Iterable[int]) -> str:
-    """Return the stalest possible samples: each scrape comes a fifth of the interval after a rule evaluation."""
+    """Format values as a promtool series in which each sample is as old as possible when rules are evaluated.
+
+    Each scrape comes a fifth of the interval after a rule evaluation.
+    """
     return " ".join(f"_ {value} _ _ _" for value in values)
 
 

@@ -53,7 +53,7 @@ PHASES = ("detect", "promote", "first_reply")
 
 
 class Observed(NamedTuple):
-    """A cluster after load, a killed primary, and load again; all of it scraped by the Prometheus at `url`."""
+    """A cluster that went through load, a killed primary and more load, while the Prometheus at `url` scraped it."""
 
     running: RunningCluster
     url: str
@@ -147,7 +147,7 @@ def test_every_metric_is_documented_and_every_documented_one_exists(observed: Ob
 
 
 def endpoints(observed: Observed) -> list[str]:
-    """One process of each kind."""
+    """Return the metrics endpoint of one process of each kind."""
     ready = observed.running.ready
     return [observed.survivor["http"], ready["witness"]["http"], ready["faculties"][0]["http"]]
 

@@ -1,6 +1,6 @@
-"""A real Prometheus over a real messenger: every query of its dashboard has an answer, and its metrics are documented.
+"""Prometheus scrapes a real messenger: every dashboard query has a result, and every metric is documented.
 
-Skipped where `prometheus` is not installed.
+Skipped if `prometheus` is not installed.
 """
 
 from __future__ import annotations

@@ -25,7 +25,10 @@ def selector(labels):
 
 
 def shows(panel, at_s, *samples, ref=0, range_s=1_800, step_s=60):
-    """Expect `samples` from a query of "board: title". Each is a value, or a value and labels besides the cluster."""
+    """Return a promtool test that expects `samples` from the panel named "dashboard: title".
+
+    Each sample is a value, or a pair of a value and its labels other than `cluster`.
+    """
     expr = interpolate(find_panel(*panel.split(": "))["targets"][ref]["expr"], range_s, step_s)
     pairs = [sample if isinstance(sample, tuple) else (sample, {}) for sample in samples]
     expected = [{"labels": selector({"cluster": "c", **labels}), "value": value} for value, labels in pairs]
@@ -169,7 +172,7 @@ def test_targets_of_other_applications_are_not_counted_as_down(check):
 
 
 def replica(name, role, head_seq, up="1x120", lag="0x120"):
-    """Return a server's series. `head_seq` and `lag` end with "stale" if it stops responding."""
+    """Return a server's promtool input series. End `head_seq` and `lag` with "stale" if it stops responding."""
     instance = f"server-{name}"
     return [
         series("up", instance, up),

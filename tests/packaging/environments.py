@@ -31,7 +31,7 @@ class Environment(NamedTuple):
 
     @property
     def site_packages(self) -> Path:
-        """Where packages are installed."""
+        """The environment's site-packages directory."""
         return self.directory / f"lib/python{sys.version_info.major}.{sys.version_info.minor}/site-packages"
 
     @property

@@ -13,7 +13,7 @@ LOCKS = ("requirements.lock", "requirements-dev.lock")
 
 
 def pinned(lock: str) -> dict[str, tuple[str, int]]:
-    """Name -> (version, number of hashes)."""
+    """Map each locked package's name to its version and number of hashes."""
     text = (REPOSITORY / lock).read_text()
     entries = re.findall(
         r"^([a-z0-9-]+)==(\S+) \\\n((?:    --hash=sha256:[0-9a-f]{64}(?: \\)?\n)+)", text, re.MULTILINE

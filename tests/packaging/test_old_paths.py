@@ -115,7 +115,7 @@ def test_commands_run_by_their_original_module_paths(from_wheel: Environment, in
 
 
 def test_load_generator_runs_by_its_original_module_path(in_place: Environment) -> None:
-    """It reads its settings from stdin, which is empty here."""
+    """The load generator reads its settings from stdin, which is empty here."""
     process = in_place.run("python", "-m", "nodes.clients.load")
     assert process.returncode == 1
     assert "in main" in process.stderr and "JSONDecodeError" in process.stderr

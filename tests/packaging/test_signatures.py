@@ -42,7 +42,7 @@ def _accepts_released_arguments(line: str) -> bool:
 
 
 def test_released_tuples_keep_their_length() -> None:
-    """Programs unpack them. `tuple_lengths.txt` has the lengths as released; see `added_fields`."""
+    """Callers unpack these tuples, so their lengths must match `tuple_lengths.txt`. See `added_fields`."""
     lines = Path(__file__).with_name("tuple_lengths.txt").read_text(encoding="utf-8").splitlines()
     released = {path: int(length) for path, length in map(str.split, lines)}
     assert {path: len(resolve_name(path)(*range(length))) for path, length in released.items()} == released

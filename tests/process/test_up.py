@@ -30,7 +30,7 @@ from tests.waiting import WITHIN_S
 
 @contextmanager
 def up(directory: Path, *options: str, pages: bool = False) -> Iterator[tuple[subprocess.Popen[str], dict[str, Any]]]:
-    """Run `aulario up` for the duration of the block, and yield the cluster once it is ready."""
+    """Run `aulario up` during the block. Yield its process and the JSON line that reports readiness."""
     command = ["up", "--dir", str(directory), "-o", "json", "--profile", "slow", *([] if pages else ["--no-web"])]
     process = subprocess.Popen(
         [sys.executable, "-m", "ops.cli", *command, *options],

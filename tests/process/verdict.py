@@ -75,7 +75,7 @@ def export(data: Path) -> list[dict[str, Any]]:
 
 
 def events_of(data: Path, transaction_id: str) -> list[dict[str, Any]]:
-    """Wait until the server is idle, and return a transaction's committed events in order."""
+    """Wait until a server has committed its whole log, and return a transaction's events in order."""
 
     def settled() -> bool:
         with opened(data) as log:

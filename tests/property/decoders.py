@@ -32,7 +32,10 @@ M = TypeVar("M")
 
 
 class Decoder(NamedTuple):
-    """`decode` returns a value or raises one of `refuses`; `fault` describes any problem with the value."""
+    """A decoder under test.
+
+    `decode` returns a value or raises one of the exceptions in `refuses`. `fault` describes any problem with the value.
+    """
 
     name: str
     decode: Callable[[bytes], Any]

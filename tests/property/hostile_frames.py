@@ -133,7 +133,7 @@ def _values(container: list[Any]) -> list[Any]:
 
 
 def crafted() -> Iterator[bytes]:
-    """Every hostile value alone, in an array, and as value and key of a message."""
+    """Build frames with each hostile value: alone, in an array, and as a message's value or key."""
     for value, encoding in product(HOSTILE, Encoding):
         yield write(value, encoding)
         yield write([value, 1, 2, 3, 4, 5], encoding)

@@ -87,7 +87,7 @@ def reserve(driver, row):
 
 
 def check_import(seed, in_order):
-    """Return whether the requests were reordered, and whether they had a plan."""
+    """Check one concurrent import. Return whether its requests were reordered, and whether they had planned rooms."""
     history, random = DatedHistory(seed).play(1 + seed % 6), Random(seed)
     driver = history.driver
     if seed % 2:

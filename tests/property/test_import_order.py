@@ -1,4 +1,4 @@
-"""A planned import gives a room to every row that file order would serve, and the servers grant what it previews."""
+"""A planned import serves every row that importing in file order would, and gets the rooms that it previewed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Random histories with dates, limited corrections and amendments pass the checker, and all models agree on them."""
+"""Random command sequences with dated changes pass the log checker, and all read models agree on them."""
 
 from __future__ import annotations
 
@@ -117,7 +117,7 @@ def check_undo(dated_history, snapshot_before):
 
 
 def check_history(seed, history_type=DatedHistory):
-    """Play a history and check it. Return the number of accepted commands of each kind."""
+    """Run and check a random command sequence. Return the number of accepted commands of each kind."""
     dated_history, counts = history_type(seed).play(1), Counter()
     for step in range(STEPS):
         command, snapshot_before = dated_history.next_command(), snapshot_of(dated_history.history)

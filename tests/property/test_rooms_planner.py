@@ -1,4 +1,4 @@
-"""The planner against exhaustive search on small random terms, with the rules restated independently."""
+"""Compare the planner with an exhaustive search on small random terms, using independently written rules."""
 
 import random
 from collections import Counter
@@ -104,7 +104,10 @@ def random_case(seed, is_dated):
 
 
 def close_for_one_week(case, room, week):
-    """Close a room and move its sections. Those that are split by this can no longer move, like the closure."""
+    """Close a room for one week and move its sections.
+
+    Like the closure itself, sections that this splits across rooms become fixed for the planner.
+    """
     used = [
         name for name, (section, section_room) in case.existing.items()
         if room in (section_room, *case.rooms[section_room].parts) and (section.fit.weeks or 0b111) >> week & 1
@@ -155,7 +158,7 @@ def usable(case, section):
 
 
 def all_fit(choices, used=frozenset()):
-    """Return whether each section can get one of its `choices`, which are the spaces that it would occupy."""
+    """Return whether all sections fit without overlap. `choices` lists the room-time slots that each could occupy."""
     return not choices or any(not used & cells and all_fit(choices[1:], used | cells) for cells in choices[0])
 
 
@@ -175,7 +178,7 @@ def most_assignable(case, required, move):
 
 
 def occupied_after(case, plan):
-    """Return the space that is used once the plan is sent, checking that every room is usable and used once."""
+    """Return the room-time slots occupied under the plan, checking that each room is suitable and not double-booked."""
     moved = {move.transaction_id: move.to for move in plan.moves}
     placed = [(section, moved.get(name, room)) for name, (section, room) in case.existing.items()]
     placed += [(section, room) for section, room in zip(case.sections, plan.rooms, strict=True) if room]

@@ -1,4 +1,4 @@
-"""Properties of the whole-then-mobile allocation policy."""
+"""Properties of the allocation policy that grants a request in full, using classrooms as mobile labs if needed."""
 
 from __future__ import annotations
 

@@ -31,7 +31,7 @@ def tree(plain: Any) -> Any:
 
 
 def write(value: Any, encoding: Encoding) -> bytes:
-    """Encode a tree. Bytes have no form in JSON: they become text."""
+    """Encode a value built by `tree`. JSON cannot represent bytes, so they become text."""
     return _to_json(value) if encoding is Encoding.JSON else _to_msgpack(value)
 
 

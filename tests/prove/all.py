@@ -19,9 +19,7 @@ from tests.prove.command import start
 
 
 class Proof(NamedTuple):
-    """A reliability check to run. `full` and `least` are the sizes passed to `command` for its longest and shortest
-    run.
-    """
+    """A reliability check. The size appended to `command` is `full` when unscaled, and never less than `least`."""
 
     command: str
     full: int

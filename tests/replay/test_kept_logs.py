@@ -37,7 +37,7 @@ def test_stored_log_replays_to_its_recorded_summary(name: str) -> None:
 
 
 def test_stored_logs_cover_the_current_format_and_every_event_kind() -> None:
-    """If this fails, store a new log: python -m tests.replay.kept_logs NAME."""
+    """If this test fails, store a new sample log with `python -m tests.replay.kept_logs NAME`."""
     summaries = [json.loads((LOGS_DIR / f"{name}.json").read_text(encoding="utf-8")) for name in stored_log_names()]
     assert FORMAT in {summary["format"] for summary in summaries}
     assert current_event_kinds() <= {kind for summary in summaries for kind in summary["kinds"]}

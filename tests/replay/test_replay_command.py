@@ -43,7 +43,7 @@ GRANTED_US, MOVED_US, SWAPPED_US, RELEASED_US = utc_us(3, 9), utc_us(4, 14, 30, 
 
 
 def timetable():
-    """Three programs get a room each; then one is moved, two swap rooms, and one releases its room."""
+    """Build a log in which three programs get a room each, followed by a move, a swap and a release."""
     driver = Driver(RoomsMachine(default_catalog()), GRANTED_US)
     driver.begin_epoch()
     for number, program in enumerate(GRANTED, 1):

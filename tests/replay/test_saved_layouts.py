@@ -1,4 +1,4 @@
-"""Snapshot contents for a stored log. When they change, the layout must change so that old snapshots are ignored."""
+"""If the contents of snapshots change, their `layout` version must change too, so that old snapshots are ignored."""
 
 from __future__ import annotations
 

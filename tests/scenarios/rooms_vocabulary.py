@@ -21,7 +21,7 @@ CATALOG = Catalog.of(
 
 
 class RoomsVocabulary:
-    """An es.testing.scripted_scenario.ScriptVocabulary."""
+    """Translates scenario script commands into room commands. Implements es.testing.scripted_scenario.ScriptVocabulary."""
 
     application = NAME
 

@@ -1,5 +1,7 @@
-"""CP11: at every listener, a client with an unknown key or the wrong role can neither send nor receive, and an
-authorized client cannot impersonate another.
+"""Access control at every listener (acceptance case CP11).
+
+A client with an unknown key or the wrong role can neither send nor receive, and an authorized client cannot impersonate
+another.
 """
 
 from __future__ import annotations
@@ -253,7 +255,7 @@ HASH = bytes(32)
 
 
 def messages_never_sent_by_clients(cluster_id: str, member: Member) -> list[Message]:
-    """Return messages that a server never sends to the repair or witness listener, even under its own name."""
+    """Return messages that a genuine server never sends to the repair or witness listener, even in its own name."""
     register = Register(cluster_id, 9, member, (member,), 1)
     return [
         Frame(cluster_id, 9, 9, b""), Beacon(register, 9, HASH, 9, 9, 9), Batches(cluster_id, 9, 9, 0, HASH, 9, ()),

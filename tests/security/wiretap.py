@@ -52,7 +52,7 @@ class Wiretap:
         self.changed = threading.Event()
 
     def __call__(self, link: Link, direction: Direction, data: bytes) -> bytes:
-        """See ops.lab.drills.tcp_relay_environment.LinkTap."""
+        """Record a chunk of traffic and apply any pending tampering. Implements the relay's `LinkTap` interface."""
         with self._lock:
             self._traffic[link, direction] += data[: self._bytes_left]
             self._bytes_left -= min(len(data), self._bytes_left)
@@ -134,7 +134,7 @@ def _port(endpoint: str) -> int:
 
 @contextmanager
 def tapped_cluster(directory: Path, security: str, extra_principal: Principal = FACULTY) -> Iterator[TappedCluster]:
-    """Start a tapped cluster with one faculty of each pattern, and wait until it is in sync."""
+    """Start a wiretapped cluster with one faculty per messaging pattern, and wait until it is in sync."""
     overrides = {"timing.profile": "slow", "security": security}
     config = prepare(directory, base_port=free_base_port(), faculties=2, pattern=BOTH, overrides=overrides)
     ensure_keys(config, [extra_principal])

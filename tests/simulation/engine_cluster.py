@@ -1,7 +1,8 @@
-"""Real servers under faults, with their log in a simulated engine: a list that accepts only the next batch.
+"""Simulate faults for real server code whose log is in an external store (the "engine").
 
-Requests and replies are lost, delayed and duplicated, and requests are retried until answered. Servers crash, freeze,
-lose their disks or are reachable only by readers. The engine stalls, and its replicas lag.
+The simulated engine is a list that accepts only the next batch. Requests and replies are lost, delayed and duplicated,
+and requests are retried until answered. Servers crash, freeze, lose their disks or are reachable only by readers. The
+engine stalls, and its replicas lag.
 """
 
 from __future__ import annotations
@@ -69,7 +70,7 @@ class SimulatedEngine:
 
 
 class Connection:
-    """The unanswered requests of one run of a server, in order."""
+    """A server's unanswered requests to the external log since it last started, in order."""
 
     def __init__(self) -> None:
         self.pending: deque[Frame | Fetch] = deque()
@@ -91,7 +92,7 @@ class Load(LedgerLoad):
 
 
 class EngineCluster(FaultyCluster):
-    """Three servers and an engine."""
+    """Three simulated servers that share a simulated external log."""
 
     def __init__(self, seed: int, load: Load, faults: FaultProfile) -> None:
         self.engine = SimulatedEngine()
@@ -282,7 +283,7 @@ class EngineCluster(FaultyCluster):
         self.jump_clock(rng.randint(-3_000_000, 3_000_000), name)
 
     def forget(self, batches: int) -> None:
-        """Restore the engine from an older copy."""
+        """Restore the external log from an older copy."""
         del self.engine.log[max(1, len(self.engine.log) - batches) :]
 
 
@@ -292,7 +293,7 @@ def new_cluster(seed: int) -> EngineCluster:
 
 
 def end(cluster: EngineCluster) -> None:
-    """Heal, and check everything. Raises InvariantViolation."""
+    """Undo all faults and check every invariant. Raises InvariantViolation."""
     cluster.engine_back_us = 0
     cluster.heal()
     cluster.run_until(cluster.in_sync, cluster.hung_us + WITHIN_US, "one server leads")
@@ -303,7 +304,7 @@ def end(cluster: EngineCluster) -> None:
 
 
 def run(seed: int) -> EngineCluster:
-    """One schedule of faults. Raises InvariantViolation."""
+    """Run one random schedule of faults. Raises InvariantViolation."""
     rng, cluster = random.Random(f"faults {seed}"), new_cluster(seed)
     while cluster.now_us < 12_000_000:
         cluster.run_for(rng.randint(50_000, 900_000))
@@ -313,7 +314,7 @@ def run(seed: int) -> EngineCluster:
 
 
 def run_forgetful(seed: int) -> EngineCluster:
-    """Restore the engine from old copies while a backup's disk is replaced. Raises InvariantViolation."""
+    """Restore the external log from old copies while a backup's disk is replaced. Raises InvariantViolation."""
     rng, cluster = random.Random(f"states {seed}"), new_cluster(seed)
     for _ in range(4):
         cluster.run_until(cluster.is_caught_up, WITHIN_US, "the engine has everything, one server leads")

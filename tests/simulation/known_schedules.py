@@ -83,10 +83,10 @@ FOUND_AT: dict[str, SeededSchedule | str] = {
 
 
 class Regression(NamedTuple):
-    """A schedule that exposed a bug.
+    """A fault schedule that once exposed a bug.
 
-    Older seeds no longer draw the same faults, so `mutant` reintroduces the bug and FOUND_AT gives a current seed for
-    it. `mutant` is None if the bug was in the simulator.
+    The original seed no longer produces the same faults, so `mutant` reintroduces the bug and FOUND_AT has a current
+    seed that detects it. `mutant` is None if the bug was in the simulator.
     """
 
     schedule: SeededSchedule

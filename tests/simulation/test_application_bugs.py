@@ -1,4 +1,4 @@
-"""The simulator reports the application bugs that a real server would contain or reveal only after a restart."""
+"""The simulator reports application bugs that a real server would survive silently or reveal only after a restart."""
 
 from __future__ import annotations
 

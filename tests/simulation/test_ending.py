@@ -20,7 +20,7 @@ INTERRUPTED = 130
 
 
 def workers_of(pid: int) -> list[int] | None:
-    """The ids of its workers once all have been started."""
+    """Wait until the simulator has started all its workers, and return their process ids."""
     children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
     return [int(child) for child in children] if len(children) == JOBS else None
 

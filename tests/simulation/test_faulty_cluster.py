@@ -51,7 +51,7 @@ def cluster() -> FaultyCluster:
 
 @pytest.fixture
 def calls(cluster: FaultyCluster, monkeypatch: pytest.MonkeyPatch) -> Ages:
-    """The calls to replica `a`, in order, each with whether its clock reading is from before the freeze."""
+    """Record the calls to replica `a` as (method, whether its clock reading predates the freeze)."""
     recorded_calls: Ages = []
 
     def watch(method: str) -> None:

@@ -76,7 +76,7 @@ def test_mutant_patches_are_reverted_after_use(name: str) -> None:
 
 
 def test_mutants_use_only_private_attributes_that_exist() -> None:
-    """Notice a renamed attribute without running the mutants, which only `make prove` does."""
+    """Detect a renamed attribute without running the mutation tests, which run only under `make prove`."""
     root = Path(__file__).parents[2]
     folders = ("es", "projections", "nodes")
     paths = [path.relative_to(root) for folder in folders for path in (root / folder).rglob("*.py")]

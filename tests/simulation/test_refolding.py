@@ -1,4 +1,4 @@
-"""I8 at the end of a schedule: each node's state must equal a replay of the log up to its applied seq."""
+"""Invariant I8: after a simulation, each node's state must equal a replay of the log entries that it has applied."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Under simulated faults, servers choose the same digest points and correct applications raise no false alarm."""
+"""Under simulated faults, servers hash their state at the same log positions and report no false mismatch."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ SCHEDULES = {
 def test_servers_compute_equal_state_digests_at_the_same_log_position(
     schedule: Callable[[], object], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Server b also restarts from a snapshot at every point, while a keeps the state that it decides on."""
+    """Server b restarts from a snapshot at every digest position, while server a keeps its live state."""
     digests: dict[bytes, set[tuple[str, bytes]]] = defaultdict(set)
     initialize = DataNode.__init__
 

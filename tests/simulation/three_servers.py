@@ -43,7 +43,7 @@ class Schedule:
         }
 
     def run(self) -> None:
-        """Raises InvariantViolation, and whatever a production assertion raises."""
+        """Run the schedule. Raises InvariantViolation, or any assertion error from the production code."""
         cluster, load = self.cluster, self._load
         for _ in range(FAULTS):
             cluster.run_for(self._random_duration_us())

@@ -30,7 +30,7 @@ PROGRAM = "Ingeniería de Sistemas"
 
 @pytest.fixture
 def window(site: Site) -> Iterator[BrowserContext]:
-    """One browser. Users of earlier tests have left by then, so that their departures are not announced in it."""
+    """Provide a browser once the users of earlier tests have left, so that it shows no notices of their departure."""
     location = place_of(site.cluster.directory)
 
     def is_empty() -> bool:

@@ -76,7 +76,7 @@ def test_other_site_cannot_frame_pages_or_post_forms(site: Site, other_site: str
 
 @pytest.mark.parametrize(("host", "status"), [("evil.example", 400), ("", 400), ("localhost", 200), ("127.0.0.1", 200)])
 def test_only_allowed_host_names_are_served(site: Site, host: str, status: int) -> None:
-    """This prevents DNS rebinding."""
+    """Checking the host name prevents DNS rebinding."""
     connection = HTTPConnection(urlsplit(site.url).netloc, timeout=WITHIN_S)
     connection.request("GET", "/entrar", headers={"Host": host})
     assert connection.getresponse().status == status

@@ -1,4 +1,4 @@
-"""Give most valid cases names that exist, so that they get past 404. Loaded by tests.prove.api_fuzz."""
+"""Schemathesis hooks that put existing names into most valid test cases to avoid 404s. See tests.prove.api_fuzz."""
 
 import json
 import os

@@ -116,7 +116,7 @@ def _from_today(model, owned_facts):
 
 
 def _timetable_facts(campus, model, term, **options):
-    """Parse the timetable rows of `room week`, the web pages and `GET /meetings` into sets comparable with the model."""
+    """Parse the timetable rows of `room week`, the web pages and `GET /meetings` into occupied time slots."""
     found, dates = set(), model.terms[term]
     for meeting in week_of(campus.history, term, **options):
         row = timetable_row(campus.history, meeting, texts_of("en"))

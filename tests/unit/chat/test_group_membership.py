@@ -41,7 +41,7 @@ def execute(machine: GroupRegistry, request: Request) -> RegistryAnswer:
 
 @pytest.fixture
 def two_groups() -> GroupRegistry:
-    """`ana` is in `one`; `two` is empty."""
+    """Create the group `one` with the member `ana`, and the empty group `two`."""
     machine = GroupRegistry()
     for request in (CreateGroup("one"), CreateGroup("two"), CreateUser("ana", ("one",))):
         assert execute(machine, request).code == "OK"

@@ -1,4 +1,4 @@
-"""A bug in a chat service costs one request, but a failed store still stops its process."""
+"""A bug in a chat service fails only one request, but a storage failure still stops the process."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rows that were imported before with fewer columns are recognized as having rooms."""
+"""Reimporting rows with additional columns recognizes the rooms that they got in the earlier import."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Reimporting a file whose section names a spreadsheet has respelled does not duplicate requests."""
+"""Reimporting a file does not duplicate requests if a spreadsheet has reformatted its section names."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The rows, columns and sheets of a file that request rooms, and those that do not."""
+"""Which rows, columns and sheets of an import file are read as room requests, and which are skipped."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The allow-list reflects the current key files, and admits no key that is in doubt."""
+"""The allow-list reflects the current key files, and ignores any key file that cannot be trusted."""
 
 from __future__ import annotations
 

@@ -72,7 +72,7 @@ def test_ensure_keys_does_not_restore_a_revoked_key(config: ClusterConfig) -> No
 
 
 def test_revoked_principal_without_a_local_secret_gets_no_new_key_until_allowed_again(config: ClusterConfig) -> None:
-    """Other hosts have no file of a revoked principal left, so the revocation itself must be recorded."""
+    """Other hosts keep no key file for a revoked principal, so the revocation itself must be recorded."""
     ensure_keys(config)
     secret_path(config.keys, server("b")).unlink()
     assert revoke_keys(config.keys, server("b"))
@@ -153,7 +153,7 @@ def test_rotation_replaces_the_local_key_but_not_those_of_other_hosts(tmp_path: 
 
 
 def test_rotation_with_keep_old_allows_both_keys_and_the_new_one_is_newest(tmp_path: Path) -> None:
-    """This must hold even within one second, or if the clock was set back."""
+    """The new key must count as newest even if both were created in the same second, or if the clock was set back."""
     keys = new_keys(WITNESS, FAR_AHEAD)
     save_allowed(tmp_path, keys.public)
     save_secret(tmp_path, keys)

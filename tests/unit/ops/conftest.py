@@ -44,6 +44,6 @@ def first_history(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture
 def history(first_history: Path, tmp_path: Path) -> Path:
-    """A stopped cluster: t1 accepted, t2 held in the last batch, which is stored but not committed."""
+    """Create a stopped cluster in which transaction t1 is confirmed and t2 is held in the last, uncommitted batch."""
     shutil.copytree(first_history, tmp_path, dirs_exist_ok=True)
     return tmp_path

@@ -35,7 +35,7 @@ def disk(tmp_path: Path) -> Iterator[Path]:
 
 
 def fill(disk: Path) -> None:
-    """Leave no page free."""
+    """Fill the disk completely."""
     with (disk / "fill").open("wb", buffering=0) as file, suppress(OSError):
         while True:
             file.write(bytes(os.sysconf("SC_PAGE_SIZE")))

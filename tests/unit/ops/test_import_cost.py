@@ -1,4 +1,4 @@
-"""Short commands take most of their time to import modules."""
+"""Short commands must avoid unnecessary imports, because importing takes most of their running time."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Drives one replica by hand. The test completes its disk writes and plays its peer and the witness."""
+"""Drive one replica manually. The test completes its disk writes and acts as its peer and the witness."""
 
 from __future__ import annotations
 
@@ -176,7 +176,7 @@ class Driver:
         self.deliver(Ack(CLUSTER, self.epoch if epoch is None else epoch, member, seq, hash_ or chain_hash))
 
     def ack_beacon(self, member: Member = B, sent_us: int | None = None, seq: int | None = None) -> None:
-        """Deliver `member`'s reply to a beacon sent at `sent_us`, with the log fsynced and applied up to `seq`."""
+        """Deliver `member`'s reply to a heartbeat sent at `sent_us`, with its log fsynced and applied up to `seq`."""
         seq = self.head_seq if seq is None else seq
         hash_ = self.replica.node.chain.hash_at(seq) or bytes(32)
         self.deliver(

@@ -37,7 +37,7 @@ def grow(count: int, after: Batch | None = None, events: int = 3, epoch: int = 1
 
 
 def durable(batches: list[Batch]) -> BatchChain:
-    """A chain whose batches are all on disk."""
+    """Return a chain whose batches are all on disk."""
     log = MemoryLog(NodeIdentity("c", "a", "a1"))
     log.write(LogWrite(batches))
     return BatchChain(log)

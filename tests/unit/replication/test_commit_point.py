@@ -1,4 +1,4 @@
-"""R1: the commit point and the number of copies, for given acknowledgements."""
+"""How acknowledgements determine the commit point and the number of copies (rule R1)."""
 
 from __future__ import annotations
 

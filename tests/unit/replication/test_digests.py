@@ -1,4 +1,4 @@
-"""When a replica reaches a digest point, and how digests are compared."""
+"""At which log positions a replica hashes its state, and how these digests are compared."""
 
 from __future__ import annotations
 

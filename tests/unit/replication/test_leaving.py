@@ -1,4 +1,4 @@
-"""R11 and R12: switchover and clean shutdown, which do not wait for a timeout."""
+"""Switchover and clean shutdown hand over without waiting for a timeout (rules R11 and R12)."""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ CREDIT = LogEntry(0, "ledger", "Credited", 1, "client", "x", (5,))
 
 
 def chain(*batches: tuple[int, tuple[LogEntry, ...]]) -> list[Batch]:
-    """Batches of (epoch, entries), each linked to the one before."""
+    """Build a hash-linked chain of batches from (epoch, entries) pairs."""
     chained_batches: list[Batch] = []
     for epoch, entries in batches:
         first_seq, previous = (

@@ -445,7 +445,7 @@ def test_r5_new_primary_serves_only_after_its_first_batch_commits(backup: Driver
 
 
 def test_r10_primary_stores_a_new_register_before_committing_under_it(primary: Driver) -> None:
-    """A write that started before the register arrived does not store it.
+    """A disk write that started before the new register (the set of in-sync nodes) arrived does not include it.
 
     If the primary then died and the witness were lost, the dropped backup would count as in sync again.
     """
@@ -629,7 +629,7 @@ def test_r8_catching_up_backup_fetches_more_right_after_fsync(backup: Driver) ->
 
 
 def test_r8_backup_with_a_full_buffer_still_compares_chains_in_a_new_epoch(backup: Driver) -> None:
-    """Otherwise it would deadlock: commits wait for the comparison, and only a commit frees the buffer."""
+    """Skipping the comparison would deadlock: commits wait for it, and only a commit frees the buffer."""
     for _ in range(FOLLOWED_BATCHES_MAX):
         backup.deliver(frame(batch_after(backup, 1)))
     backup.fsync()

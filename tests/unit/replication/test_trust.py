@@ -45,7 +45,7 @@ HASH = bytes(32)
 
 @pytest.fixture
 def primary() -> Driver:
-    """Node `a`, primary, with `b` in sync."""
+    """Return node `a` as primary, with `b` in sync."""
     driver = Driver()
     driver.become_primary()
     driver.join()
@@ -166,7 +166,7 @@ def test_r15_node_without_a_register_follows_a_beacon_after_the_grace_period(pri
 
 
 def test_r15_deposed_primary_answers_nothing_while_the_witness_is_down(primary: Driver) -> None:
-    """Its backup was promoted meanwhile, then the witness died."""
+    """The primary's backup was promoted without its knowledge, and then the witness died."""
     primary.submit("w", Credit("x", 5))
     primary.tick(3 * GRACE_MS)
     primary.fsync()
@@ -189,7 +189,7 @@ def test_r15_beacon_from_a_node_other_than_its_primary_is_ignored(backup: Driver
 
 
 def test_r15_beacon_with_a_conflicting_register_is_ignored(backup: Driver) -> None:
-    """Such a beacon gets no acknowledgement and does not delay a failover."""
+    """A heartbeat with a conflicting register gets no acknowledgement and does not delay a failover."""
     backup.tick(GRACE_MS)
     for conflicting_beacon in (beacon(backup, 3, C, C, B), beacon(backup, 3, A, A)):
         backup.deliver(conflicting_beacon)
@@ -362,7 +362,7 @@ def test_r1_acknowledgements_from_a_replaced_disk_do_not_count_as_copies(primary
 
 
 def test_r1_pending_node_with_two_incarnations_is_not_counted_as_a_copy() -> None:
-    """When an out-of-sync node reports two incarnations, the primary cannot tell which one is current."""
+    """When an out-of-sync node reports two disk identities (incarnations), the primary cannot tell which is current."""
     solo_primary = Driver()
     solo_primary.become_primary()
     solo_primary.ack_beacon()

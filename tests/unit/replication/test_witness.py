@@ -178,7 +178,7 @@ def test_refused_swap_from_the_primary_still_counts_as_a_sign_of_life() -> None:
 
 @pytest.mark.parametrize("registers", [(REGISTER, OLDER), (OLDER, REGISTER), (REGISTER, REGISTER)])
 def test_r10_new_witness_is_seeded_from_the_latest_register(registers: tuple[Register, Register]) -> None:
-    """The seeded register has a new epoch and no author, so the primary must claim its role again (R6)."""
+    """The rebuilt register has a new epoch that no node started, so the primary must claim its role again (rule R6)."""
     assert seeded(registers) == Register("c", 8, A, (A, B), 5, "")
 
 

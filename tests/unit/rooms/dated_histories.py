@@ -1,4 +1,4 @@
-"""Seeded random histories with term dates, limited corrections, amendments and undo."""
+"""Seeded random command sequences with term dates, date-limited corrections, amendments and undo."""
 
 from __future__ import annotations
 
@@ -176,7 +176,7 @@ class DatedHistory:
 
 
 class RunningTermHistory(DatedHistory):
-    """A history in which days pass, commands name dates, and a second term overlaps the first."""
+    """A random command sequence in which days pass, commands have dates, and a second term overlaps the first."""
 
     def __init__(self, seed):
         super().__init__(seed)

@@ -1,4 +1,4 @@
-"""Random histories that exercise every rule: few ids, few rooms, and time that jumps to deadlines."""
+"""Random command sequences that exercise every rule by using few ids and rooms and jumping ahead to deadlines."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ def machine() -> RoomsMachine:
 
 
 def play(steps: list[Any]) -> Driver:
-    """Run `steps` on a new driver. Expiries precede only every other command, so that some answers arrive late."""
+    """Run `steps` on a new driver. Holds are expired only before every second command, so that some answers are late."""
     driver = Driver(machine())
     for number, step in enumerate(steps):
         match step:

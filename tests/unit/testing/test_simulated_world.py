@@ -96,7 +96,7 @@ def test_power_loss_resets_the_boot_clock_but_not_the_wall_clock() -> None:
 
 
 def crash_witness_during_save(seed: int) -> tuple[FaultyCluster, int]:
-    """Return a cluster whose witness crashed while saving b's swap, and the epoch before the swap."""
+    """Return a cluster whose witness crashed while saving server b's compare-and-swap, and the epoch before it."""
     cluster = new_cluster(seed=seed)
     cluster.run_until(cluster.in_sync, 2 * SECOND_US, "in sync")
     epoch = cluster.register.epoch
@@ -127,7 +127,7 @@ def test_interrupted_witness_save_is_sometimes_kept_and_sometimes_lost() -> None
 
 
 class StaleLedger(Ledger):
-    """Reads return the total from before the last credit."""
+    """A buggy ledger whose reads return the total from before the last credit."""
 
     def fresh(self) -> StaleLedger:
         return StaleLedger()
@@ -139,7 +139,7 @@ class StaleLedger(Ledger):
 
 
 class WrongLedger(Ledger):
-    """Reads return a total that never existed."""
+    """A buggy ledger whose reads return a total that never existed."""
 
     def fresh(self) -> WrongLedger:
         return WrongLedger()

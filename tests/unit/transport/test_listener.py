@@ -167,7 +167,7 @@ def test_received_message_carries_the_principal_of_its_key(harness: ListenerHarn
 
 
 def test_peer_that_sets_its_own_routing_id_is_refused(harness: ListenerHarness) -> None:
-    """It could choose the routing id of another peer and receive that peer's replies."""
+    """A peer that sets its routing id could choose another peer's id and receive that peer's replies."""
     peer = harness.connect(FACULTY)
     peer.disconnect(harness.endpoint)
     peer.set(zmq.ROUTING_ID, b"\0abc")
@@ -326,7 +326,7 @@ def test_idle_authenticated_peer_is_not_counted_as_refused_during_another_handsh
 
 
 def greeting(mechanism: bytes) -> bytes:
-    """ZMTP 3.0 (RFC 23)."""
+    """Return the greeting of ZeroMQ's wire protocol, ZMTP 3.0 (RFC 23)."""
     return b"\xff" + bytes(8) + b"\x7f\x03\x00" + mechanism.ljust(20, b"\0") + bytes(32)
 
 
@@ -369,7 +369,7 @@ def test_connection_closed_without_a_handshake_is_counted_as_left(harness: Liste
 def test_authenticated_peer_that_disconnects_is_not_counted_as_refused(
     short_handshake_timeout: None, harness: ListenerHarness
 ) -> None:
-    """This must hold even while another connection has not finished its handshake."""
+    """The disconnect must not count as a refusal even while another connection is still in its handshake."""
     host, port = harness.endpoint.removeprefix("tcp://").split(":")
     with tcp.create_connection((host, int(port))):
         peer = harness.connect(FACULTY)
@@ -539,7 +539,7 @@ def test_without_security_every_peer_is_admitted_anonymously(tmp_path: Path) -> 
 
 
 def test_allowing_another_key_ends_no_connection(harness: ListenerHarness) -> None:
-    """This includes connections without messages so far, whose client might otherwise wait forever for a reply."""
+    """Connections that have sent nothing yet must stay open too, or their clients might wait forever for a reply."""
     silent_peer, monitor = harness.connect(FACULTY), harness.listener._monitor
     assert monitor is not None
     harness.turn_until(lambda: silent_peer.poll(1, zmq.POLLOUT))

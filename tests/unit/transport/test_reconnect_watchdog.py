@@ -103,7 +103,7 @@ def subscriber(tmp_path: Path, stack: ExitStack) -> Subscriber:
 def test_subscriber_reconnects_after_another_program_answered_on_the_port(
     subscriber: Subscriber, response: bytes
 ) -> None:
-    """This happens when another program briefly takes the port during a restart."""
+    """Another program may briefly take the port while the server restarts."""
     with tcp.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
         subscriber.subscribe(port)

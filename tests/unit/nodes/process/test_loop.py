@@ -110,7 +110,7 @@ def test_stop_from_another_thread_ends_the_wait() -> None:
     ids=["bug", "expected error", "full disk", "other OS error"],
 )
 def test_exception_in_a_callback_stops_the_loop(error: Exception, is_unexpected: bool) -> None:
-    """Errors that explain themselves are not also logged as unexpected."""
+    """An expected error with its own message is not also logged as unexpected."""
 
     def fail(now: ClockReading) -> None:
         raise error

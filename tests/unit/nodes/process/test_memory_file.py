@@ -1,4 +1,4 @@
-"""Files in memory."""
+"""Anonymous in-memory files."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Several participants in one loop."""
+"""Several components ("participants") that share one event loop."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""R10: a lost witness register is rebuilt from the registers of the servers that may have been primary last."""
+"""Rule R10: the witness's lost membership record ("register") is rebuilt from the most recent possible primaries."""
 
 from __future__ import annotations
 
@@ -37,12 +37,12 @@ class StoppedCluster:
 
     @property
     def old_register(self) -> Register:
-        """The register that b has."""
+        """Return server b's outdated copy of the witness's register."""
         return Register("c", 6, self.a, (self.a, self.b), 1, "a-life")
 
     @property
     def new_register(self) -> Register:
-        """The register that a and the witness have."""
+        """Return the current register, which server a and the witness have."""
         return Register("c", 7, self.a, (self.a,), 1, "a-life")
 
     @property
@@ -144,8 +144,10 @@ def test_witness_rebuild_succeeds_without_an_out_of_sync_server(cluster: Stopped
 
 
 def test_witness_rebuild_requires_a_server_that_was_proposed_as_in_sync(cluster: StoppedCluster) -> None:
-    """The witness may have accepted the proposal, and that server may have taken over before the proposer learned of
-    it. R10 therefore needs both servers.
+    """Rebuilding the witness needs both servers (rule R10).
+
+    The witness may have accepted the proposal to mark the backup as in sync, and the backup may have taken over before
+    the primary learned of the acceptance.
     """
     cluster.path.unlink()
     cluster.propose("a", cluster.new_register._replace(epoch=8, in_sync=(cluster.a, cluster.b)))

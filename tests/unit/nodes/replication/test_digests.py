@@ -42,7 +42,7 @@ class FaultyLedger(Ledger):
 
 
 class Primary:
-    """Server a of the servers a and b, leading, with one committed credit."""
+    """The primary `a` of a two-server cluster, with one committed ledger credit."""
 
     def __init__(self, machine: Ledger) -> None:
         self.driver = Driver(machines=[machine])

@@ -1,4 +1,4 @@
-"""Every contained failure is counted, and the log is rate-limited."""
+"""Every failure that a server survives is counted, and its log messages are rate-limited."""
 
 from __future__ import annotations
 

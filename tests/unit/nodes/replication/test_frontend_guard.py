@@ -1,4 +1,4 @@
-"""An exception in a front end costs one message, unless the server itself has failed."""
+"""An exception in a front end fails only one message, unless the server itself has failed."""
 
 from __future__ import annotations
 

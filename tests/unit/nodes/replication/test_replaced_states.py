@@ -1,4 +1,4 @@
-"""A state that a server has replaced is freed, although the garbage collector had frozen it."""
+"""A server frees a state object that it has replaced, even after `gc.freeze()`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Lists of people as universities save them."""
+"""Importing lists of chat users in the formats that universities use."""
 
 from __future__ import annotations
 

@@ -86,12 +86,12 @@ def test_following_ends_when_the_reader_of_stdout_has_gone(history: Path) -> Non
 
 
 def readers_of(pid: int) -> list[int]:
-    """The ids of a living process's children."""
+    """Return the ids of a running process's children."""
     return [int(child) for child in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
 
 
 def wait_for_exit(process: subprocess.Popen[str]) -> tuple[int, str, str]:
-    """Exit status, stdout and stderr, after the command and its child have closed them."""
+    """Return the exit status, stdout and stderr once the command and its child have closed their output."""
     out, err = process.communicate(timeout=WITHIN_S)
     return process.returncode, out, err.strip()
 

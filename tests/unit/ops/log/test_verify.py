@@ -162,7 +162,7 @@ def test_verify_locates_rewritten_events_between_two_checkpoints(history: Path) 
 
 @pytest.mark.parametrize("agreeing", [1, 2], ids=["at that seq", "beyond it"])
 def test_two_signed_histories_are_reported_as_a_fork_instead_of_a_range(history: Path, agreeing: int) -> None:
-    """A later batch's hash covers the earlier batches, so the log is one of the two histories, unaltered."""
+    """A later batch's hash covers the earlier batches, so the log must be an unaltered copy of one signed history."""
     batches = batches_of(history / "server-a")
     checkpoint = signed(history, batches[1])
     other_checkpoint = signed_as(history, checkpoint.checkpoint._replace(hash=bytes(32)))

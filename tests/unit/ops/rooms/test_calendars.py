@@ -220,7 +220,7 @@ def in_zone(zone):
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    """A cluster that was created on a machine that uses UTC, with the log of `painted`."""
+    """Create a cluster with the UTC time zone and the log that `painted` builds."""
     directory, batches = tmp_path_factory.mktemp("cluster"), painted().batches
     assert aulario("init", "--dir", directory, environ=in_zone("UTC")).returncode == 0
     log = LmdbLog.open(directory / "server-a")

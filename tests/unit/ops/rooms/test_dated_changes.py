@@ -1,4 +1,4 @@
-"""Changes in a running term, from what the user asks for to the meetings that the preview and the answer name."""
+"""Changes in a running term affect the requested meetings, and the preview and the answer list those meetings."""
 
 from __future__ import annotations
 

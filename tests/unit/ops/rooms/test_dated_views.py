@@ -29,7 +29,7 @@ UNPLACED = "no room, October 14 and October 21"
 
 @pytest.fixture(scope="module")
 def campus():
-    """Algebra leaves A-1 for two weeks, and finds another room only on Mondays."""
+    """Build a term in which the course Algebra must leave room A-1 for two weeks, and gets another only on Mondays."""
     campus = Campus(40, 50)
     campus.begin_epoch()
     campus.book("Algebra", *MO_WE, also=("Logic B",))

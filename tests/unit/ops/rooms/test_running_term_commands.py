@@ -25,7 +25,11 @@ def book(campus, name, hours=MONDAY, term=TERM, **fields):
 
 @pytest.fixture(scope="module")
 def run(tmp_path_factory):
-    """Today, Algebra outgrew A1, Botany was released from A2, and A1 was closed. A summer term begins on March 29."""
+    """Return a function that runs commands on a cluster with a running term.
+
+    As of today, the course Algebra has too few seats in room A1, Botany has released A2, and A1 is closed. A summer
+    term begins on March 29.
+    """
     campus, directory = Campus(), tmp_path_factory.mktemp("campus")
     book(campus, "Algebra", seats=15, details=(("room", "=1+1"), ("teacher", "Ada Lovelace")))
     book(campus, "Botany", seats=30)

@@ -1,4 +1,4 @@
-"""A copy of an import file with each row's room."""
+"""Writing a copy of an import file that includes the room assigned to each row."""
 
 from __future__ import annotations
 

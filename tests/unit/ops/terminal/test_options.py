@@ -19,7 +19,7 @@ OPERATOR = principal("operator:ana")
 
 
 def words(command: str, verb: str) -> list[str]:
-    """The arguments of a printed command."""
+    """Split a printed command into its arguments."""
     printed = shlex.split(command)
     beginning = ["aulario", *verb.split()]
     assert printed[: len(beginning)] == beginning

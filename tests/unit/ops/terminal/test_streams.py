@@ -45,7 +45,7 @@ def test_closed_stdout_is_reported_with_exit_status_3(history: Path) -> None:
 
 @pytest.mark.parametrize("command", ["log export {}/server-a -o csv", "config show -o json", "--help"])
 def test_broken_pipe_exits_141_silently(history: Path, command: str) -> None:
-    """A FIFO whose reader is gone before anything is written."""
+    """Stdout is a FIFO whose reader has exited before anything is written."""
     os.mkfifo(history / "pipe")
     reader = os.open(history / "pipe", os.O_RDONLY | os.O_NONBLOCK)
     writer = os.open(history / "pipe", os.O_WRONLY)
@@ -68,7 +68,7 @@ def test_unwritable_stderr_does_not_change_the_exit_status(history: Path) -> Non
 
 
 def test_command_without_output_needs_no_stdout(history: Path) -> None:
-    """A server process keeps its own exit status."""
+    """A server process without a stdout still exits with its usual status."""
     code, stderr_lines = run_redirected("witness --config /nowhere", ">&-", history)
     assert (code, stderr_lines[-1]) == (2, "Error: /nowhere: No such file or directory")
 

@@ -1,4 +1,4 @@
-"""The frames that open pages receive, and the socket on which they do."""
+"""The live updates that open pages receive over their WebSocket."""
 
 import asyncio
 import json

@@ -1,4 +1,4 @@
-"""Which viewers share a rendering."""
+"""Which viewers of a page may share one rendered response."""
 
 import asyncio
 import json

@@ -159,7 +159,7 @@ def receipt(driver: Driver, event_type: str, occurrence: int = 0) -> tuple[int, 
 
 
 def receipts_with_forgeries(driver: Driver) -> dict[Seen, list[Seen]]:
-    """Map each true receipt to variants that have one wrong field."""
+    """Map each valid receipt to forged variants that have one wrong field."""
     ids = default_catalog().ids
     driver.reserve("none", 400, 0)
     driver.reserve("held", 3, 0)

@@ -18,7 +18,7 @@ ANA = "operator:ana"
 
 @pytest.fixture
 def driver() -> Driver:
-    """t1 has A1 and A2, t2 has B1 and the lab, and A3 is free."""
+    """Return a driver in which transaction t1 has rooms A1 and A2, t2 has B1 and the lab, and A3 is free."""
     driver = Driver(RoomsMachine(LABELLED))
     driver.begin_epoch()
     driver.allocate("t1", 2, 0, program="Medicina")

@@ -133,7 +133,7 @@ def test_receipt_is_valid_with_a_rooms_old_or_new_name(driver: Driver) -> None:
 
 
 def test_room_can_be_renamed_to_a_name_from_an_earlier_list(driver: Driver) -> None:
-    """The first change was no rename: room 101 was free, so it was removed and Turing was added."""
+    """The first list change was not a rename: the free room "101" was removed and the room "Turing" was added."""
     driver.do(OpenTerm("o1", TERM, NORTH, ANA))
     driver.allocate("t1", 2, 0)
     driver.do(Release("t1", 1, ANA, "canceled"))

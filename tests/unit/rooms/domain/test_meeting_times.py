@@ -38,7 +38,7 @@ TERM, ANA = "2025-2", "operator:ana"
 
 @pytest.fixture
 def driver() -> Driver:
-    """A1 is shared: t1 has it on Monday, t2 on Tuesday."""
+    """Return a driver in which transaction t1 has room A1 on Monday and t2 has it on Tuesday."""
     driver = Driver(RoomsMachine(Catalog.of([Room("A1", "classroom", "A", 45), Room("A2", "classroom", "A", 60)])))
     driver.begin_epoch()
     driver.allocate("t1", 1, 0, program="Física", fit=Requirements(45, hours=MONDAY, group="01"))
@@ -256,7 +256,7 @@ def test_invalid_weeks_are_rejected(texts: list[str]) -> None:
 
 
 def test_a14_requests_for_different_weeks_can_share_a_room(driver: Driver) -> None:
-    """Only A2 has 60 seats."""
+    """Only room A2 has 60 seats, so both requests need it."""
     for number, weeks in enumerate((FIRST_HALF, SECOND_HALF)):
         assert driver.allocate(f"w{number}", 1, 0, fit=in_weeks_only(weeks)).classrooms == ("A2",)
     denied = driver.reserve("w2", 1, 0, fit=in_weeks_only(weeks_of(["7", "20"])))

@@ -1,4 +1,4 @@
-"""A tuple keeps its released length until one of its newer fields is set."""
+"""For backward compatibility, a named tuple keeps its original length until one of its newer fields is set."""
 
 import pickle
 

@@ -1,4 +1,4 @@
-"""Four rooms in which deciding row by row wastes the only room with computers."""
+"""A campus of four rooms, on which assigning rooms in file order wastes the only room with computers."""
 
 from __future__ import annotations
 

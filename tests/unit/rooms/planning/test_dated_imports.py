@@ -40,7 +40,7 @@ def days(registrar, program):
 
 
 def send_rounded(registrar, rows):
-    """Send rows as releases without dates did."""
+    """Send rows without their dates, as earlier releases of Aulario did."""
     for row in registrar.preview(rows, DATED).rows:
         registrar.request(row._replace(wish=row.wish._replace(fit=Requirements(*row.wish.fit[:7]))))
 

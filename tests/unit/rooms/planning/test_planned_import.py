@@ -80,7 +80,9 @@ def test_existing_allocations_move_only_on_request():
 
 
 def rooms_after_plain_is_taken(requests):
-    """Preview two sections again, for which the rooms "large" and "plain" had been planned."""
+    """Plan the rooms "large" and "plain" for two sections, book "plain" for another, and return the new preview's
+    rooms.
+    """
     driver = campus()
     earlier = preview_of(driver, requests)
     rows = [row._replace(planned=room) for row, room in zip(earlier.rows, ("large", "plain"), strict=True)]

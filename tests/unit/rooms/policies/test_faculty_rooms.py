@@ -26,7 +26,9 @@ ROOMS = tuple(room._replace(kept_for=OWNERS.get(room.id, ())) for room in LABELL
 
 @pytest.fixture
 def driver() -> Driver:
-    """A1 and A3 are for all, A2 and the lab for Artes, B1 for Artes and Derecho."""
+    """Return a driver with unrestricted rooms A1 and A3, A2 and the lab reserved for Artes, and B1 for Artes and
+    Derecho.
+    """
     driver = Driver(RoomsMachine(LABELLED))
     driver.begin_epoch()
     assert driver.do(OpenTerm("o1", TERM, ROOMS, ANA)) == TermChangeResult("o1", TERM)

@@ -19,7 +19,7 @@ TERM = "2025-2"
 
 @pytest.fixture
 def history() -> RequestHistory:
-    """A1 is shared by two groups of Física, B1 is Arte's all week, and then the term is closed."""
+    """Build a closed term in which two groups of the program Física shared room A1, and Arte had B1 all week."""
     rooms = [Room("A1", "classroom", "A", 45), Room("A2", "classroom", "A", 45), Room("B1", "classroom", "B", 90)]
     driver = Driver(RoomsMachine(Catalog.of(rooms)))
     driver.begin_epoch()

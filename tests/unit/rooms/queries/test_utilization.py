@@ -19,7 +19,7 @@ DAY = hours_of(["MO 08:00-18:00"])
 
 @pytest.fixture
 def driver() -> Driver:
-    """A1 and A2 can be joined. C1 is closed, and the seats of C2 are not known."""
+    """Return a driver in which rooms A1 and A2 can be joined, C1 is closed, and C2 has an unknown capacity."""
     rooms = [Room(name, "classroom", name[0], 40) for name in ("A1", "A2", "B1", "C1")]
     rooms += [Room("C2", "classroom", "C", 0), Room("A1+A2", "classroom", "A", 80, parts=("A1", "A2"))]
     driver = Driver(RoomsMachine(Catalog.listed(rooms)))

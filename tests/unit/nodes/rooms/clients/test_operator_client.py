@@ -1,4 +1,4 @@
-"""The operator client returns the primary's answer to a release or closing, or reports an unknown outcome."""
+"""The operator client returns the primary's answer to a room release or term closing, or reports an unknown outcome."""
 
 from __future__ import annotations
 
@@ -238,7 +238,7 @@ def test_key_refused_by_every_server_is_reported_before_the_timeout(context: Con
 
 @pytest.mark.usefixtures("short_refusal_delay")
 def test_server_that_admits_the_key_is_retried_although_another_refuses_it(context: Context, tmp_path: Path) -> None:
-    """Twenty rounds take longer than detecting the other server's refusal."""
+    """Twenty retry rounds take longer than the client needs to detect the other server's refusal."""
     with guarded_servers(tmp_path, "b", a=[RELEASED], b=[*[BACKUP] * 20, RELEASED]) as running_servers:
         reply = ask_guarded(
             context, tmp_path, {name: server.endpoint for name, server in running_servers.items()}, LONG_US

@@ -1,4 +1,4 @@
-"""Which requests of a list are in flight together."""
+"""Which requests of an import may be sent concurrently."""
 
 from __future__ import annotations
 

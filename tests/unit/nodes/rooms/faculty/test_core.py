@@ -552,7 +552,7 @@ def test_a10_late_result_from_before_the_term_closed_is_ignored(faculty: Faculty
 
 
 def test_a10_result_from_a_server_not_used_for_this_attempt_is_ignored(faculty: Faculty) -> None:
-    """Server a was frozen while holding the first request's result, whose term has since been closed."""
+    """Server a froze before sending its result for the first request, and that request's term has since been closed."""
     faculty.ask()
     assert answers(faculty.advance(ANSWER_MS)) == [("r1", "UNKNOWN", None)]
     faculty.heartbeat("a", active=False)

@@ -1,4 +1,4 @@
-"""Both faculty patterns over real sockets, against scripted servers in this process."""
+"""A faculty with each messaging pattern, over real sockets, against scripted servers in this process."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ Reply = ProgramReply | NoAnswer
 
 
 class ScriptedServer:
-    """A server that proposes the requested rooms and accepts every ACK."""
+    """A fake server that proposes the requested rooms and confirms every acceptance."""
 
     def __init__(self, name: str, context: Context) -> None:
         self._name = self.announced_name = name

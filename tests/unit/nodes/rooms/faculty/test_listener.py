@@ -46,7 +46,7 @@ class NullUplink:
 
 
 class FacultyHarness:
-    """A faculty whose turns the test runs explicitly. Its event loop only reads requests into the queue."""
+    """A faculty whose processing steps the test runs explicitly. Its event loop only reads requests into the queue."""
 
     def __init__(self, directory: Path) -> None:
         config = one_host(directory, cluster_id="c", faculties=1, base_port=free_base_port())

@@ -1,4 +1,4 @@
-"""A21: a program keeps its number, also across restarts."""
+"""Requirement A21: a program keeps its id, even across restarts."""
 
 from __future__ import annotations
 

@@ -142,7 +142,7 @@ def test_results_are_counted_by_leg_status_and_faculty() -> None:
 
 
 def test_program_name_mismatch_is_reported_once_and_counted_each_time(frontend: SimulatedFrontend) -> None:
-    """This happens when a faculty renumbers its programs."""
+    """A mismatch occurs when a faculty renumbers its programs."""
     registry = CollectorRegistry()
     registry.register(frontend.metrics)
     names = ["Sistemas", "Sistemas", "Física", "Física", "Química"]
@@ -316,7 +316,7 @@ def test_cp11_faculty_cannot_act_for_another_faculty(
 
 
 def test_cp11_ack_without_a_faculty_id_applies_to_the_authenticated_faculty(frontend: SimulatedFrontend) -> None:
-    """It must not confirm another faculty's hold that has the same transaction id."""
+    """An acceptance must not confirm another faculty's hold that has the same transaction id."""
     frontend.send(msgpack(SOL), faculty_id=3)
     frontend.send(msgpack(ACK), route=b"other", faculty_id=4)
     frontend.send(msgpack(ACK), faculty_id=3)

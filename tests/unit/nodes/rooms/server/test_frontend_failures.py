@@ -1,4 +1,4 @@
-"""The rooms server answers FAILED when its state machine has a bug, and survives a bug in its frontend end."""
+"""The rooms server answers FAILED when its state machine has a bug, and survives a bug in its frontend."""
 
 from __future__ import annotations
 

@@ -54,7 +54,7 @@ def frontend() -> SimulatedFrontend:
 
 
 def ask(frontend: SimulatedFrontend, message: ServerRequest, peer: Principal | None, pattern: str = "async") -> Any:
-    """Send a message and return its only reply. A REQ peer's request needs two worker jobs."""
+    """Send a message and return its only reply. A request from a REQ socket takes two worker jobs."""
     frontend.send(msgpack(message), peer=peer, pattern=pattern)
     for _ in range(2):
         frontend.run_workers()

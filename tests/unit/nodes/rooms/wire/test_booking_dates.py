@@ -1,4 +1,4 @@
-"""Dates, details and origins on the wire, and what older releases make of them."""
+"""Wire encoding of a booking's dates, details and origin, and how older releases handle these fields."""
 
 import json
 

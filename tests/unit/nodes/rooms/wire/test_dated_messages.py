@@ -1,4 +1,4 @@
-"""The messages FEC and COR: encoding, validation and permissions; and term dates in the configuration."""
+"""The messages that set term dates (FEC) and make dated corrections (COR), and term dates in the configuration."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A synthetic run with round durations: two loads of two rounds, a failover and some acceptance cases."""
+"""A synthetic benchmark run with simple durations: two loads of two rounds, a failover and some acceptance cases."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def final_reply(number: int, term: str, load: LoadSpec, status: str = "ACCEPTED"
 
 
 def all_replies() -> list[FinalReply]:
-    """Ten requests a round; the last one of every round is denied."""
+    """Return the replies to ten requests per round. The last request of every round is denied."""
     requests = [
         final_reply(10 * index + number, load_round.term, load_round.load, "DENIED" if number == 9 else "ACCEPTED")
         for index, load_round in enumerate(ROUNDS) for number in range(10)

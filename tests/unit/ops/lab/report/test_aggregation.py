@@ -1,4 +1,4 @@
-"""Aggregating requests into figures by load, program and leg."""
+"""Aggregating request latencies by load, program and processing stage."""
 
 from __future__ import annotations
 

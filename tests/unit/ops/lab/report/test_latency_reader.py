@@ -1,4 +1,4 @@
-"""The choice of a report's log, and the verdict of CP7."""
+"""Which log a latency report reads, and how it judges acceptance case CP7."""
 
 from __future__ import annotations
 

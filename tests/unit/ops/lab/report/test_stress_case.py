@@ -1,4 +1,4 @@
-"""CP9 accepts documented losses, but not undocumented ones or an unstable cluster."""
+"""The stress test (acceptance case CP9) passes with documented losses, but not with others or an unstable cluster."""
 
 from __future__ import annotations
 

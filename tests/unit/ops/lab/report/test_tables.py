@@ -1,4 +1,4 @@
-"""Table 3, the verdicts of the acceptance cases, and the conclusions."""
+"""The report's performance table (Table 3), acceptance verdicts and conclusions."""
 
 from __future__ import annotations
 

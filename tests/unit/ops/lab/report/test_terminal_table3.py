@@ -1,4 +1,4 @@
-"""Table 3 fits the terminal and keeps every label and figure."""
+"""The report's performance table (Table 3) fits the terminal and keeps every label and figure."""
 
 from __future__ import annotations
 

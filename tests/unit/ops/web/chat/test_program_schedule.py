@@ -45,7 +45,7 @@ def follow(driver: Driver, follower: LogFollower) -> None:
 
 @pytest.fixture
 def now(campus: tuple[Driver, LogFollower, ProgramScheduleCache]) -> Callable[[str], Sequence[ScheduleDay] | None]:
-    """Return a function that gives the schedule days which a group's page shows unexpanded."""
+    """Return a function that lists the schedule days that a group's chat page shows before it is expanded."""
 
     def visible_days(group: str) -> Sequence[ScheduleDay] | None:
         driver, follower, rooms = campus

@@ -1,4 +1,4 @@
-"""Refusals carry a code and values from the decision to the page that translates them."""
+"""A refusal carries an error code and parameters, so that the web page can translate its message."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The pages' default term."""
+"""Which term the web pages show by default."""
 
 from __future__ import annotations
 

@@ -18,7 +18,7 @@ def meeting(start: int, end: int, group: str, day: int | None = 0) -> Meeting:
 
 
 def layout(block: GridBlock) -> tuple[object, ...]:
-    """Return a block's times with its group, or with the layouts of its lanes."""
+    """Summarize a grid block as its times and either its meeting's group or its nested side-by-side blocks."""
     lanes = [[layout(child) for child in lane] for lane in block.lanes]
     return block.times, block.meeting.group if block.meeting else lanes
 
