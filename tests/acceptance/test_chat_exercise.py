@@ -256,10 +256,7 @@ def test_15_storage_prefers_consistency_and_fails_without_a_quorum(chat: Running
 
 
 def test_16_storage_prefers_latency_because_read_and_write_quorums_may_not_overlap() -> None:
-    """The write and read quorums total 4 of 5 stores, so a read can miss the latest write.
-
-    Storage therefore favors latency over consistency.
-    """
+    """Writes and reads each need only 2 of the 5 stores, so a read can miss the latest write."""
     write_quorum = set(STORES[:QUORUM])
     stale_quorums = [pair for pair in combinations(STORES, QUORUM) if not write_quorum & {*pair}]
     assert (len(stale_quorums), COPIES, QUORUM) == (3, 5, 2)
@@ -279,9 +276,7 @@ def test_17_lock_service_has_a_cold_standby(chat: RunningChat) -> None:
             assert new_number > old_number
 
             def running_replacements() -> list[str]:
-                """Return the running replacement lock services. On a busy machine, either instance may be the
-                replacement.
-                """
+                """Return the restarted or standby lock service. On a busy machine, either may take over."""
                 parts = map(chat.part, ("lock-a", "lock-b"))
                 return [part["part"] for part in parts if part["alive"] and part["pid"] != killed_pid]
 

@@ -102,7 +102,7 @@ def test_cp08_requests_in_flight_during_failover_get_one_result_each(
 
 
 def test_import_gets_the_previewed_rooms_despite_a_failover(healed: RunningCluster, term: str, tmp_path: Path) -> None:
-    """If rooms were assigned in file order, the first section of each pair would take the room that the second needs."""
+    """Assigning rooms in file order would give the first section of each pair the room that the second needs."""
     rooms_file, path = tmp_path / "rooms.csv", tmp_path / "sections.csv"
     rooms_file.write_text("room,seats,labels\nPC-1,30,computers\nA-1,40,\n")
     assert aulario("term", "open", term, "--rooms", rooms_file, "--dir", healed.directory, "--yes").returncode == 0

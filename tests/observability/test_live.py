@@ -147,7 +147,7 @@ def test_every_metric_is_documented_and_every_documented_one_exists(observed: Ob
 
 
 def endpoints(observed: Observed) -> list[str]:
-    """Return the metrics endpoint of one process of each kind."""
+    """Return the HTTP endpoints of a server, the witness and a faculty."""
     ready = observed.running.ready
     return [observed.survivor["http"], ready["witness"]["http"], ready["faculties"][0]["http"]]
 

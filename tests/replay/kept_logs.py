@@ -220,7 +220,7 @@ def add_term_dates(driver: Driver) -> None:
 
 
 def add_dated_bookings(driver: Driver) -> None:
-    """Add date-specific events: bookings in two overlapping terms, changes from a date, a release and a dismissed row."""
+    """Add bookings by date in two overlapping terms, changes from a date, a release and a dismissed import row."""
     term, other_term, today = "2029-1", "2029-1 short", "2029-01-24"
     for name, first, breaks in (
         (term, "2029-01-08", (("2029-02-05", "2029-02-09", "Winter break"),)), (other_term, "2029-01-28", ()),

@@ -21,7 +21,7 @@ CATALOG = Catalog.of(
 
 
 class RoomsVocabulary:
-    """Translates scenario script commands into room commands. Implements es.testing.scripted_scenario.ScriptVocabulary."""
+    """Translates script lines into room commands. Implements es.testing.scripted_scenario.ScriptVocabulary."""
 
     application = NAME
 

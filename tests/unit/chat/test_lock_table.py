@@ -57,7 +57,7 @@ def test_lock_can_be_renewed_only_by_its_holder_before_it_expires() -> None:
 
 
 def test_old_and_new_lock_services_never_grant_at_the_same_time() -> None:
-    """Worst case: the old lock service had its role confirmed just before the takeover, and grants as late as allowed."""
+    """Worst case: the old service's role was confirmed just before the takeover, and it grants as late as allowed."""
     old_service, new_service = lock_service(), lock_service(2, now_us=1)
     last_us = CONFIRMED_US - 1
     [grant] = request_lock(old_service, ANA, now_us=last_us)

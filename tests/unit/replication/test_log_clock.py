@@ -197,7 +197,7 @@ def test_r13_a_new_primary_moves_deadlines_by_the_outage_before_anything_expires
 
 @pytest.mark.parametrize("has_later_beacon", [False, True], ids=["head", "beacon"])
 def test_r13_outage_is_measured_from_the_last_primary_not_a_deposed_one(has_later_beacon: bool) -> None:
-    """The deposed primary's clock kept running. Measuring from it would shorten the holds that its successor granted."""
+    """The deposed primary's clock kept running. Using it would shorten the holds that its successor granted."""
     driver = Driver(machines=[Deadlines()])
     driver.become_primary()
     driver.join()

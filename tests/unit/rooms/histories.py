@@ -64,7 +64,7 @@ def machine() -> RoomsMachine:
 
 
 def play(steps: list[Any]) -> Driver:
-    """Run `steps` on a new driver. Holds are expired only before every second command, so that some answers are late."""
+    """Run `steps` on a new driver. Expire holds only before every second command, so that some answers are late."""
     driver = Driver(machine())
     for number, step in enumerate(steps):
         match step:
