@@ -68,6 +68,17 @@ def test_retry_form_of_a_denied_request_keeps_its_cross_listed_names(visit):
     expect(page.locator(".given")).to_be_visible()
 
 
+def test_retry_form_of_a_denied_request_keeps_its_details(visit):
+    page = visit("/pedir?facultad=2&programa=Orquesta&salones=999&detalles=contact%09Ana%09title%09a%3Db+%3Ci%3E")
+    page.locator("form.fields button.main").click()
+    page.locator("#request .acts a").click()
+    expect(page.get_by_label("contact: Ana; title: a=b <i>")).to_be_checked()
+    page.locator("#salones").fill("1")
+    page.locator("form.fields button.main").click()
+    expect(page.locator(".given")).to_be_visible()
+    expect(page.locator("#details dd")).to_have_text(["Ana", "a=b <i>"])
+
+
 def test_resubmitting_a_file_creates_no_duplicate_requests(site: Site, visit: Visitor, tmp_path: Path) -> None:
     page = visit("/pedir")
     hand_in(page, tmp_path)

@@ -40,7 +40,7 @@ from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import ROOMS_PER_REQUEST_MAX
 from projections.rooms.domain.meeting_times import Hours, Weeks, hour_texts, week_texts, weeks_in, weeks_of
 from projections.rooms.domain.requested_dates import resolve_dates
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import NamedTexts, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
 
 PATH: Final = "/pedir"
@@ -51,10 +51,11 @@ FIT: Final = ("puestos", "necesita", "prefiere")
 
 FIELDS: Final = (
     "programa", "facultad", "salones", "laboratorios", "cuando", "semanas", "grupo", *FIT, "menos", "periodo", "id",
-    "entendido", "tambien", "desde", "hasta",
+    "entendido", "tambien", "desde", "hasta", "detalles",
 )  # fmt: skip
 """`entendido` holds the parsed meeting times that were shown to the user for confirmation. When a denied request is
-repeated, `tambien` has the names of its cross-listed sections, separated by tabs, and `desde` and `hasta` its days."""
+repeated, `tambien` has the names of its cross-listed sections, separated by tabs, `desde` and `hasta` its days,
+and `detalles` the name and text of each detail, also separated by tabs."""
 
 VALUE_CHARS_MAX: Final = 3_000
 """The maximum length of a form value, enough for the longest list of dates; longer input is truncated."""
@@ -104,6 +105,7 @@ def routes(
             request,
             "rooms/ask.html",
             values=values,
+            details=_details(values),
             faculties=faculties,
             term=term,
             terms=terms,
@@ -241,6 +243,7 @@ def _request(
         wishes=tuple(labels_in(values["prefiere"])),
         group=composed(values["grupo"]),
         also=_further_names(values),
+        details=_details(values),
     )
     return ProgramRequest(
         composed(values["programa"]), int(values["salones"] or 0), int(values["laboratorios"] or 0), term,
@@ -263,6 +266,11 @@ def _booked_times(values: Mapping[str, str], time_input: TimeInput, calendar: Te
 
 def _further_names(values: Mapping[str, str]) -> tuple[str, ...]:
     return tuple(filter(None, values["tambien"].split("\t")))
+
+
+def _details(values: Mapping[str, str]) -> NamedTexts:
+    parts = values["detalles"].split("\t")
+    return tuple(zip(parts[::2], parts[1::2], strict=False))
 
 
 def _is_count(text: str, maximum: int) -> bool:
