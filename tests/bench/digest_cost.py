@@ -155,7 +155,7 @@ def _ratios(samples: Samples) -> dict[str, Any]:
 
 
 def _quantile(samples: Samples, quantile: float, share: float) -> float:
-    """Return a quantile of the latency if digests are enabled for `share` of the time."""
+    """Return the latency quantile that results if state digests are enabled for `share` of the time."""
     weighted = sorted([*((ms, share) for ms in samples.enabled_ms), *((ms, 1 - share) for ms in samples.disabled_ms)])
     cumulative = list(accumulate(weight for _, weight in weighted))
     return weighted[bisect_left(cumulative, quantile * cumulative[-1])][0]

@@ -1,8 +1,7 @@
-"""`python -m tests.bench.digest_switch FILE …`: run the server whose command line follows, with state digests in every
-other second only.
+"""`python -m tests.bench.digest_switch FILE …`: run a server command with state digests on in alternate seconds.
 
-Only tests.bench.digest_cost uses this. A child that is still hashing at the end of its second is suspended for the
-next one. Each fork and each finished child append a line of JSON to FILE.
+Only tests.bench.digest_cost uses this. A child process that is still hashing at the end of its second is suspended for
+the next one. Each fork and each finished child append a line of JSON to FILE.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ SLICE_US: Final = 1_000_000
 
 
 def has_digests(wall_us: int) -> bool:
-    """Return whether digests are enabled at this time. In a new cluster, log time equals wall-clock time."""
+    """Return whether state digests are enabled at this time. In a new cluster, log time equals wall-clock time."""
     return wall_us // SLICE_US % 2 == 0
 
 

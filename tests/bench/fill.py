@@ -1,8 +1,8 @@
 """`python -m tests.bench.fill DIR --transactions N`: fill the logs of a new cluster with generated transactions.
 
-DIR must come from `aulario init`, and no server may have run in it. The rooms application decides each request at
-its log time, and every server gets the same batches. They are as large as those of a busy server, and end at the
-current time. The servers can be started afterwards.
+DIR must come from `aulario init`, and no server may have run in it. The rooms application decides each request at its
+log time, and every server gets the same batches. The batches are as large as those of a busy server, and the last one
+has the current time. The servers can be started afterwards.
 """
 
 from __future__ import annotations
@@ -65,9 +65,9 @@ def write_logs(
     config: ClusterConfig, transactions: int, request: Callable[[int], Reserve],
     before: Callable[[Sequence[int]], Iterable[Command]] = lambda _numbers: (),
 ) -> int:  # fmt: skip
-    """Decide numbered requests, store them in the empty logs of all servers and return the number of events.
+    """Process generated requests, write their events to all servers' empty logs, and return the number of events.
 
-    `before` returns further commands that precede the requests with the given numbers.
+    `before` takes request numbers and returns extra commands to run before those requests.
     """
     first_us = time.time_ns() // 1_000 - (transactions // PER_BATCH + 2) * BATCH_US
     with ExitStack() as stack:

@@ -38,7 +38,7 @@ def room_id(number: int) -> str:
 
 
 def rooms_csv(sections: int) -> str:
-    """Return a catalog with enough rooms for nearly all of this many sections."""
+    """Return a CSV room catalog that is large enough for nearly all of the given number of sections."""
     rows = (
         f"{room_id(number)},classroom,B{number // ROOMS_PER_BUILDING:02},{CAPACITIES[number % len(CAPACITIES)]}\n"
         for number in range(sections // SECTIONS_PER_ROOM)

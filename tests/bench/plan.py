@@ -42,14 +42,14 @@ TITLES: Final = (
 
 
 class Scenario(NamedTuple):
-    """Rooms, and the sections for which at least one of them is suitable."""
+    """A planning problem: a set of rooms, and the sections that fit in at least one of them."""
 
     catalog: Catalog
     sections: Sequence[Section]
 
 
 class Quality(NamedTuple):
-    """The measures by which assignments are compared."""
+    """The measures by which room assignments are compared."""
 
     unassigned: int
     unassigned_student_hours: int
@@ -93,7 +93,7 @@ def _read(directory: Path, name: str) -> Scenario:
 
 
 def _scenario(full_list: Scenario, rooms_percent: int, seats_percent: int) -> Scenario:
-    """Remove rooms in an order that is arbitrary but fixed, and scale the enrollments."""
+    """Build a scenario by removing rooms in an arbitrary but fixed order and scaling the enrollments."""
     rooms = full_list.catalog.rooms
     by_hash = sorted(rooms, key=lambda room: zlib.crc32(f"0{room.id}".encode()))
     removed = set(by_hash[: len(rooms) - round(len(rooms) * rooms_percent / 100)])

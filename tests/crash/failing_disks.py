@@ -71,7 +71,7 @@ def _make_disk_read_only(_directory: Path, disk: LoopDisk, seed: int, rng: rando
 
 
 def _check_error_code(writer: WriterProcess) -> LogFault | None:
-    """Check that the writer stopped with LogWriteFailed, even if it was still creating the log."""
+    """Check that the log writer stopped with LogWriteFailed, even if it was still creating the log."""
     code = LogWriteFailed.code
     return None if writer.refusal == code else LogFault("ending", f"not {code} but {writer.refusal}")
 

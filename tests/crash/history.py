@@ -132,7 +132,7 @@ def fault_at(path: Path, history: History, acknowledged: int, started: int) -> L
 
 
 def fault_at_startup(path: Path, history: History, acknowledged: int) -> LogFault | None:
-    """Verify the log as a starting server does, then return its fault.
+    """Verify the log as a starting server does, and return its fault, if any.
 
     The log must come from a single writer. If `acknowledged` is -1, its creation was not acknowledged and it may be
     missing.

@@ -41,7 +41,10 @@ def disk(tmp_path: Path) -> Iterator[LoopDisk]:
 
 @pytest.fixture
 def fail_next_flush(disk: LoopDisk, monkeypatch: pytest.MonkeyPatch) -> Callable[[FileTypeTest], None]:
-    """Make the disk fail during the next fsync of a file type, which still reports success, as the kernel may."""
+    """Simulate a disk failure during the next fsync of a given file type.
+
+    The fsync still reports success, as it can on a real kernel.
+    """
 
     def arm(kind: FileTypeTest) -> None:
         real_fsync = os.fsync
@@ -128,9 +131,9 @@ def test_commit_never_writes_past_the_durable_end_of_the_file(tmp_path: Path) ->
 
 
 def _growths(calls: tuple[Call, ...]) -> tuple[int, list[int]]:
-    """Return how often the file grew durably, and the end offsets of data writes past its durable size.
+    """Return how often the file's size grew durably, and the end offsets of writes beyond its durable size.
 
-    Calls before the first acknowledgement are ignored.
+    Calls before the first acknowledged write are ignored.
     """
     durable_size = written_size = growths = 0
     is_acknowledged = False

@@ -1,4 +1,4 @@
-"""Load clients pause between transactions, except during a burst (`rush`)."""
+"""Load clients pause between transactions, except during a burst started with `rush`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Runs a few fault topologies on a real cluster. `python -m tests.links.links` runs all of them repeatedly."""
+"""Run a few fault scenarios on a real cluster. `python -m tests.links.links` runs all of them repeatedly."""
 
 from __future__ import annotations
 

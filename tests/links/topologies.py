@@ -1,4 +1,4 @@
-"""The link, process and clock faults to test, each with the cluster's expected behavior (docs/replication.md)."""
+"""The fault scenarios ("topologies") to test, each with the cluster's expected behavior (docs/replication.md)."""
 
 from __future__ import annotations
 

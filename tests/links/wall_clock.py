@@ -36,7 +36,7 @@ def with_wall_clocks(directory: Path, surroundings: Surround) -> Surround:
 
 
 def set_clock(directory: Path, process: str, ahead_s: int) -> None:
-    """Set the offset of the process's wall clock from the system's. It may be negative."""
+    """Set the offset of a process's wall clock from the system clock. The offset may be negative."""
     path = _offset(directory, process)
     with path.open("r+b" if path.exists() else "wb") as file:  # the process has it mapped
         file.write(struct.pack("=q", ahead_s * 1_000_000_000))

@@ -57,7 +57,7 @@ class Result(NamedTuple):
 
 
 class Client:
-    """A program that times its requests, and the outages that it causes."""
+    """A client that times its requests and the outages that it triggers."""
 
     def __init__(self, running, sockets):
         self.running = running

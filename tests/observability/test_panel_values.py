@@ -1,4 +1,4 @@
-"""Panel queries over histories that would take too long to produce live, evaluated by promtool."""
+"""Evaluate dashboard queries with promtool, on synthetic time series that would take too long to produce live."""
 
 from __future__ import annotations
 
@@ -231,7 +231,7 @@ def test_lag_rises_while_a_store_is_down(check):
 
 
 def test_room_panel_ignores_a_deposed_primary_that_still_reports_as_primary(check):
-    """A frozen primary answers the pending scrape when it resumes, before it learns of its successor."""
+    """A frozen primary answers a pending scrape when it resumes, before it learns that it has been replaced."""
     inputs = []
     for name, epoch, free in (("a", 7, 167), ("b", 8, 0)):
         inputs += server(name, "primary", epoch=epoch)

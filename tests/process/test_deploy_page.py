@@ -1,4 +1,4 @@
-"""The commands in docs/deploy.md create three servers on separate machines, and extend a pair to three."""
+"""The commands in docs/deploy.md set up three servers on separate machines, and add a third server to a pair."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A cluster whose log is in NATS (docs/jetstream.md). With `--engine`, the other cluster tests use NATS too."""
+"""A cluster that stores its log in NATS (docs/jetstream.md). Pass `--engine` to run all cluster tests on NATS."""
 
 from __future__ import annotations
 

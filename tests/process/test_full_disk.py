@@ -82,7 +82,7 @@ def test_full_disk_stops_its_server_without_losing_acknowledged_results(
 
 
 def _grant(running: RunningCluster, clients: Clients, journal: Journal, term: str) -> int:
-    """Complete a transaction, and return its number of copies."""
+    """Complete a transaction, and return the number of servers that stored it."""
     client, request = clients.dealer(running.active()["requests"]), sol(term, 7, 2)
     assert client.ask(request)["tipo"] == "PROP"
     res = journal.saw(request["faculty_id"], client.ask(ack(request)))

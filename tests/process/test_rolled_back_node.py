@@ -47,7 +47,7 @@ def stopped(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture
 def rolled_back(stopped: Path, tmp_path: Path) -> Path:
-    """Return a copy of the cluster in which server a's directory, including its checkpoints, is the old one."""
+    """Return a copy of the cluster in which server a's whole directory is replaced by an older version."""
     return _with_old(stopped, "server-a", tmp_path / "c")
 
 

@@ -1,4 +1,4 @@
-"""The allocation rules hold for any sequence of commands."""
+"""The room allocation rules hold for any sequence of commands."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Properties of the allocation policy that grants a request in full, using classrooms as mobile labs if needed."""
+"""Properties of the `whole-then-mobile` policy, which serves requests that state only numbers of rooms."""
 
 from __future__ import annotations
 

@@ -44,7 +44,7 @@ def restored_copy(machine: Machine) -> Any:
 
 
 def check(driver: Driver, cut: int, commands: list[Any]) -> None:
-    """Snapshot and restore the state at `cut`, apply the remaining batches, and compare with the original machine."""
+    """Check that restoring a snapshot taken at `cut` and applying the remaining batches yields the original state."""
     machine = driver.machine.fresh()
     restored: RoomsMachine | None = None
     cut_index = cut % (len(driver.batches) + 1)

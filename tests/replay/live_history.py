@@ -1,4 +1,4 @@
-"""Run a history on a real primary, and record the state that it has after every event."""
+"""Run a sequence of commands on a real primary, and record its state after every event."""
 
 from __future__ import annotations
 

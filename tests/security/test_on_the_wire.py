@@ -66,7 +66,7 @@ def plaintext_markers(cluster: TappedCluster) -> set[bytes]:
 
 
 def readable_markers(tap: Wiretap, markers: set[bytes]) -> set[bytes]:
-    """Return the markers that occur in the recorded traffic."""
+    """Return the plaintext markers that occur in the recorded traffic."""
     all_traffic = b"\n".join(tap.traffic().values())
     return {marker for marker in markers if marker in all_traffic}
 

@@ -30,7 +30,7 @@ def hand_in(page: Page, term: str, text: str, tmp_path: Path) -> None:
 
 
 def confirm_rooms(page: Page) -> None:
-    """Confirm the previewed list, and press again while the page says that the result is not known yet."""
+    """Confirm the previewed room list, and retry as long as the page reports an unknown result."""
 
     def press() -> bool:
         with page.expect_event("load"):

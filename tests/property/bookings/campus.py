@@ -47,7 +47,7 @@ class Campus(Driver):
         return answer, self.history.seq if batches else 0
 
     def restored(self):
-        """Return the state that a server would load from a snapshot."""
+        """Return the state after saving it to a snapshot and loading it again, as a server would."""
         state = Fold([self.machine])
         state.machines[self.machine.name].restore(self.machine.to_plain())
         state.seq = self.history.seq

@@ -1,11 +1,11 @@
-"""`python -m tests.property.bookings.histories`: apply random operations to the product and to a naive model.
+"""`python -m tests.property.bookings.histories`: apply random operations to the real code and a naive model.
 
-After each operation:
+These properties are checked after each operation:
 
-1. The meetings are those that the model predicts, and the preview and the answer name exactly the difference.
-2. No room is used twice, in any term.
-3. No past meeting has changed, unless the user stated its date.
-4. `today` lists exactly the sections that lack a room or seats from today on.
+1. The meetings are those that the model predicts, and the preview and the answer list exactly the changes.
+2. No room is double-booked, in any term.
+3. No past meeting has changed, unless the user gave its date explicitly.
+4. `aulario today` lists exactly the sections that lack a room or seats from today on.
 5. Timetables, feeds, the audit, a replay and a restored snapshot agree. Some of this is checked less often.
 """
 

@@ -1,4 +1,4 @@
-"""A naive model of bookings: plain sets of dates and minutes. It imports nothing from the product."""
+"""A naive reference model of bookings, built on sets of dates and minutes. It imports no production code."""
 
 from __future__ import annotations
 

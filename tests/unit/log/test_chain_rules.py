@@ -1,4 +1,4 @@
-"""Which batch may follow a log's head, and how a write updates the cached state."""
+"""Which batches may be appended to a log, and how a write updates the log's cached state."""
 
 import pytest
 

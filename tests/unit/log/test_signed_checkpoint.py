@@ -40,7 +40,7 @@ SIGNED = st.builds(SignedCheckpoint, CHECKPOINTS, st.binary(min_size=SIGNATURE_B
 
 
 def chain(*sizes: int, mark: str = "") -> list[Batch]:
-    """Return batches with these numbers of events. A different `mark` gives a different history."""
+    """Return a chain of batches with the given event counts. A different `mark` produces different contents."""
     batches: list[Batch] = []
     head = EMPTY
     for size in sizes:

@@ -152,7 +152,7 @@ class Driver:
         self.deliver(Registered(register(swap.epoch + 1, swap.primary, *swap.in_sync, author=swap.author), 0))
 
     def repeat_register(self, said_us: int = 0) -> None:
-        """Deliver the node's current register again, as a reply from the witness."""
+        """Deliver a reply from the witness that repeats the node's current register (its record of in-sync nodes)."""
         current_register = self.replica.node.register
         assert current_register is not None, "the node has no register"
         self.deliver(Registered(current_register, said_us))

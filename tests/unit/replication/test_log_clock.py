@@ -40,7 +40,10 @@ def kernel_events(driver: Driver) -> list[Any]:
 
 
 def take_over(driver: Driver, after_us: int) -> tuple[int, list[Any]]:
-    """Take over after `after_us` of silence. Return the new epoch's start time and the published kernel events."""
+    """Promote the backup after `after_us` without heartbeats.
+
+    Return the new epoch's start time and the published kernel events.
+    """
     driver.tick(after_us / 1_000)
     driver.deliver(Granted(CLUSTER, driver.epoch, driver.me))
     driver.fsync()

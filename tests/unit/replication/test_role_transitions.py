@@ -16,7 +16,7 @@ from tests.unit.replication.driver import CLUSTER, TIMING, A, B, Driver, registe
 
 
 class ForgetfulLedger(Ledger):
-    """A ledger that rejects every event as unknown once `forgets` is set, like a version older than its log."""
+    """A ledger that rejects every event as unknown once `forgets` is set, like old code reading a newer log."""
 
     forgets = False
 

@@ -93,7 +93,7 @@ def frame(batch: Batch, epoch: int = 3, commit_seq: int = 0) -> Frame:
 
 
 def beacon(driver: Driver, epoch: int = 3, head: Batch | None = None, commit_seq: int = 0) -> Beacon:
-    """Return a beacon from `a` whose log ends at `head`, or at the backup's head by default."""
+    """Return a heartbeat from node `a` whose log ends at `head`, or by default where the backup's log ends."""
     backup_head = driver.replica.node.chain.head
     seq, hash_ = (head.last_seq, head.hash) if head is not None else (backup_head.seq, backup_head.hash)
     return Beacon(register(epoch, A, A, B), seq, hash_, commit_seq, backup_head.ts_us, driver.now_us)
@@ -463,7 +463,10 @@ def test_r10_primary_stores_a_new_register_before_committing_under_it(primary: D
 
 
 def test_r10_primary_stores_a_proposed_register_before_asking_the_witness(solo_primary: Driver) -> None:
-    """Otherwise a crash and the loss of the witness would leave no record that the backup may have taken over."""
+    """The primary must store its proposal before sending it to the witness.
+
+    Otherwise a crash and the loss of the witness would leave no record that the backup may have taken over.
+    """
     solo_primary.ack_beacon()
     solo_primary.tick(1)
     assert solo_primary.replica.leading is not None and solo_primary.replica.leading.pending == B

@@ -1,4 +1,4 @@
-"""The witness: which requests may change the register, and the reason for each refusal."""
+"""Which requests may change the witness's record of the primary and in-sync nodes, and why others are refused."""
 
 from __future__ import annotations
 

@@ -43,7 +43,7 @@ MONDAY = date(2026, 8, 31)
 
 
 class DatedHistory:
-    """Generates commands that are aimed at the current state, so that many of them succeed."""
+    """Generates random commands that refer to the current state, so that many of them succeed."""
 
     def __init__(self, seed):
         self.random = Random(seed)

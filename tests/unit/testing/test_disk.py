@@ -20,7 +20,7 @@ THIRD = batch(head_of(SECOND))
 
 
 def disk_after_false_fsync(kept_writes: int) -> SimulatedDisk:
-    """Return a disk that fsynced FIRST, faked the fsync of SECOND and THIRD, and then lost power."""
+    """Return a disk that fsynced the batch FIRST, falsely reported SECOND and THIRD as fsynced, then lost power."""
     disk = SimulatedDisk("test", "b")
     disk.write(LogWrite((FIRST,)), now_us=0)
     disk.lie(LIES_UNTIL_US)

@@ -54,7 +54,7 @@ class QueueHarness:
         return sum(not self.queues.add(sender, Message(sender, requests), size, self.now_us) for _ in range(messages))
 
     def turn(self, room: int = PLENTY) -> Counter[str]:
-        """Run one turn, and return the number of requests processed per sender."""
+        """Run one loop iteration, and return the number of requests processed per sender."""
         count_before = len(self.order)
         self.queues.take_turn(room, ClockReading(self.now_us, self.now_us))
         return Counter(self.order[count_before:])

@@ -397,7 +397,7 @@ def test_revoking_a_key_ends_only_its_own_session(harness: ListenerHarness) -> N
 
 
 def test_revoking_a_key_that_this_listener_never_admits_ends_no_connection(harness: ListenerHarness) -> None:
-    """A connection without messages has no known owner yet, so revoking any admissible key must close it."""
+    """A connection's key is unknown until it sends a message, so revoking any key that it could use must close it."""
     peer = harness.connect(FACULTY)
     disconnects = harness.track(peer.get_monitor_socket(zmq.EVENT_DISCONNECTED))
     harness.turn_until(lambda: peer.poll(1, zmq.POLLOUT))

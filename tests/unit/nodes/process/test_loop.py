@@ -26,7 +26,7 @@ ROOT = Path(__file__).parents[4]
 
 
 class CallbackParticipant:
-    """A participant that calls `on_turn` at the end of each turn."""
+    """An event loop participant that calls `on_turn` at the end of each loop iteration."""
 
     def __init__(self, on_turn: Callable[[ClockReading], None], deadline_us: int | None = None) -> None:
         self._on_turn = on_turn

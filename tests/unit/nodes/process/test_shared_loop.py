@@ -16,7 +16,7 @@ from tests.waiting import WITHIN_S
 
 
 class Member:
-    """A participant that reads a pipe and records its turns."""
+    """An event loop participant that reads a pipe and records each loop iteration."""
 
     def __init__(self, loop: Loop, name: str) -> None:
         self.part = SharedLoopView(loop, name)

@@ -1,4 +1,4 @@
-"""A server's digests with real child processes: publication, failures, and what the child inherits."""
+"""State digests computed in real child processes: publication, failures, and what the child inherits."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ class Primary:
         return self.digests._job.process.pid
 
     def await_child(self) -> list[Any]:
-        """Wait until the child has exited, and return the messages of the next turn."""
+        """Wait until the child process has exited, and return the messages sent in the next loop iteration."""
         os.waitid(os.P_PID, self.child(), os.WEXITED | os.WNOWAIT)
         return self.turn()
 

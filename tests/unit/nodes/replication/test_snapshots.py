@@ -188,7 +188,7 @@ def test_a_snapshot_that_does_not_restore_the_state_is_not_written(config: Clust
 
 
 class ChangedLedger(Ledger):
-    """A ledger whose snapshot format has gained a field without a new `layout`."""
+    """A ledger whose snapshot format has gained a field without a change to its `layout` version."""
 
     def fresh(self) -> ChangedLedger:
         return ChangedLedger()

@@ -1,4 +1,4 @@
-"""The witness process's I/O shell."""
+"""The I/O layer of the witness process."""
 
 from __future__ import annotations
 

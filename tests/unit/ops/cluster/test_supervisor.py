@@ -253,7 +253,7 @@ def test_a_child_dies_with_its_parent(cluster: Path) -> None:
 
 
 def wait_for_end(pidfd: int) -> bool:
-    """Whether the process ends within the time allowed."""
+    """Return whether the process exits before the timeout."""
     try:
         return bool(select.select([pidfd], [], [], WITHIN_S)[0])
     finally:

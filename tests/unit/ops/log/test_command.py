@@ -286,7 +286,7 @@ def test_audit_passes_valid_logs(history: Path) -> None:
 
 @pytest.fixture
 def accepted(history: Path) -> dict[str, Any]:
-    """Return the reply that t1's client received."""
+    """Return the reply that the client of transaction t1 received."""
     events = json_lines(aulario("log", "export", history / "server-a", "-o", "json").stdout)
     reserved, confirmed = events[-2:]
     return {
@@ -400,7 +400,7 @@ def test_invalid_receipt_line_is_reported_with_its_number(history: Path, line: b
 
 
 def shorten(directory: Path, keeps_events: bool = False) -> None:
-    """Truncate a log before t1's confirmation, as if its server had died then.
+    """Truncate a log before transaction t1's confirmation, as if its server had died then.
 
     With `keeps_events`, keep the later events but leave them uncommitted.
     """

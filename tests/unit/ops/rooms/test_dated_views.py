@@ -1,4 +1,4 @@
-"""Commands and pages show placements, closures, amendments and single dates with their dates."""
+"""Commands and pages show the dates of room assignments, closures, amendments and one-off meetings."""
 
 from __future__ import annotations
 

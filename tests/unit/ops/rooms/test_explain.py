@@ -22,8 +22,9 @@ MONDAY = hours_of(["MO 08:00-09:50"])
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Create a stopped cluster in which room B01-C01 passed from the program Sistemas to Física, and Medicina was
-    denied.
+    """Create a stopped cluster with three programs' requests.
+
+    Sistemas released room B01-C01, Física now has it, and Medicina's request was denied.
     """
     directory = tmp_path_factory.mktemp("c")
     assert aulario("init", "--dir", directory).returncode == 0

@@ -101,7 +101,7 @@ def test_a_room_for_the_whole_week_is_one_event_from_the_first_day_to_the_last(c
 
 @pytest.mark.parametrize("first_day", ["2026-08-05", "2026-08-02"])
 def test_calendar_includes_only_the_booked_weeks(campus: Path, first_day: str) -> None:
-    """The term begins on a Wednesday or on the Sunday before it, and ends on the last Wednesday with this class."""
+    """The term begins on a Wednesday or on the Sunday before it, and ends on the day of the last Wednesday class."""
     assert json_lines(week(campus, "C1", "-o", "json").stdout)[0]["weeks"] == "2-3, 5"
     text = week(campus, "C1", "-o", "ics", "--from", first_day, "--to", "2026-09-02").stdout
     [event] = Calendar.from_ical(text).walk("VEVENT")

@@ -91,7 +91,7 @@ def campus():
 
 @pytest.fixture
 def running(campus):
-    """A campus on which `algebra` has had A1 on Mondays since the first day."""
+    """Return a campus on which the section `algebra` has had room A1 on Mondays since the term began."""
     campus.book("algebra", seats=15)
     return campus
 

@@ -61,7 +61,7 @@ class Registrar:
         return dry_run.run(imported.requests, TERM, ImportOptions(**{"replaces": True} | options))
 
     def send(self, rows, header=HEADER, *, releases=True, **options):
-        """Follow a preview's steps, checking that no section is ever without a room that it had."""
+        """Send the steps of an import preview, checking that no section that had a room is ever left without one."""
         preview, names_before = self.preview(rows, header, **options), self.names()
         for batch in preview.amendments:
             correction = CorrectPlacements(

@@ -80,8 +80,9 @@ def test_existing_allocations_move_only_on_request():
 
 
 def rooms_after_plain_is_taken(requests):
-    """Plan the rooms "large" and "plain" for two sections, book "plain" for another, and return the new preview's
-    rooms.
+    """Return the rooms in a repeated preview of two sections, after one of their planned rooms was taken.
+
+    The rooms "large" and "plain" had been planned, and another section has since booked "plain".
     """
     driver = campus()
     earlier = preview_of(driver, requests)

@@ -26,8 +26,9 @@ ROOMS = tuple(room._replace(kept_for=OWNERS.get(room.id, ())) for room in LABELL
 
 @pytest.fixture
 def driver() -> Driver:
-    """Return a driver with unrestricted rooms A1 and A3, A2 and the lab reserved for Artes, and B1 for Artes and
-    Derecho.
+    """Return a driver whose term has restricted rooms.
+
+    A1 and A3 are open to all faculties, A2 and the lab only to Artes, and B1 to Artes and Derecho.
     """
     driver = Driver(RoomsMachine(LABELLED))
     driver.begin_epoch()

@@ -1,4 +1,4 @@
-"""Results that are reused for unchanged rooms equal those computed from scratch."""
+"""Cached results for unchanged rooms equal those computed from scratch."""
 
 import pytest
 

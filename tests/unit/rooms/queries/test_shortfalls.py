@@ -1,4 +1,4 @@
-"""The table of blocked rooms and the remedies for a denial."""
+"""The explanation of a denied request: the table of unavailable rooms and the suggested remedies."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The pure core of a faculty: which server it follows, how it retries, and how it answers programs."""
+"""A faculty's logic without I/O: which server it follows, how it retries, and how it answers programs."""
 
 from __future__ import annotations
 
@@ -809,7 +809,7 @@ def test_a10_retry_that_adds_derived_hours_and_weeks_to_its_dates_is_not_a_confl
 
 
 def test_a10_faculty_defers_to_the_server_on_a_retry_with_different_requirements(faculty: Faculty) -> None:
-    """An older client sends a list row with weeks, and a newer one sends the same row with its dates too."""
+    """An older client sends an import row with week numbers, and a newer one resends it with dates added."""
     requirements = Requirements(hours=(96, 120), weeks=0b1100)
     faculty.ask(REQUEST._replace(fit=requirements))
     faculty.receive(ACCEPTED)

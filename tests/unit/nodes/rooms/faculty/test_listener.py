@@ -30,7 +30,7 @@ FACULTY, PROGRAM = principals.faculty(1), principals.program(1, 1)
 
 
 class NullUplink:
-    """An uplink without any servers."""
+    """A stub for the faculty's connection to the servers."""
 
     def submit(self, transaction_id: str, server: str, message: Reserve | Answer) -> None:
         raise AssertionError("no server is followed")

@@ -61,7 +61,7 @@ class Programs:
         self.apply_effects(self.backlogs.admit(self.now))
 
     def run_turns(self) -> None:
-        """Run turns until no more work is due."""
+        """Run loop iterations until no more work is due."""
         self.turn()
         while self.backlogs.queues.next_turn_us == self.now.boot_us:
             self.turn()

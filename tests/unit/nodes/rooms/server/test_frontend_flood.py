@@ -28,13 +28,13 @@ def array(name: str, messages: int = ARRAY_MESSAGES_MAX) -> bytes:
 
 
 def turn(frontend: SimulatedFrontend) -> None:
-    """Run one turn, then simulate 100 ms."""
+    """Run one loop iteration, then simulate 100 ms."""
     frontend.servers.run(lambda: frontend.core.admit(frontend.servers.now))
     frontend.deliver_effects()
 
 
 def flood(frontend: SimulatedFrontend) -> None:
-    """Queue far more requests than one turn admits, from each of ten clients."""
+    """Queue far more requests than one loop iteration admits, from each of ten clients."""
     for number in range(10):
         for frame in range(3):
             frontend.enqueue(array(f"{number}/{frame}"), route=b"flood %d" % number)

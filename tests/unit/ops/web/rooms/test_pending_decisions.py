@@ -1,4 +1,4 @@
-"""The start page's list of decisions for each role, and the sharing of overviews between viewers."""
+"""The pending decisions that the start page lists for each role, and the reuse of overviews between viewers."""
 
 from __future__ import annotations
 
