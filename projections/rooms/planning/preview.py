@@ -29,7 +29,7 @@ from projections.rooms.commands import (
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.limits import ID_MAX, LABELS_ASKED_MAX
 from projections.rooms.domain.name_matching import SimilarNameIndex, spelling
-from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.requested_dates import resolve_dates, seats_during
 from projections.rooms.domain.requirements import ANY, WHOLE_TERM, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
@@ -521,9 +521,18 @@ class ImportPreview:
         return steps
 
     def _rooms_too_small(self, request: ImportedRequest, term: str) -> Sequence[str]:
-        outcome, catalog = self._outcome(request), self._term(term).catalog
-        rooms = [catalog.rooms[room] for room in outcome.positions] if outcome else []
-        return [room.id for room in rooms if 0 < room.seats < (request.fit or ANY).seats]
+        """Return the rooms that are too small for the enrollment on the dates when the request has them."""
+        outcome, open_term = self._outcome(request), self._term(term)
+        if outcome is None or outcome.ending != CONFIRMED or outcome.released_seq:
+            return []
+        key = request.faculty_id, request_id_of(request.transaction_id)
+        requirements, placements = self._machine.inventory.placements(key)
+        rooms, seats = open_term.catalog.rooms, (request.fit or ANY).seats
+        return [
+            rooms[room].id
+            for room, times, _ in placements
+            if 0 < rooms[room].seats < min(seats, seats_during(requirements, times, open_term.calendar))
+        ]
 
     def _correct(
         self, term: str, changes: tuple[Change, ...] = (), amendments: tuple[Amendment, ...] = ()

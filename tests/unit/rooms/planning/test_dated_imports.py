@@ -179,3 +179,12 @@ def test_conflict_report_and_suggested_times_use_the_rows_exact_dates(registrar)
             date(2026, 9, 16), date(2026, 9, 28)
         )
         assert not Times.of(times).overlaps(Times.of(preview.rows[0].wish.fit.times))
+
+
+def test_room_of_past_meetings_is_not_reported_as_too_small(registrar):
+    registrar.send("Art,A,35,Mo 8-10,")
+    (moved,) = registrar.send("Art,A,60,Mo 8-10,", since=TODAY).rows
+    assert {room for _, room in meetings(registrar, "Art")} == {"plain", "large"}
+    assert list(moved.too_small) == []
+    (crowded,) = registrar.preview("Art,A,95,Mo 8-10,", since=TODAY).rows
+    assert list(crowded.too_small) == ["large"]
