@@ -142,8 +142,8 @@ def test_explain_and_the_log_give_dates_and_earlier_values(run, campus):
 
 def test_the_chat_announces_a_move_with_its_dates(campus, tmp_path):
     history = campus.history
-    follower = SimpleNamespace(chronicle=history, requests=RequestQuery(history))
-    announcer = RoomAnnouncer(follower, SimpleNamespace(usual=TERM), SimpleNamespace(campus=tmp_path))
+    follower = SimpleNamespace(history=history, requests=RequestQuery(history))
+    announcer = RoomAnnouncer(follower, SimpleNamespace(default_term=TERM), SimpleNamespace(campus=tmp_path))
     messages = announcer._messages(EventLogReader(history).event(campus.closed_seq), texts_of("en"))
     moved, unplaced, _reason = messages["Algebra"].splitlines()
     assert "instead of" in moved and moved.endswith("October 12 and October 19")
@@ -162,7 +162,7 @@ def test_week_grid_marks_the_hours_in_which_a_room_is_closed(campus):
     (date(2026, 9, 7), {"A-1": 1}), (date(2026, 10, 5), {"A-1": 2}), (date(2026, 10, 12), {"A-2": 1}),
 ])  # fmt: skip
 def test_the_chat_schedule_has_the_rooms_of_the_next_seven_days(campus, today, rooms):
-    cache = ProgramScheduleCache(SimpleNamespace(chronicle=campus.history), SimpleNamespace(usual=TERM), ())
+    cache = ProgramScheduleCache(SimpleNamespace(history=campus.history), SimpleNamespace(default_term=TERM), ())
     cache._now, cache._terms = (today, 0), [[TERM]] * 8
     timetable = week_of(campus.history, TERM, program="Algebra")
     meetings = filter(None, (cache._next_occurrence(TERM, meeting) for meeting in timetable))
