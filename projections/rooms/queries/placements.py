@@ -163,10 +163,10 @@ class PlacementQuery:
         """Yield the sections that lack any of the rooms that they were granted, even if they do on every date."""
         for section in self._corrected_sections:
             grant = sum(map(len, self._history.chosen(self._history.rows_until(section.request) - 1)))
-            levels, dated_times = coverage(placement.when.stored for placement in section.placements), section.when
-            dated_times = dated_times._replace(
-                stored=dated_times.stored - (levels[grant - 1] if len(levels) >= grant else NEVER)
-            )
+            levels, hours = coverage(placement.when.stored for placement in section.placements), section.fit.times
+            complete_times = levels[grant - 1] if len(levels) >= grant else NEVER
+            # `section.when` has no calendar if the section has neither a room nor a meeting.
+            dated_times = DatedTimes(Times.of(hours) - complete_times, hours, self.calendar)
             if dated_times.times:
                 yield RoomShortage(section, dated_times, grant)
 

@@ -24,6 +24,7 @@ from projections.rooms.domain.meeting_times import clock, hours_of, weeks_of
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
+from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.undo import UndoRefused, inverse_of, last_correction
 from tests.unit.rooms.driver import Driver
 
@@ -361,3 +362,14 @@ def test_previewed_change_that_affects_only_a_term_break_can_be_resubmitted(runn
     command = CorrectPlacements("preview", TERM, OPERATOR, "test", changes=(change,), **on("2027-03-22"))
     changes = running.machine.decide(command, 0).answer.changes
     assert isinstance(running.correct(changes=changes, **on("2027-03-22")), TermChangeResult)
+
+
+def test_section_whose_meetings_all_fall_in_breaks_lacks_no_room(campus):
+    def shortages():
+        return list(PlacementQuery(RequestHistory.of(campus.batches), TERM).shortages())
+
+    campus.book("seminar", weeks=weeks_of(["5-6"]), skips_breaks=True)
+    campus.move("seminar", "A1", "", {})
+    assert len(shortages()) == 1
+    campus.set_dates(TERM, None, None, (("2027-03-29", "2027-03-29", "Holiday"),))
+    assert shortages() == []
