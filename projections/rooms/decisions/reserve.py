@@ -35,7 +35,7 @@ from projections.rooms.decisions.results import bad_name_result as bad_name_resu
 from projections.rooms.decisions.results import expiry_of as expiry_of
 from projections.rooms.decisions.results import invalid as invalid
 from projections.rooms.decisions.results import timed_out as timed_out
-from projections.rooms.decisions.retries import repeat_finished, repeat_hold
+from projections.rooms.decisions.retries import repeat_finished, repeat_hold, without_past_rooms
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import ID_MAX, Quotas
 from projections.rooms.domain.requested_dates import from_day, has_met, resolve_dates
@@ -88,7 +88,10 @@ def reserve(state: WriteModel, settings: DecisionSettings, command: Reserve, now
         return repeat_hold(state, command, hold, now_us)
     outcome = state.finished(command.faculty_id, request_id)
     if outcome is not None:
-        return repeat_finished(state, command, outcome)
+        decision = repeat_finished(state, command, outcome)
+        if outcome.now is not None and settings.today is not None:
+            return without_past_rooms(decision, state, (command.faculty_id, request_id), settings.today(now_us))
+        return decision
     if command.term in state.closed_terms:
         closed_reason = term_reason("the term (semester)", command.term, "is closed")
         return ReadResult(invalid(command.transaction_id, commands.TERM_CLOSED, closed_reason))

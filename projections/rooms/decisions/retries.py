@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from datetime import date
 from typing import Final
 
 from es.machine import Accepted, Decision, ReadResult
@@ -17,13 +19,15 @@ from projections.rooms.decisions.results import (
     result_of,
     timed_out,
 )
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import as_retry_of
 from projections.rooms.domain.requirements import ANY, FLAT_FIELDS, Requirements
+from projections.rooms.domain.term_calendar import occupied
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import Reserved
 from projections.rooms.state.holds import Hold
 from projections.rooms.state.outcomes import TransactionOutcome
-from projections.rooms.state.term import Term
+from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
 
 _COMPARED_FIELDS: Final = ("program_id", "semester", "salones", "laboratorios", "parcial")
@@ -61,6 +65,23 @@ def repeat_finished(state: WriteModel, command: Reserve, outcome: TransactionOut
     if differing and _differing_fields(command, term, outcome, original):
         return _conflict_result(command, differing)
     return ReadResult(result_of(state, command.transaction_id, command.faculty_id, outcome), outcome.seq)
+
+
+def without_past_rooms(decision: Decision, state: WriteModel, transaction: TransactionKey, today: date) -> Decision:
+    """Leave out of a retry's current rooms (`now`) those that the request had only for meetings that are over."""
+    result, outcome = decision.answer, state.finished(*transaction)
+    if not isinstance(decision, ReadResult) or not result.now or outcome is None:
+        return decision
+    term = state.term_numbered(outcome.term)
+    split, calendar = term.split.get(transaction), term.calendar
+    if split is None or calendar is None or not calendar.has_past(today):
+        return decision
+    future = occupied(calendar, calendar.days(today), split.is_weekly)
+    if not future.overlaps(Times.of(outcome.hours)):
+        return decision
+    past_rooms = {term.catalog.ids[room] for room, times, _ in split.placements if not times.overlaps(future)}
+    current_rooms = tuple(room for room in result.now if room not in past_rooms)
+    return replace(decision, answer=result._replace(now=current_rooms))
 
 
 def _differing_fields(

@@ -373,3 +373,8 @@ def test_section_whose_meetings_all_fall_in_breaks_lacks_no_room(campus):
     assert len(shortages()) == 1
     campus.set_dates(TERM, None, None, (("2027-03-29", "2027-03-29", "Holiday"),))
     assert shortages() == []
+
+
+def test_retry_after_a_move_from_today_names_only_the_current_room(running):
+    running.move("algebra", "A1", "A3", FROM_TODAY)
+    assert running.book("algebra", seats=15).now == ("A3",)
