@@ -26,6 +26,7 @@ def test_failed_proof_reports_the_command_that_reproduces_it(
     repeats: str,
 ) -> None:  # fmt: skip
     monkeypatch.setattr(pytest_proof, "interrupt_on_signals", lambda: None)
+    monkeypatch.delenv("PYTEST_ADDOPTS", raising=False)  # may name options of the plugins that are disabled below
     (tmp_path / "test_sample.py").write_text(TESTS)
     variables = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     with pytest.raises(click.exceptions.Exit) as raised:
