@@ -217,6 +217,7 @@ def test_repair_listener_refuses_allowed_keys_that_are_not_configured_peers(
 ) -> None:
     if peer != SERVER:
         repair_harness.create_keys(peer)
+        repair_harness.security.allow_list.refresh()  # an early handshake would find the new key unknown
     repair_harness.connect_as_server(peer)
     repair_harness.turn_until(repair_harness.refusal_counts)
     assert repair_harness.refusal_counts().keys() == {reason}

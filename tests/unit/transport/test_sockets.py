@@ -106,12 +106,12 @@ def test_a_router_refuses_to_send_to_a_peer_it_does_not_know(pool: SocketPool, b
 
 
 def test_dealer_queues_nothing_while_its_server_is_down(pool: SocketPool) -> None:
-    router = pool.make(REQUEST_ROUTER)
-    endpoint = sockets.bound_endpoint(router)
-    router.close()
-    dealer = pool.make(REQUEST_DEALER, endpoint)
-    with pytest.raises(zmq.Again):
-        dealer.send(b"x")
+    # A closed ZeroMQ socket may still accept connections for a moment, so use a port on which nothing ever listened.
+    with tcp.socket() as unused_port:
+        unused_port.bind(("127.0.0.1", 0))
+        dealer = pool.make(REQUEST_DEALER, f"tcp://127.0.0.1:{unused_port.getsockname()[1]}")
+        with pytest.raises(zmq.Again):
+            dealer.send(b"x")
 
 
 @pytest.mark.parametrize("make", CONNECTORS, ids=lambda make: str(make.__name__))
