@@ -13,7 +13,7 @@ from projections.rooms.commands import Release
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import hours_of
 from projections.rooms.history.store import RequestHistory
-from tests.unit.ops.rooms.test_calendars import events_of, shown
+from tests.unit.ops.rooms.test_calendars import displayed_meetings, events_of
 from tests.unit.rooms.decisions import test_dated_bookings
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR, TERM, TODAY, Campus, on
 
@@ -71,8 +71,8 @@ def test_change_from_today_leaves_past_events_identical_and_updates_imported_fil
     for uid, event in weekly(campus).items():
         if uid not in imported or int(event["SEQUENCE"]) > int(imported[uid]["SEQUENCE"]):
             imported[uid] = event
-    assert [f"{start}:00 {room}" for start, room in shown(imported)] == campus.meetings("algebra")
-    assert [(start[:5], room) for start, room in shown(dated(campus))] == [
+    assert [f"{start}:00 {room}" for start, room in displayed_meetings(imported)] == campus.meetings("algebra")
+    assert [(start[:5], room) for start, room in displayed_meetings(dated(campus))] == [
         (meeting[:5], meeting[-2:]) for meeting in campus.meetings("algebra")
     ]
 
@@ -90,8 +90,8 @@ def test_change_from_today_leaves_past_events_identical_and_updates_imported_fil
 def test_part_term_course_and_listed_dates_have_only_their_own_meetings(fields, starts):
     campus = Campus()
     campus.book("seminar", **fields)
-    assert [start for start, _ in shown(weekly(campus))] == starts
-    assert [start[:5] for start, _ in shown(dated(campus))] == [start[:5] for start in starts]
+    assert [start for start, _ in displayed_meetings(weekly(campus))] == starts
+    assert [start[:5] for start, _ in displayed_meetings(dated(campus))] == [start[:5] for start in starts]
 
 
 def test_file_cancels_the_meetings_of_a_released_section_and_feed_omits_them():
