@@ -6,7 +6,8 @@ from collections import Counter
 
 from tests.property.bookings.histories import HISTORY_LENGTH, WEIGHTS, History, play
 
-SEEDS = range(20)
+SEEDS = (*range(20), 100826, 101047, 101073)
+"""The last three reach rare cases: a series that ends in a break, a moved meeting, and a room used by another term."""
 
 
 def test_random_booking_operations_match_the_reference_model():

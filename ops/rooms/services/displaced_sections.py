@@ -18,6 +18,7 @@ from projections.rooms.domain.placements import (
 from projections.rooms.domain.requested_dates import whole_days
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import is_weekly, occupied
+from projections.rooms.queries.room_uses import uses_in_other_terms
 
 
 def return_changes(corrections: CorrectionBuilder, rooms: Sequence[str]) -> tuple[Change | PlacementChange, ...]:
@@ -48,6 +49,10 @@ class _Reopening:
         for section in corrections.sections:
             for room, dated_times in section.placements:
                 self._occupy(room, dated_times.times)
+        for use in uses_in_other_terms(self._history, term, self._seq):
+            for position, room in enumerate(ids):
+                if use.rooms >> position & 1:
+                    self._occupy(room, use.times)
         # For each event that closed one of the rooms: the times of that closure which end now, by room.
         self._lifted: dict[int, dict[str, Times]] = {}
         ending_times = {room: closed_times.get(room, NEVER) & scope for room in parts}

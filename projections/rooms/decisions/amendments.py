@@ -197,12 +197,13 @@ def _rescheduled(
     # A start that the user states is booked as given, even if it is over.
     booked = scope.times | added_days if scope.is_default and states_start else scope.times
     if has_new_hours or (old.dates and not was_series):
-        changed = within(regular, booked)
+        changed = added = within(regular, booked)
     else:  # the series may already have other hours from a later day on
-        changed = (*within(old_spans, scope.times & new_days), *within(regular, booked & added_days))
+        added = within(regular, booked & added_days)
+        changed = (*within(old_spans, scope.times & new_days), *added)
     unchanged_spans = outside(old_spans, scope.times)
     moved_spans = {meeting: span_on(parse_date(meeting[0]), *meeting[1:], calendar) for meeting in target.dates}
-    regular_times = Times.of_spans(within(regular, booked))
+    regular_times = Times.of_spans(added)
     moved = {meeting: span for meeting, span in moved_spans.items() if not regular_times.overlaps(Times((span,)))}
     class_days = occupied(calendar, ALWAYS, class_days_only=True)
     breaks = occupied(calendar, ALWAYS) - class_days

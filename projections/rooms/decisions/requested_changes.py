@@ -247,8 +247,10 @@ class RequestedChanges:
         default_scope, calendar = self._date_scope, self._term.calendar
         scope = default_scope.for_request(old, calendar)
         new = amended(old, amendment, scope, calendar)
-        # A section that has not met yet must not get a past either, as it would on an earlier day of this week.
-        if amendment.hours and old.hours and scope != default_scope == default_scope.for_request(new, calendar):
+        # A section that has not met yet must not get a past either: new hours may fall on an earlier day of this week,
+        # and a last day may leave only meetings in breaks, which then take place.
+        may_add_past = bool(old.hours and (amendment.hours or amendment.last))
+        if may_add_past and scope != default_scope == default_scope.for_request(new, calendar):
             return amended(old, amendment, default_scope, calendar)
         return new
 

@@ -321,6 +321,8 @@ class Operations:
         section = self._model.sections[name]
         term = self._model.terms[section.term]
         amended = section.with_series_days(term, self._days(name, scope), stated_days, target)
+        if not stated_days and amended.has_met(term, self._today):
+            amended = section.with_series_days(term, scope.days(term), stated_days, target)
         operation = self._amendment(name, scope, amended, **values)
         old_days = section.series_days(term) & term.days(skips_breaks=section.skips_breaks)
         operation.stated_days |= stated_days - old_days
