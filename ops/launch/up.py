@@ -310,7 +310,7 @@ def _announce_ready(cluster: RunningCluster, directory: Path, output: str) -> No
         else:
             print_ready(cluster.ready, directory)
     except StdoutWriteFailed as error:
-        warn(f"the ready line was error: {error}; the cluster runs")
+        warn(f"the ready line was lost: {error}; the cluster runs")
 
 
 def _observe(cluster: RunningCluster, directory: Path, *, chat: bool) -> None:
