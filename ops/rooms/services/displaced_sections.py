@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from ops.rooms.services.corrections import CorrectionBuilder
 from projections.rooms.commands import Change, PlacementChange
+from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.periods import NEVER, Times, union
 from projections.rooms.domain.placements import (
     Move,
@@ -50,9 +51,8 @@ class _Reopening:
             for room, dated_times in section.placements:
                 self._occupy(room, dated_times.times)
         for use in uses_in_other_terms(self._history, term, self._seq):
-            for position, room in enumerate(ids):
-                if use.rooms >> position & 1:
-                    self._occupy(room, use.times)
+            for position in positions_in(use.rooms):
+                self._occupy(ids[position], use.times)
         # For each event that closed one of the rooms: the times of that closure which end now, by room.
         self._lifted: dict[int, dict[str, Times]] = {}
         ending_times = {room: closed_times.get(room, NEVER) & scope for room in parts}
