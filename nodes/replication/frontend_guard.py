@@ -21,7 +21,7 @@ from nodes.replication.application_failures import FailureReporter
 STUCK_US: Final = 10_000_000
 """The server stops once `admit`, `on_turn` or `deadline` has failed in every call for this long.
 
-Such a front end serves nobody, but its server would keep sending heartbeats and remain the primary.
+Such a front end cannot serve clients, but its server would keep sending heartbeats and remain the primary.
 """
 
 T = TypeVar("T")

@@ -380,7 +380,7 @@ def _watch(
     *,
     restart: bool,
 ) -> None:
-    """Supervise the processes until Ctrl-C. If all exit for good, raise CommandExit with the last exit code."""
+    """Supervise the processes until Ctrl-C. If all exit permanently, raise CommandExit with the last exit code."""
     supervisor = cluster.supervisor
     refused: list[str] = []
     standby = _standby(cluster, directory)
