@@ -1,0 +1,50 @@
+"""Build the URLs of the booking form and of a meeting's panel. Times are minutes since midnight."""
+
+from __future__ import annotations
+
+from datetime import date
+from typing import Final
+from urllib.parse import urlencode
+
+BOOKING_PATH: Final = "/pedir/aula"
+MEETING_PATH: Final = "/reunion"
+
+
+def booking_url(
+    *,
+    term: str = "",
+    room: str = "",
+    day: date | None = None,
+    start: int | None = None,
+    end: int | None = None,
+    people: int = 0,
+    features: str = "",
+) -> str:
+    """Return the URL of the booking form, with the given values filled in. `features` is separated by commas."""
+    fields = {
+        "periodo": term,
+        "aula": room,
+        "fecha": day.isoformat() if day else "",
+        "desde": "" if start is None else clock_time(start),
+        "hasta": "" if end is None else clock_time(end),
+        "personas": str(people or ""),
+        "necesita": features,
+    }
+    return url_with(BOOKING_PATH, fields)
+
+
+def meeting_url(request_number: int, day: date, start: int, room: str = "") -> str:
+    """Return the URL of the panel of a request's meeting that starts on `day` at `start`."""
+    fields = {"solicitud": str(request_number), "fecha": day.isoformat(), "hora": clock_time(start), "aula": room}
+    return url_with(MEETING_PATH, fields)
+
+
+def url_with(path: str, fields: dict[str, str]) -> str:
+    """Return a URL whose query has the fields that are not empty."""
+    query = urlencode({name: value for name, value in fields.items() if value}, safe=":")
+    return f"{path}?{query}" if query else path
+
+
+def clock_time(minutes: int) -> str:
+    """Format a time as `<input type="time">` does: `09:30`. The end of the day is `00:00`."""
+    return f"{minutes // 60 % 24:02}:{minutes % 60:02}"
