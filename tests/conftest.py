@@ -11,12 +11,15 @@ from typing import Any
 
 import pytest
 from hypothesis import HealthCheck, settings
+from hypothesis.internal.conjecture import providers
 
 from tests.scheduling import GroupScheduling, interleave
 
 # Slow examples on a busy machine must not fail a test. A failing example prints how to reproduce it.
-settings.register_profile("aulario", deadline=None, print_blob=True, suppress_health_check=[HealthCheck.too_slow])
-settings.load_profile("aulario")
+settings.register_profile("explore", deadline=None, print_blob=True, suppress_health_check=[HealthCheck.too_slow])
+# By default the examples are seeded, so that a commit that passed once passes again.
+settings.register_profile("seeded", settings.get_profile("explore"), derandomize=True, database=None)
+settings.load_profile("seeded")
 
 # Children inherit ignored signals. nohup ignores SIGHUP, and shells ignore SIGINT for background jobs.
 signal.signal(signal.SIGHUP, signal.SIG_DFL)
@@ -35,6 +38,12 @@ if "TMPDIR" not in os.environ and MEMORY.is_dir():
     disk = os.statvfs(MEMORY)
     if disk.f_bavail * disk.f_frsize >= ENOUGH_BYTES and not disk.f_flag & os.ST_NOEXEC:
         os.environ["TMPDIR"] = tempfile.tempdir = str(MEMORY)
+
+
+def pytest_sessionstart() -> None:
+    # Hypothesis also draws literals from whichever modules are imported, so the test order would change the examples.
+    if settings.default.derandomize:
+        providers.is_local_module_file = lambda _path: False
 
 
 def pytest_xdist_auto_num_workers() -> int:

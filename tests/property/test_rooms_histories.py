@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from typing import Any
 
-from hypothesis import assume, given, settings
+from hypothesis import assume, example, given, settings
 from hypothesis import strategies as st
 
 from es.machine import ReadResult
 from projections.rooms import commands
 from projections.rooms.audit.checker import ObservedAllocation, check_rooms
 from projections.rooms.commands import Answer, Proposal, RaiseAlert, Release, Reserve, Result
+from projections.rooms.domain.requirements import Requirements
 from tests.unit.rooms.driver import Driver
 from tests.unit.rooms.histories import COMMANDS, STEPS, machine, play
 
@@ -49,6 +50,7 @@ ENDINGS = ("Confirmed", "Rejected", "Expired", "Denied")
 
 @settings(max_examples=100, deadline=None)
 @given(STEPS, COMMANDS)
+@example([], Reserve("a", 1, "F", 1, "P", "2025-2", 0, 1, fit=Requirements()))
 def test_repeated_command_writes_nothing_and_gets_the_same_answer(steps: list[Any], command: Any) -> None:
     driver = play(steps)
     driver.expire()

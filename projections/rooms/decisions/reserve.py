@@ -295,10 +295,12 @@ def _propose(
         new_events.append(event_of(reserved_event, actor, request_id))
         names = catalog.names
         rooms = names(selection.classrooms), names(selection.labs), names(selection.mobile)
+        # A retry is answered from the event, in which empty requirements are the same as none.
+        recorded_requirements = None if requirements == ANY else requirements
         if accept:
-            reply = accepted_result(command.transaction_id, *rooms, None if requirements == ANY else requirements)
+            reply = accepted_result(command.transaction_id, *rooms, recorded_requirements)
         else:
-            reply = Proposal(command.transaction_id, *rooms, now_us + hold_ms * 1_000, requirements)
+            reply = Proposal(command.transaction_id, *rooms, now_us + hold_ms * 1_000, recorded_requirements)
     reported_index = len(new_events) - 1
     for code in shortages:
         if code not in term.alerts:
