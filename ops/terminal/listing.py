@@ -81,7 +81,9 @@ def _split_heading(
         values = set(cells)
         if values == {EMPTY_CELL}:
             continue
-        if len(values) == 1 and name not in keep:
+        # Rows often share a second by chance, which must not change the layout.
+        is_shared_time = len(cells) > 1 and _TIMESTAMP.fullmatch(cells[0])
+        if len(values) == 1 and name not in keep and not is_shared_time:
             heading.append(f"{name} {cells[0]}")
         else:
             varying[name] = cells

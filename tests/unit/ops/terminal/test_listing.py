@@ -29,6 +29,12 @@ def test_common_values_and_dates_move_to_the_heading_and_empty_columns_are_dropp
     ]
 
 
+def test_rows_of_the_same_second_keep_their_time_column():
+    lines = listing([ALGEBRA, BIOLOGY | {"at": ALGEBRA["at"]}])
+    assert lines[:2] == listing([ALGEBRA, BIOLOGY])[:2]
+    assert lines[3] == "Biology  A-1   14:30:00"
+
+
 def test_timestamps_of_different_days_keep_their_dates():
     lines = listing([ALGEBRA, BIOLOGY | {"at": "2026-08-04 15:00:00"}])
     assert lines[2:] == ["Algebra  A-1   2026-08-03 14:30:00", "Biology  A-1   2026-08-04 15:00:00"]
