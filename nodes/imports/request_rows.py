@@ -19,6 +19,7 @@ from nodes.imports.columns import (
     FROM,
     HOURS,
     IGNORED,
+    LABELS,
     LABELS_WORDS,
     SEATS,
     SEATS_WORDS,
@@ -116,6 +117,11 @@ SECTIONS: Final = build_vocabulary(
 )  # fmt: skip
 """The vocabulary of section files. A `room` column is ignored: it holds an earlier term's room, not a count."""
 
+_STATED_BY: Final = {
+    "needs": (NEEDS, LABELS), "wishes": (PREFERENCES,), "rooms": (CLASSROOMS, LABS), "dates": (WEEKS, DATES),
+}  # fmt: skip
+"""The columns that state each field of a request, apart from its enrollment and details."""
+
 
 def is_code_title(title: str) -> bool:
     """Return whether a column title denotes course codes, which are prepended to the course names."""
@@ -142,6 +148,8 @@ class RequestRowParser:
         self._faculty_id = faculty_id
         titles = [column.title for column in table.columns]
         self._programs = sorted(table.column_indexes(PROGRAM), key=lambda index: not is_code_title(titles[index]))
+        self._stated = frozenset(name for name, fields in _STATED_BY.items() if table.column_indexes(*fields))
+        self._stated_with_seats = self._stated | {"seats"}
         self.notes = Diagnostics(table.notes)
         self.unknown_faculties: Counter[str] = Counter()
 
@@ -167,7 +175,10 @@ class RequestRowParser:
             return None
         if fault := name_fault(program):
             problems.add("bad_name", PROGRAM, fault, rows=[row])
-        faculty_id = self._faculty(row, problems)
+        faculty_id = self.faculty_id(row)
+        if faculty_id is None:
+            self.unknown_faculties[self._faculty_name(row)] += 1
+            problems.add("bad_faculty", repr(self._faculty_name(row)), self._names, rows=[row])
         labs = self._table.number(row, LABS, ROOMS_PER_REQUEST_MAX, problems)
         classrooms = self._table.number(row, CLASSROOMS, ROOMS_PER_REQUEST_MAX, problems)
         seats = self._table.number(row, SEATS, SEATS_MAX, problems)
@@ -187,18 +198,19 @@ class RequestRowParser:
             faculty_id, program, classrooms, labs or 0, None if requirements == ANY else requirements
         )
 
-    def _faculty(self, row: Row, problems: Diagnostics) -> int | None:
-        """Return the id of a row's faculty. If it is unknown, add an error and return None."""
-        text = self._table.cell(row, FACULTY)
+    def faculty_id(self, row: Row) -> int | None:
+        """Return the id of a row's faculty, or None if it is unknown."""
+        name = self._faculty_name(row)
+        return self._faculty_id if not name and self._faculty_id is not None else self._faculties.number(name)
+
+    def stated_fields(self, parsed_row: ParsedRequestRow) -> frozenset[str]:
+        """Return the fields that a row states (`ImportedRequest.stated`)."""
+        return self._stated_with_seats if parsed_row.fit and parsed_row.fit.seats else self._stated
+
+    def _faculty_name(self, row: Row) -> str:
         if self._faculty_id is None and self._table.column_index(FACULTY) is None:
-            text = row.sheet or ""
-        if not text and self._faculty_id is not None:
-            return self._faculty_id
-        faculty_id = self._faculties.number(text)
-        if faculty_id is None:
-            self.unknown_faculties[text] += 1
-            problems.add("bad_faculty", repr(text), self._names, rows=[row])
-        return faculty_id
+            return row.sheet or ""
+        return self._table.cell(row, FACULTY)
 
 
 def _join_name(before: str, part: str) -> str:

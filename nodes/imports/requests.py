@@ -26,7 +26,7 @@ from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImpo
 from nodes.imports.files.tables import DecodedFile, Row, SourceRow, read_source
 from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser, find_ignored_time_column
 from nodes.imports.request_row_selection import with_records, without_totals
-from nodes.imports.request_rows import DATES, SECTIONS, WEEKDAYS, ParsedRequestRow, RequestRowParser
+from nodes.imports.request_rows import CRN, DATES, SECTIONS, WEEKDAYS, ParsedRequestRow, RequestRowParser
 from nodes.imports.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
 from nodes.imports.result_columns import TITLES, split_result_columns, with_preferred_rooms
 from nodes.imports.section_dates import RowSchedule, with_exact_dates
@@ -36,7 +36,8 @@ from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.requested_dates import counting_calendar
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.planning.changed_rows import ImportedRequest, names_of
+from projections.rooms.planning.changed_rows import names_of
+from projections.rooms.planning.imported_request import ImportedRequest
 
 _ID_NAMESPACE: Final = UUID("5a4f9f1c-6d0e-5d0e-9a55-0f3f2f1f7c11")
 """The UUIDv5 namespace of the transaction ids."""
@@ -162,7 +163,8 @@ def read_requests(
     for record in records:
         transaction_id = ids.id_of(record.parsed)
         positions = sorted(position for row in record.rows for position in table.source_rows(row))
-        request = ImportedRequest(record.rows[0].line, transaction_id, *record.parsed)
+        row_id, stated = table.cell(record.rows[0], CRN), row_parser.stated_fields(record.parsed)
+        request = ImportedRequest(record.rows[0].line, transaction_id, *record.parsed, row_id, stated)
         requests.append(with_preferred_rooms(request, positions, previous_rooms))
         source_rows[transaction_id] = positions
         if has_hours:
@@ -279,7 +281,9 @@ def _cross_listing(
 ) -> CrossListing:
     preferences = dict.fromkeys(label for member in members for label in (member.fit or ANY).wishes)
     parsed_row = parsed_row._replace(fit=(parsed_row.fit or ANY)._replace(wishes=tuple(preferences)))
-    return CrossListing(members, ImportedRequest(min(member.line for member in members), transaction_id, *parsed_row))
+    line = min(member.line for member in members)
+    stated = frozenset(name for member in members for name in member.stated or ())
+    return CrossListing(members, ImportedRequest(line, transaction_id, *parsed_row, members[0].row_id, stated))
 
 
 def _find_request_table(

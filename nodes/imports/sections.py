@@ -44,7 +44,10 @@ class ImportedSection(NamedTuple):
 
 
 class SkippedRow(NamedTuple):
-    """A row that is excluded from the import, with its original cell text and the reasons (`why`)."""
+    """A row that is excluded from the import, with its original cell text and the reasons (`why`).
+
+    `faculty_id` is None if the row names no known faculty.
+    """
 
     row: Row
     program: str
@@ -52,6 +55,7 @@ class SkippedRow(NamedTuple):
     seats: str
     typed: str
     why: Sequence[Diagnostic]
+    faculty_id: int | None = None
 
 
 def find_section_table(
@@ -106,6 +110,7 @@ def read_sections(
                         table.cell(duplicate, SEATS),
                         times_text,
                         reasons,
+                        row_parser.faculty_id(duplicate),
                     )
                 )
         elif parsed_row is not None:
@@ -172,7 +177,8 @@ def _exclude_incomplete(
         row, program, group = section.row, section.parsed.program, (section.parsed.fit or ANY).group
         if incomplete and section_of(row, program, group) in incomplete:
             errors = [Diagnostic("unclear_group", (), (row.line,), row.sheet)]
-            left_out.append(SkippedRow(row, program, group, table.cell(row, SEATS), section.typed, errors))
+            seats = table.cell(row, SEATS)
+            left_out.append(SkippedRow(row, program, group, seats, section.typed, errors, section.parsed.faculty_id))
         else:
             yield section
 

@@ -41,8 +41,8 @@ def test_list_already_imported_from_a_file_writes_no_events(api, writer, tmp_pat
     faculties = api.cluster.config.faculty_names()
     from_file = read_requests(file.read_bytes(), writer.term, faculties)
     from_rows = parse_list([Section(**fields) for fields in rows], writer.term, faculties, TermDetails()).parsed_file
-    assert [request[1:] for request in from_rows.requests] == [
-        request[1:] for request in from_file.with_combined(from_file.combinable).requests
+    assert [request[1:7] for request in from_rows.requests] == [
+        request[1:7] for request in from_file.with_combined(from_file.combinable).requests
     ]  # fmt: skip
     printed = api.run("request", "--file", file, "--term", writer.term, "--cross-listed", "--yes", "-o", "json")
     by_file = {result["line"] - 2: result for result in map(json.loads, printed.splitlines())}

@@ -15,34 +15,12 @@ from projections.rooms.domain.limits import EXAM_WEEKS_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import Hours, do_meet, meetings
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
+from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
 from projections.rooms.planning.row_dates import has_same_times, was_rounded
 from projections.rooms.policies.best_fit import suited
 from projections.rooms.state.outcomes import CONFIRMED, TransactionOutcome
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
-
-
-class ImportedRequest(NamedTuple):
-    """A request read from an import file.
-
-    Its `transaction_id` is derived from the term and the row's content, so importing a file again is idempotent.
-    """
-
-    line: int
-    transaction_id: str
-    faculty_id: int
-    program: str
-    classrooms: int
-    labs: int
-    fit: Requirements | None = None
-
-    @property
-    def key(self) -> tuple[int, str]:
-        return self.faculty_id, self.transaction_id
-
-    @property
-    def course(self) -> tuple[int, str]:
-        return self.faculty_id, self.program
 
 
 class SupersededAllocation(NamedTuple):

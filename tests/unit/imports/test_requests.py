@@ -22,7 +22,7 @@ def read(text: str, term: str = "2026-1", **options: Any) -> RequestImport:
 
 
 def request_fields(request: ImportedRequest) -> tuple[object, ...]:
-    return request[2:]
+    return request[2:7]
 
 
 def test_each_row_becomes_one_request() -> None:
