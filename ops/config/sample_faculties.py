@@ -21,3 +21,8 @@ def faculty_names() -> Mapping[int, FacultyName]:
         faculties[faculty_id] = row["faculty"]
         programs.setdefault(faculty_id, {})[int(row["program_id"])] = row["program"]
     return {faculty_id: FacultyName(name, programs[faculty_id]) for faculty_id, name in faculties.items()}
+
+
+def is_sample_faculty(faculty_id: int, name: str) -> bool:
+    """Return whether a faculty still has a name that a new cluster gives it."""
+    return name == f"Facultad {faculty_id}" or any(name == sample.name for sample in faculty_names().values())

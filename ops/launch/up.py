@@ -28,7 +28,7 @@ from ops.cluster.sign_in_codes import link_command
 from ops.cluster.status_polling import fetch_status
 from ops.cluster.status_polling import observe as observe_cluster
 from ops.config.directory import config_in_force, config_path, is_cluster, next_config, prepare
-from ops.config.sample_faculties import faculty_names
+from ops.config.sample_faculties import is_sample_faculty
 from ops.config.web_address import page_url
 from ops.launch.console import print_ready, warn
 from ops.launch.event_monitor import EventMonitor
@@ -226,11 +226,11 @@ def _warn_of_configuration(directory: Path, config: ClusterConfig, *, has_profil
 
 def _warn_of_omitted_faculties(directory: Path, config: ClusterConfig) -> None:
     """Warn if `--faculties` leaves out faculties of the university, such as those that an import has added."""
-    running_names, samples = config.faculty_names(), {sample.name for sample in faculty_names().values()}
+    running_names = config.faculty_names()
     stored_names = next_config(directory.absolute()).faculty_names()
     omitted = [
         name for number, name in stored_names.items()
-        if number not in running_names and name not in samples and name != f"Facultad {number}"
+        if number not in running_names and not is_sample_faculty(number, name)
     ]  # fmt: skip
     if omitted:
         warn(f"--faculties leaves out {printable(', '.join(omitted))}; omit the option to run every faculty")

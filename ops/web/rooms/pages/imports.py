@@ -67,6 +67,7 @@ from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.import_columns import REQUEST_FILES, ColumnChooser
 from ops.web.rooms.views import localization
+from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.localization import diagnostics_in_words, held, mismatches_in_words, refused, why_halted
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, site_of, texts_in
@@ -345,14 +346,14 @@ class _ImportPages:
     ) -> None:
         self._config, self._directory, self._follower = config, directory, follower
         self._map_builder, self._uploads = map_builder, uploads
-        self.chooser = ColumnChooser(REQUEST_FILES, lambda request: own_faculties(config, person_of(request)))
+        self.chooser = ColumnChooser(REQUEST_FILES, self._faculty_choices)
 
     async def form(self, request: Request, status: int = 200, **values: object) -> Response:
         values = {
             "error": None, "columns": None, "sheets": (), "first_day": None, "term": self._map_builder.default_term,
             "faculty_id": None, "apart": False, "whole_term": False,
         } | values  # fmt: skip
-        faculties = own_faculties(self._config, person_of(request))
+        faculties = self._faculty_choices(request)
         return page(
             request, "rooms/wishes.html", status, faculties=faculties, terms=self._map_builder.terms(), **values
         )
@@ -430,6 +431,9 @@ class _ImportPages:
         if job.planning is not None or job.is_sending:
             return render()
         return await site_of(request).page_workers.respond(render)
+
+    def _faculty_choices(self, request: Request) -> dict[int, str]:
+        return ordered_faculties(own_faculties(self._config, person_of(request)), self._follower.history)
 
     def _request_page(self, request: Request, job: ImportJob) -> Response:
         """Render an import without meeting times."""

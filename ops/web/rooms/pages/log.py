@@ -23,6 +23,7 @@ from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
 from ops.web.rooms.views.downloads import file_of
+from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.localization import KINDS, actor_name, event_in_words, release_day
 from ops.web.rooms.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, map_buildings
 from ops.web.server import download, page, texts_in
@@ -73,7 +74,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVeri
         verifier.renew()
         params, translate, last = request.query_params, texts_in(request), follower.history.seq
         kind, faculty_id = params.get("tipo", ""), params.get("facultad", "")
-        faculties = dict(sorted(follower.history.faculties.items(), key=lambda item: item[1]))
+        faculties = ordered_faculties(follower.history.faculties, follower.history)
         events = follower.log.events(
             types=KINDS.get(kind), before=_number(params.get("antes", "")), limit=EVENTS + 1,
             faculty_ids=None if _number(faculty_id) not in faculties else {int(faculty_id)},

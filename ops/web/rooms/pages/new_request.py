@@ -30,6 +30,7 @@ from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CommandSender, wait_for_number
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages import requests
+from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.localization import in_words
 from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder, summary
 from ops.web.rooms.views.time_input import TimeInput, times_typed
@@ -106,7 +107,7 @@ def routes(
             "rooms/ask.html",
             values=values,
             details=_details(values),
-            faculties=faculties,
+            faculties=ordered_faculties(faculties, history),
             term=term,
             terms=terms,
             elsewhere=_address(PATH, values | {"periodo": terms[-1], "id": ""}) if terms else None,

@@ -25,6 +25,7 @@ from ops.text.shortfalls import blocked_rows, remedy_in_words
 from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import may_change, operator_of, speaker_for
 from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
@@ -95,7 +96,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         params, translate, person = request.query_params, texts_in(request), person_of(request)
         filters = {name: params.get(name, "").strip() for name in ("programa", "facultad", "periodo", "resultado")}
         before = params.get("antes", "")
-        faculties = dict(sorted(history.faculties.items(), key=lambda item: item[1]))
+        faculties = ordered_faculties(history.faculties, history)
         search = partial(
             requests.search, text=filters["programa"], today=today(),
             term=filters["periodo"] or None, limit=SHOWN + 1,

@@ -1,0 +1,22 @@
+"""The order in which pages list faculties."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from es.name_validation import plain
+from ops.config.sample_faculties import is_sample_faculty
+from projections.rooms.history.store import RequestHistory
+
+
+def ordered_faculties(names: Mapping[int, str], history: RequestHistory) -> dict[int, str]:
+    """Sort faculty names, given by id: alphabetically, with the sample faculties that were never used last.
+
+    A cluster that has only sample faculties keeps their numbered order.
+    """
+    samples = {faculty_id for faculty_id, name in names.items() if is_sample_faculty(faculty_id, name)}
+    if len(samples) == len(names):
+        return dict(sorted(names.items()))
+    unused_samples = samples - history.faculties.keys()
+    faculty_ids = sorted(names, key=lambda faculty_id: (faculty_id in unused_samples, plain(names[faculty_id])))
+    return {faculty_id: names[faculty_id] for faculty_id in faculty_ids}
