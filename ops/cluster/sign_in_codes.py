@@ -1,6 +1,6 @@
 """One-time sign-in codes. Commands with access to the cluster directory create them, and the web server redeems them.
 
-    web/codes/HASH    a code that expires, named by its SHA-256; contains a principal if it is restricted to one
+    web/codes/HASH    a code that expires, named by its SHA-256; lists the principals that it is restricted to
     web/links/HASH    the same for a code that stays valid until it is used
 
 Commands that do not serve pages import this module, so it must not depend on the web libraries.
@@ -36,7 +36,7 @@ def web_directory(directory: Path) -> Path:
 def new_code(directory: Path, alone: str = "", *, expires: bool = True) -> str:
     """Create and return a sign-in code for the cluster in `directory`, deleting expired codes.
 
-    If `alone` names a principal, the session can act only as that principal. Raises OSError.
+    If `alone` names principals, one on each line, the session can act only as those. Raises OSError.
     """
     folder = _folder(directory, expires)
     make_directory(web_directory(directory), 0o700)
@@ -46,23 +46,33 @@ def new_code(directory: Path, alone: str = "", *, expires: bool = True) -> str:
             with suppress(FileNotFoundError):  # redeemed concurrently
                 if not _is_valid(path.stat()):
                     path.unlink()
-    letters = "".join(secrets.choice(_LETTERS) for _ in range(_LENGTH))
-    descriptor = os.open(folder / _hash(letters), os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    code = random_code()
+    descriptor = os.open(folder / hash_of(code), os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     try:
         os.write(descriptor, alone.encode())
         give_to_owner_of(folder, descriptor)
     finally:
         os.close(descriptor)
+    return code
+
+
+def random_code() -> str:
+    letters = "".join(secrets.choice(_LETTERS) for _ in range(_LENGTH))
     return "-".join(letters[i : i + _GROUP] for i in range(0, _LENGTH, _GROUP))
+
+
+def hash_of(code_text: str) -> str:
+    """Return the name under which a code is stored. Case, spaces, hyphens and look-alike letters do not matter."""
+    return sha256(code_text.upper().translate(_NORMALIZATION).encode()).hexdigest()
 
 
 def take(directory: Path, code_text: str, *, expires: bool = True) -> str | None:
     """Redeem a code, so that it cannot be used again.
 
-    Return the principal that it is restricted to, an empty string if it is unrestricted, or None if it is invalid or
+    Return the principals that it is restricted to, an empty string if it is unrestricted, or None if it is invalid or
     expired. Raises OSError.
     """
-    path = _folder(directory, expires) / _hash(code_text.upper().translate(_NORMALIZATION))
+    path = _folder(directory, expires) / hash_of(code_text)
     try:
         status, alone = path.stat(), path.read_text(encoding="utf-8")
         path.unlink()
@@ -73,10 +83,6 @@ def take(directory: Path, code_text: str, *, expires: bool = True) -> str | None
 
 def _folder(directory: Path, expires: bool) -> Path:
     return web_directory(directory) / ("codes" if expires else "links")
-
-
-def _hash(letters: str) -> str:
-    return sha256(letters.encode()).hexdigest()
 
 
 def _is_valid(status: os.stat_result) -> bool:

@@ -4,7 +4,9 @@
     web/acts.jsonl     audit trail of people's actions; the event log records only keys
 
 A session is tied to a key: the first operator, auditor, faculty or program key on this host. It ends when that key is
-revoked. Unless its sign-in code was restricted, the session may act as every principal that has a key on this host.
+revoked. Unless its sign-in code was restricted, the session may act as every principal that has a key on this host. A
+session that is restricted to several principals is tied to the key of each, and one that began with an invitation
+(ops.web.invitations) also ends when that is revoked.
 
 People authenticated by the university's proxy have no session. They may act as the principals listed for them in the
 configuration, provided that those have keys on this host.
@@ -15,7 +17,7 @@ from __future__ import annotations
 import json
 import os
 import secrets
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -33,12 +35,14 @@ from nodes.keys.secret_keys import load_secret, secret_directory
 from nodes.rooms.principals import EVERY_PROGRAM, KINDS, Principal, faculty, program
 from ops.cluster.sign_in_codes import link_command, take, web_directory
 from ops.terminal.options import pasteable_command, pasteable_option
+from ops.web.invitations import DAY_S, SESSION_DAYS, Invitation, InvitationStore
 
 _KEY: Final = "session_key"
 _NAMED_KINDS: Final = {**KINDS, **{kind: MESSENGER_KINDS[kind] for kind in PERSONS}}
 """Principal kinds allowed in `[web.people]`: those of the rooms application and the chat roles."""
 
 SESSION_S: Final = 12 * 3600
+INVITED_SESSION_S: Final = SESSION_DAYS * DAY_S
 ROLES: Final = ("operator", "auditor", "faculty", "program")
 """Principal kinds that people can act as, in order of preference for a session's key."""
 
@@ -50,6 +54,13 @@ class SignedInUser(NamedTuple):
     fingerprint: str
     speaks_as: tuple[Principal, ...]
     name: str | None = None
+    other_keys: tuple[tuple[Principal, str], ...] = ()
+    invitation: Invitation | None = None
+
+    @property
+    def label(self) -> str:
+        """The name under which the person's actions are recorded."""
+        return self.name or (self.invitation.name if self.invitation else str(self.principal))
 
     def may_be(self, identity: Principal) -> bool:
         """Return whether this person may act as the identity `identity`.
@@ -72,6 +83,8 @@ class UserSessions:
         self._directory = directory
         self._allowed_dir = str(allowed_directory(config.keys))
         self._signer = signer_of(directory)
+        self._invitation_signer = signer_of(directory, "invitation")
+        self.invitations = InvitationStore(directory)
 
     @property
     def link_command(self) -> str:
@@ -85,23 +98,53 @@ class UserSessions:
         """
         restricted_to = take(self._directory, code)
         if restricted_to is None:
-            return None
-        owner, fingerprint = self.own_key(restricted_to)
+            return self._accept_invitation(code)
+        (owner, fingerprint), *other_keys = map(self.own_key, restricted_to.split("\n"))
         self.note(SignedInUser(owner, fingerprint, ()), "signed in")
-        cookie = self._signer.dumps([str(owner), fingerprint, bool(restricted_to)])
-        assert isinstance(cookie, str)
-        return cookie
+        others = [[str(other), key] for other, key in other_keys]
+        return self._signer.dumps([str(owner), fingerprint, bool(restricted_to), *others])
+
+    def invite(self, creator: SignedInUser, name: str, identities: Sequence[Principal]) -> str:
+        """Create an invitation and return its code. Raises KeysError if an identity has no key here, or OSError."""
+        keys = dict(self.own_key(str(identity)) for identity in identities)
+        self.note(creator, "created a sign-in link", whose=name, principals=list(map(str, identities)))
+        return self.invitations.create(name, keys, creator.label)
 
     def person(self, cookie: str) -> SignedInUser | None:
         """Return the person that a session cookie belongs to, or None if it is invalid, expired or revoked."""
         try:
-            text, fingerprint, is_restricted = self._signer.loads(cookie, max_age=SESSION_S)
+            text, fingerprint, is_restricted, *others = self._signer.loads(cookie, max_age=SESSION_S)
             owner = principal(text, KINDS)
+            other_keys = {principal(other, KINDS): key for other, key in others}
         except (BadData, ValueError, TypeError):
+            return self._invited_person(cookie)
+        if not self.are_allowed({owner: fingerprint} | other_keys):
             return None
-        if not self._is_allowed(owner, fingerprint):
+        speaks_as = (owner, *other_keys) if is_restricted else self.local_principals()
+        return SignedInUser(owner, fingerprint, speaks_as, other_keys=tuple(other_keys.items()))
+
+    def _accept_invitation(self, code: str) -> str | None:
+        invitation = self.invitations.redeem(code)
+        if invitation is None:
             return None
-        return SignedInUser(owner, fingerprint, (owner,) if is_restricted else self._local_principals())
+        cookie = self._invitation_signer.dumps(invitation.id)
+        if (person := self._invited_person(cookie)) is None:
+            return None
+        self.note(person, "signed in")
+        return cookie
+
+    def _invited_person(self, cookie: str) -> SignedInUser | None:
+        try:
+            invitation = self.invitations.get(self._invitation_signer.loads(cookie))
+        except BadData:
+            return None
+        if invitation is None or not self.are_allowed(invitation.keys):
+            return None
+        (owner, fingerprint), *other_keys = invitation.keys.items()
+        speaks_as = tuple(invitation.keys)
+        if owner.kind == "operator":  # an operator books for every faculty, including those that are added later
+            speaks_as += tuple(identity for identity in self.local_principals() if identity.kind != "operator")
+        return SignedInUser(owner, fingerprint, speaks_as, other_keys=tuple(other_keys), invitation=invitation)
 
     def named(self, name: str) -> SignedInUser:
         """Return the SignedInUser for a user name authenticated by the university's proxy."""
@@ -110,19 +153,27 @@ class UserSessions:
         return SignedInUser(
             None,
             "",
-            (*(identity for identity in self._local_principals() if identity in configured_people), *chat_roles),
+            (*(identity for identity in self.local_principals() if identity in configured_people), *chat_roles),
             name,
         )
 
     def lasts(self, person: SignedInUser) -> bool:
-        """Return whether a person's session is still valid, that is, its key has not been revoked."""
-        return person.principal is None or self._is_allowed(person.principal, person.fingerprint)
+        """Return whether a person's session is still valid, that is, its keys and invitation have not been revoked."""
+        if person.invitation is not None and self.invitations.get(person.invitation.id) is None:
+            return False
+        if person.principal is None:
+            return True
+        return self.are_allowed({person.principal: person.fingerprint, **dict(person.other_keys)})
+
+    def are_allowed(self, keys: Mapping[Principal, str]) -> bool:
+        """Return whether none of these keys, given as fingerprints by owner, has been revoked."""
+        return all(self._is_allowed(owner, fingerprint) for owner, fingerprint in keys.items())
 
     def note(self, person: SignedInUser, act: str, **details: Any) -> None:
         """Append an action to the audit trail. Raises OSError."""
         entry = {
             "at": datetime.now(UTC).isoformat(timespec="milliseconds"),
-            "who": person.name or str(person.principal),
+            "who": person.label,
         }
         line = json.dumps(entry | {"key": person.fingerprint, "act": act} | details, ensure_ascii=False)
         path = web_directory(self._directory) / "acts.jsonl"
@@ -138,7 +189,7 @@ class UserSessions:
         This is the first allowed key on this host or, if `restricted_to` names an owner, that owner's key. Raises
         KeysError if there is none.
         """
-        candidates = [identity for identity in self._local_principals() if restricted_to in ("", str(identity))]
+        candidates = [identity for identity in self.local_principals() if restricted_to in ("", str(identity))]
         if candidates and self._config.security != CURVE:
             return candidates[0], ""
         for owner in candidates:
@@ -154,7 +205,7 @@ class UserSessions:
             return True
         return os.path.exists(f"{self._allowed_dir}/{file_name(owner)}.{fingerprint}.toml")  # every request gets here
 
-    def _local_principals(self) -> tuple[Principal, ...]:
+    def local_principals(self) -> tuple[Principal, ...]:
         """Return the key owners that have an allowed key on this host, or all of them if the cluster uses no keys."""
         if self._config.security != CURVE:
             ids = [entry.id for entry in self._config.faculties]

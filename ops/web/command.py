@@ -86,24 +86,31 @@ def web(context: click.Context, directory: Path, listen: IpAddress | None, paren
 
 @web.command()
 @directory_option
-@click.option("--as", "principal", type=named_principal, metavar="PRINCIPAL",
-              help="Restrict the session to this principal (default: all keys on this machine).")  # fmt: skip
-def link(directory: Path, principal: Principal | None) -> None:
+@click.option("--as", "principals", type=named_principal, multiple=True, metavar="PRINCIPAL",
+              help="Act only as this principal; repeatable (default: all keys on this machine).")  # fmt: skip
+def link(directory: Path, principals: tuple[Principal, ...]) -> None:
     """Print a single-use sign-in link that is valid for ten minutes.
+
+    A faculty's coordinator needs two principals: its programs to book rooms, and the faculty to change and cancel
+    bookings. Operators can also create longer-lasting links on the page /sistema/accesos.
 
     \b
     Examples:
       aulario web link --dir cluster
       aulario web link --as auditor:local --dir cluster
+      aulario web link --as faculty:1 --as 'program:1/*' --dir cluster
     """
     directory = directory.absolute()
     config = config_in_force(directory)
-    if principal is not None and config.security == CURVE:
-        load_secret(config.keys, principal)  # raises if the key is missing
+    if config.security == CURVE:
+        for principal in principals:
+            load_secret(config.keys, principal)  # raises if the key is missing
     from ops.web.authentication import UserSessions
 
-    UserSessions(config, directory).own_key("" if principal is None else str(principal))  # raises if the key is missing
-    click.echo(new_link(directory, config, "" if principal is None else str(principal)))
+    sessions, names = UserSessions(config, directory), list(dict.fromkeys(map(str, principals)))
+    for name in names or [""]:
+        sessions.own_key(name)  # raises if the key is not allowed
+    click.echo(new_link(directory, config, "\n".join(names)))
 
 
 web.add_command(token)

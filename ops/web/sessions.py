@@ -15,7 +15,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocket
 
 from ops.text.translations import LANGUAGES, wanted_language
-from ops.web.authentication import SESSION_S, SignedInUser, UserSessions
+from ops.web.authentication import INVITED_SESSION_S, SESSION_S, SignedInUser, UserSessions
 from ops.web.forms import form_of
 from ops.web.security_middleware import is_from_proxy
 
@@ -125,7 +125,9 @@ def routes(page: Page) -> Sequence[BaseRoute]:
         if cookie is None:
             return render_form(request, 403, next_url, code, "session.wrong_code")
         response = RedirectResponse(_safe_redirect(next_url), 303)
-        set_cookie(request, response, cookie_name(request), cookie, SESSION_S)
+        person = people.person(cookie)
+        max_age_s = INVITED_SESSION_S if person and person.invitation else SESSION_S
+        set_cookie(request, response, cookie_name(request), cookie, max_age_s)
         return response
 
     async def sign_out(request: Request) -> Response:

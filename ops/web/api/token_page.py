@@ -27,7 +27,9 @@ def routes(tokens: TokenStore, people: UserSessions) -> Sequence[BaseRoute]:
     """Return the routes of the page. Operators manage all tokens, and other users those that they created."""
 
     def managed_by(person: SignedInUser) -> list[Token]:
-        return [token for token in tokens.all() if operator_of(person) or token.creator == _name_of(person)]
+        if operator_of(person):
+            return tokens.all()
+        return [] if person.invitation else [token for token in tokens.all() if token.creator == person.label]
 
     def render(request: Request, status: int = 200, **values: Any) -> Response:
         person = _signed_in(request)
@@ -52,7 +54,7 @@ def routes(tokens: TokenStore, people: UserSessions) -> Sequence[BaseRoute]:
             )
         try:
             secret = await asyncio.to_thread(
-                tokens.create, name, [grantable[principal] for principal in selected_principals], _name_of(person)
+                tokens.create, name, [grantable[principal] for principal in selected_principals], person.label
             )
         except TokenRefused as error:
             return render(
@@ -83,9 +85,7 @@ def _signed_in(request: Request) -> SignedInUser:
     return person
 
 
-def _name_of(person: SignedInUser) -> str:
-    return person.name or str(person.principal)
-
-
 def _grantable(person: SignedInUser) -> dict[str, Principal]:
+    if person.invitation and not operator_of(person):
+        return {}  # a token would outlast the invitation
     return {str(principal): principal for principal in person.speaks_as if principal.kind in ROLES}

@@ -31,6 +31,7 @@ from ops.web.rooms.pages import (
     request_actions,
     requests,
     rooms,
+    sign_in_links,
     system_status,
     term_dates,
     terms,
@@ -82,6 +83,7 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
             *terms.routes(follower, map_builder, commands, config.faculty_names, FileStore(directory)),
             *file_downloads.routes(config, follower, FileStore(directory)),
             *log.routes(follower, map_builder, verifier),
+            *sign_in_links.routes(config),
             *system_status.routes(follower, ClusterStatusCache(config)),
         ],
         navigation=[

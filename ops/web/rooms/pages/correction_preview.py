@@ -35,7 +35,8 @@ from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
-from ops.web.rooms.actions.commands import REOPEN, CommandSender, operator_of, speaker_for
+from ops.web.rooms.actions.commands import REOPEN, CommandSender, speaker_for
+from ops.web.rooms.actions.permissions import undo_actor
 from ops.web.rooms.actions.unconfirmed_corrections import (
     AMEND,
     FIND_ROOM,
@@ -109,7 +110,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
             summary=list(_summary(pending_correction, rows, translate)),
             has_effect=_has_effect(pending_correction),
             conflicts=previews.conflict_rows(request),
-            may_undo=operator_of(person_of(request)) is not None,
+            may_undo=undo_actor(person_of(request), follower.history, pending_correction.result_seq or 0) is not None,
         )
 
     async def confirm(request: Request) -> Response:
@@ -161,16 +162,16 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
         return _impossible(request, origin, f"{problem} {in_words(result.reason, translate)}")
 
     async def undo(request: Request) -> Response:
-        seq, translate, operator = request.path_params["seq"], texts_in(request), operator_of(person_of(request))
+        seq, translate, person = request.path_params["seq"], texts_in(request), person_of(request)
         event = follower.log.event(seq) if 0 < seq <= follower.history.seq else None
         if event is None or event.type != Corrected.__name__:
             raise HTTPException(404, translate("preview.no_correction", seq=str(seq)))
-        if operator is None:
+        if (actor := undo_actor(person, follower.history, seq)) is None:
             raise HTTPException(403)
         origin = CorrectionOrigin(UNDO, f"{seq} ({event.body['reason']})", f"/registro?evento={seq}")
         reason = translate("preview.reasons.undo", seq=str(seq))
         try:
-            command = inverse_of(follower.history, seq, str(uuid4()), str(operator), reason)
+            command = inverse_of(follower.history, seq, str(uuid4()), str(actor), reason)
         except UndoRefused as refusal:
             later_event = follower.log.event(refusal.conflict or seq)
             assert later_event is not None, "the conflict is an event of the same history"

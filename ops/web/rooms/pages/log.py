@@ -20,6 +20,7 @@ from ops.text.meeting_times import hours_in_words
 from ops.text.placements import amendments_in_words, closure_updates_in_words, move_in_words
 from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
+from ops.web.rooms.actions.permissions import undo_actor
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
 from ops.web.rooms.views.downloads import file_of
@@ -27,6 +28,7 @@ from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.localization import KINDS, actor_name, event_in_words, release_day
 from ops.web.rooms.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, map_buildings
 from ops.web.server import download, page, texts_in
+from ops.web.sessions import person_of
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.event_log import LogEvent
@@ -86,6 +88,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVeri
             older=events[EVENTS - 1].seq if len(events) > EVENTS else None, address=_address(params),
             after=await _map_at_event(seq, follower, map_builder, translate) if seq else None,
             proof=verifier.worst(), is_proving=verifier.is_proving, verify_command=_verify_command(verifier),
+            may_undo=undo_actor(person_of(request), follower.history, seq) is not None,
         )  # fmt: skip
 
     @download

@@ -13,9 +13,11 @@ from starlette.routing import BaseRoute, Route
 
 from ops.cluster.status_polling import in_sync, label
 from ops.text.translations import Translations, moment
+from ops.web.rooms.actions.commands import operator_of
 from ops.web.rooms.live.cluster_status import ClusterStatus, ClusterStatusCache
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.server import page, texts_in
+from ops.web.sessions import person_of
 
 
 class ProcessRow(NamedTuple):
@@ -43,6 +45,7 @@ def routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Sequence[
         return page(
             request, "rooms/system.html", rows=rows, silent=[row for row in rows if not row.is_alive],
             summary=_summary(cluster_status.answers["servers"], follower, translate),
+            is_operator=operator_of(person_of(request)) is not None,
         )  # fmt: skip
 
     return [Route("/sistema", system)]

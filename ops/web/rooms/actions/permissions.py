@@ -1,0 +1,37 @@
+"""Decide with which identity a user may change bookings. The servers check the same rules against its key."""
+
+from __future__ import annotations
+
+from nodes.rooms import principals
+from nodes.rooms.principals import Principal
+from ops.web.authentication import SignedInUser
+from ops.web.rooms.actions.commands import operator_of
+from projections.rooms.events import Corrected
+from projections.rooms.history.store import RequestHistory
+
+
+def actor_for(person: SignedInUser | None, faculty_id: int) -> Principal | None:
+    """Return the identity with which the user may change a faculty's requests: an operator, the faculty, or None."""
+    faculty = principals.faculty(faculty_id)
+    return operator_of(person) or (faculty if person is not None and person.may_be(faculty) else None)
+
+
+def undo_actor(person: SignedInUser | None, history: RequestHistory, seq: int) -> Principal | None:
+    """Return the identity with which the user may undo event `seq`, or None.
+
+    A faculty may undo a correction that changed only its own bookings, and closed or reopened no room.
+    """
+    note = history.note(seq) if 0 < seq <= history.seq else None
+    if note is None or note.type != Corrected.__name__:
+        return None
+    faculty_ids = {
+        history.asker_of(row).faculty_id
+        for row, versions in history.versions.items()
+        if any(version.seq == seq for version in versions)
+    }
+    if not faculty_ids and "dismissed" in dict(note.body):
+        return None  # the log has no way to reverse a dismissal
+    term = history.terms[dict(note.body)["term"]]
+    if len(faculty_ids) != 1 or any(change.seq == seq for change in term.closure_changes):
+        return operator_of(person)
+    return actor_for(person, faculty_ids.pop())
