@@ -30,6 +30,7 @@ VERBS = {
     "chat": _LazyCommand("ops.chat.command:chat", "Send group messages and manage group membership."),
     "config": _LazyCommand("ops.cluster.configuration:config", "Show or validate a configuration."),
     "demo": _LazyCommand("ops.lab.demo:demo", "Run the reference load, or a narrated failure, on a new cluster."),
+    "dismiss": _LazyCommand("ops.rooms.dismiss:dismiss", "Remove a denied request from the pending decisions."),
     "drill": _LazyCommand("ops.lab.drills.command:drill", "Inject a failure under load and measure the recovery."),
     "engine": _LazyCommand("ops.cluster.jetstream_setup:engine", "Store the log in a NATS JetStream stream."),
     "explain": _LazyCommand("ops.rooms.explain:explain", "Explain the result of a request."),
@@ -62,7 +63,7 @@ VERBS = {
 
 SECTIONS = {
     "Get started": ("demo", "up", "web"),
-    "Allocate rooms": ("today", "term", "request", "release", "room"),
+    "Allocate rooms": ("today", "term", "request", "release", "dismiss", "room"),
     "Look up and audit": ("allocations", "program", "explain", "replay", "audit", "log"),
     "Set up a cluster": ("init", "config", "keys", "engine", "server", "witness", "faculty"),
     "Operate a cluster": ("status", "prometheus", "metrics", "switchover", "backup", "restore", "replace-witness"),

@@ -49,8 +49,8 @@ def today(
     output: str,
 ) -> None:  # fmt: skip
     """Show what needs a decision: sections that lack a room on some or all dates, sections over capacity, closed
-    rooms, and rooms that two terms were given at once. Past dates and dismissed requests are left out. If several
-    terms are in progress, each is listed, and JSON, CSV and XLSX have the field "term".
+    rooms, and rooms that two terms were given at once. Past dates are left out, as are denied requests after
+    `aulario dismiss`. If several terms are in progress, each is listed, and JSON, CSV and XLSX have the field "term".
 
     With --free, count the rooms that are free for each whole hour. Before or after the term, its first or last day is
     counted. Like `aulario allocations`, this command reads a log.

@@ -4,27 +4,12 @@ import json
 import re
 import stat
 from hashlib import sha256
-from urllib.parse import urlencode
 
-from ops.cluster.sign_in_codes import new_code
 from ops.terminal.exit_codes import USAGE
+from tests.api.browser import Browser
 from tests.process.running_cluster import aulario
 
 PAGE = "/sistema/programas"
-
-
-class Browser:
-    def __init__(self, api, principal=""):
-        self._api = api
-        self.headers = {"Origin": api.url, "Content-Type": "application/x-www-form-urlencoded", "Accept-Language": "en"}
-        signed_in = self.post("/entrar", code=new_code(api.directory, principal))
-        self.headers["Cookie"] = signed_in.headers["Set-Cookie"].partition(";")[0]
-
-    def post(self, path, **fields):
-        return self._api.send("POST", path, urlencode(fields, doseq=True).encode(), headers=self.headers)
-
-    def page(self):
-        return self._api.send("GET", PAGE, headers=self.headers).content.decode()
 
 
 def test_a_token_works_until_it_is_revoked_and_only_its_hash_is_stored(api, term):
@@ -62,7 +47,7 @@ def test_token_loses_the_permissions_of_a_principal_whose_key_is_revoked(api, te
 
 def test_session_cookie_is_invalid_for_the_api_and_api_token_is_invalid_for_pages(api):
     browser = Browser(api)
-    assert "API tokens" in browser.page()
+    assert "API tokens" in browser.page(PAGE)
     assert api.send("GET", "/api/rooms", headers=browser.headers | {"X-Remote-User": "ana"}).status == 401
     assert api.send("GET", PAGE, token=api.token("operator:local")).status == 303
 
@@ -72,7 +57,7 @@ def test_token_page_creates_and_revokes_tokens_and_logs_both_actions(api, term):
     created = browser.post(PAGE, nombre=term, como=["operator:local", "program:1/*"])
     [token] = re.findall(r"aulario_[\w-]{32}", created.content.decode())
     assert list(map(str, api.tokens.authenticate(token).principals)) == ["operator:local", "program:1/*"]
-    assert term in browser.page() and token not in browser.page()
+    assert term in browser.page(PAGE) and token not in browser.page(PAGE)
     for name, principals in ((term, ["auditor:local"]), ("two words", ["auditor:local"]), ("unused", [])):
         assert browser.post(PAGE, nombre=name, como=principals).status == 400
     browser.post(PAGE, revoca=term)
@@ -89,7 +74,7 @@ def test_users_grant_only_their_own_principals_and_revoke_only_their_own_tokens(
     api.token("auditor:local", name=f"{term}-signs")
     assert auditor.post(PAGE, nombre=term, como=["operator:local"]).status == 403
     assert auditor.post(PAGE, revoca=f"{term}-signs").status == 403
-    assert f"{term}-signs" not in auditor.page()
+    assert f"{term}-signs" not in auditor.page(PAGE)
     assert auditor.post(PAGE, nombre=term, como=["auditor:local"]).status == 200
     auditor.post(PAGE, revoca=term)
     assert [token.name for token in api.tokens.all() if term in token.name] == [f"{term}-signs"]

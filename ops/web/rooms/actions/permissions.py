@@ -7,7 +7,8 @@ from nodes.rooms.principals import Principal
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.actions.commands import operator_of
 from projections.rooms.events import Corrected
-from projections.rooms.history.store import RequestHistory
+from projections.rooms.history.store import DENIED, RequestHistory
+from projections.rooms.queries.requests import RequestLifecycle
 
 
 def actor_for(person: SignedInUser | None, faculty_id: int) -> Principal | None:
@@ -35,3 +36,10 @@ def undo_actor(person: SignedInUser | None, history: RequestHistory, seq: int) -
     if len(faculty_ids) != 1 or any(change.seq == seq for change in term.closure_changes):
         return operator_of(person)
     return actor_for(person, faculty_ids.pop())
+
+
+def may_dismiss(person: SignedInUser | None, history: RequestHistory, lifecycle: RequestLifecycle) -> bool:
+    """Return whether a request is a denial in an open term that the user may dismiss, and nobody has yet."""
+    is_pending = lifecycle.result == DENIED and history.rows_until(lifecycle.number) - 1 not in history.dismissed
+    is_open = is_pending and history.terms[lifecycle.term].closed_seq is None
+    return is_open and actor_for(person, lifecycle.faculty_id) is not None

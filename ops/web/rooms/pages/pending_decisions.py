@@ -6,11 +6,11 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 from urllib.parse import urlencode
 
-from nodes.rooms import principals
 from ops.text.today import closure_in_words, section_in_words
 from ops.text.translations import Translations
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.actions.commands import REOPEN, operator_of
+from ops.web.rooms.actions.permissions import actor_for
 from projections.rooms.queries.overview import Overview
 from projections.rooms.queries.pending_decisions import CLOSED_ROOM, KINDS, PendingClosure, PendingSection
 
@@ -27,6 +27,7 @@ class DecisionRow(NamedTuple):
     action: str
     url: str
     size: int = 1
+    dismiss_url: str | None = None
 
 
 class DecisionGroup(NamedTuple):
@@ -79,7 +80,9 @@ def decision_groups(
 
 def _section_row(section: PendingSection, person: SignedInUser | None, translate: Translations) -> DecisionRow:
     action, url = "show", f"/solicitudes/{section.request}"
-    if person is not None and (operator_of(person) or person.may_be(principals.faculty(section.faculty_id))):
+    dismiss_url = None
+    if actor_for(person, section.faculty_id) is not None:
+        dismiss_url = f"{url}/descartar?volver=hoy" if section.is_denied else None
         if section.larger is not None:
             action, url = "move", f"{url}/cambiar?inscritos={section.fit.seats}"
         elif section.room is not None:
@@ -87,7 +90,7 @@ def _section_row(section: PendingSection, person: SignedInUser | None, translate
         else:  # the page of a denied request explains what would have got it a room
             action, url = "find", url if section.is_denied else f"{url}/aula"
     name = f"{section.name} ({section.fit.seats})" if section.fit.seats and section.room is None else section.name
-    return DecisionRow(name, section_in_words(section, translate), action, url)
+    return DecisionRow(name, section_in_words(section, translate), action, url, dismiss_url=dismiss_url)
 
 
 def _closure_row(

@@ -1,0 +1,110 @@
+"""`aulario dismiss`: remove a denied request from the list of pending decisions."""
+
+from __future__ import annotations
+
+import uuid
+from typing import NamedTuple
+
+import click
+
+from es.name_validation import plain
+from nodes.rooms.clients.operator_client import correction_request
+from nodes.rooms.principals import Principal
+from ops.log.most_recent_log import from_longest_log
+from ops.rooms.operator_requests import FACULTY_ID, ReplyDetails, ReplyOptions, as_option, ask, check, keys_again
+from ops.terminal.abbreviations import may_be_abbreviated
+from ops.terminal.exit_codes import REFUSED, USAGE, CommandExit
+from ops.terminal.options import (
+    NAME,
+    ClusterOptions,
+    cluster_options,
+    pasteable_command,
+    pasteable_option,
+    require_name,
+)
+from ops.terminal.output import JSON, TABLE, output_option, printable
+from projections.rooms.commands import CorrectPlacements
+from projections.rooms.domain.meeting_times import hour_texts
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.pending_decisions import names_of_row, open_denials
+
+
+class _Denial(NamedTuple):
+    term: str
+    faculty_id: int
+    transaction_id: str
+    name: str
+    hours: str
+
+
+@click.command()
+@click.argument("request", type=NAME)
+@click.option("--faculty", "faculty_id", type=FACULTY_ID, metavar="ID", help="Consider only this faculty's requests.")
+@click.option("--reason", type=NAME, default="no room needed", show_default=True,
+              help="The reason, which is recorded in the log.")  # fmt: skip
+@as_option
+@cluster_options
+@output_option(TABLE, JSON)
+def dismiss(
+    request: str, faculty_id: int | None, reason: str, principal: Principal, cluster: ClusterOptions, output: str
+) -> None:
+    """Dismiss a denied REQUEST that no longer needs a room, so that `aulario today` stops listing it.
+
+    REQUEST is the section's name as `today` shows it, or its transaction id. The request stays in the log, and the
+    section can ask for a room again. An operator may dismiss any request; a faculty only its own.
+
+    Exit status 0 if the request is dismissed, 1 if no such request awaits a decision or the servers refuse, 2 if
+    several match, 3 if no primary was reached or the outcome is unknown.
+
+    \b
+    Examples:
+      aulario dismiss "Fisiología 01" --reason "taught online" --dir cluster
+      aulario dismiss 362546fd --as faculty:1
+    """
+    config = cluster.configuration()
+    require_name("--reason", reason)
+    denials = from_longest_log(
+        cluster, RequestHistory(), lambda history: _matching_denials(history, request, faculty_id), quiet=True
+    )
+    if not denials:
+        problem = f"no denied request {printable(request)} awaits a decision"
+        raise CommandExit(f"{problem}; `{pasteable_command('today', (), cluster.where)}` lists those that do", REFUSED)
+    if len(denials) > 1:
+        lines = (
+            printable(f"  {denial.transaction_id}  faculty {denial.faculty_id}, {denial.term}  {denial.hours}")
+            for denial in denials
+        )
+        problem = f"{len(denials)} denied requests match {printable(request)}; name one by its id and --faculty:"
+        raise CommandExit("\n".join((problem, *lines)), USAGE)
+    [denial] = denials
+    key = denial.faculty_id, denial.transaction_id
+    message = correction_request(
+        CorrectPlacements(str(uuid.uuid4()), denial.term, str(principal), reason, dismisses=(key,))
+    )
+    check(message, principal)
+    options = f"--faculty {denial.faculty_id}", pasteable_option("--reason", reason), cluster.where
+    retry_command = pasteable_command("dismiss", [denial.transaction_id], *options, keys_again(principal))
+    details = ReplyDetails(
+        {"dismissed": {"faculty_id": denial.faculty_id, "transaction_id": denial.transaction_id}},
+        [printable(f"dismissed    {denial.name}")],
+    )
+    ask(config, message, principal, ReplyOptions(retry_command, cluster.where, output), lambda _: details)
+
+
+def _matching_denials(history: RequestHistory, text: str, faculty_id: int | None) -> list[_Denial]:
+    """Return the denied requests of open terms that `text` names, by section name or by transaction id."""
+    open_terms = [name for name, term in history.terms.items() if term.closed_seq is None]
+    rows = [row for term in open_terms for row in open_denials(history, term)]
+    # A retry names the complete id, and must succeed even if the first attempt did.
+    rows += [row for row in history.rows_with(text) if row in history.dismissed]
+    denials = []
+    for row in rows:
+        transaction_id, names = history.transaction_id(row), names_of_row(history, row)
+        has_id = transaction_id == text or (may_be_abbreviated(text) and transaction_id.startswith(text.lower()))
+        has_name = plain(text) in map(plain, names)
+        owner, parameters = history.asker_of(row).faculty_id, history.wish_of(row)
+        if (has_id or has_name) and faculty_id in (None, owner):
+            hours = ", ".join(hour_texts((parameters.fit or ANY).hours))
+            denials.append(_Denial(parameters.term, owner, transaction_id, names[0], hours))
+    return denials
