@@ -115,12 +115,18 @@ def closures_in_words(closures: Iterable[RoomClosure], translate: Translations) 
     ]
 
 
-def closure_updates_in_words(updates: Iterable[ClosureUpdate], translate: Translations) -> Iterator[str]:
-    """Yield a phrase for each group of rooms that a correction closed or reopened for the same limited times."""
+def closure_updates_in_words(
+    updates: Iterable[ClosureUpdate], translate: Translations, *, with_whole_term: bool = False
+) -> Iterator[str]:
+    """Yield a phrase for each group of rooms that a correction closed or reopened for the same times.
+
+    Changes for the whole term are left out unless `with_whole_term` is set.
+    """
     groups = defaultdict[tuple[bool, DatedTimes], list[str]](list)
     for room, is_closing, dated_times in updates:
-        if not dated_times.is_whole:
+        if with_whole_term or not dated_times.is_whole:
             groups[is_closing, dated_times].append(room)
     for (is_closing, dated_times), rooms in groups.items():
         key = "placements.rooms_closed" if is_closing else "placements.rooms_reopened"
-        yield translate(key, count=len(rooms), rooms=shortened(rooms), when=dates_in_words(dated_times, translate))
+        when = dates_in_words(dated_times, translate) or translate("placements.whole_term")
+        yield translate(key, count=len(rooms), rooms=shortened(rooms), when=when)

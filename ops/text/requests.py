@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from ops.text.dates import requested_in_words
@@ -19,6 +19,7 @@ from projections.rooms.queries.requests import EndEvent, RequestLifecycle
 
 HAD_MAX: Final = 3
 """The maximum number of occupying requests named per room."""
+NAMED_ROOMS_MAX: Final = 2
 
 ROW_CHANGED: Final = "its row in the list was changed"
 HOURS_CHANGED: Final = "its hours were changed"
@@ -134,6 +135,11 @@ def rooms_in_words(translate: Translations, classrooms: int, labs: int, *, is_wh
         if is_whole or (classrooms and labs)
         else classrooms_text
     )
+
+
+def named_rooms(rooms: Sequence[str], translate: Translations) -> str:
+    """Name one or two rooms: `A-1 and A-2`. Return "" for more, which are better counted."""
+    return listed(rooms, translate) if 0 < len(rooms) <= NAMED_ROOMS_MAX else ""
 
 
 class LifecycleStep(NamedTuple):

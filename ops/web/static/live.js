@@ -125,11 +125,18 @@ function replace(fresh) {
   for (const region of regions()) {
     const next = fresh.getElementById(region.id);
     if (!next || region.outerHTML === next.outerHTML) continue;
-    const focused = region.contains(document.activeElement) ? document.activeElement.id : "";
     for (const { name, value } of next.attributes) region.setAttribute(name, value);
-    region.replaceChildren(...next.childNodes);
-    if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
+    replaceContent(region, next);
   }
+}
+
+/** Give `region` the content of `next`. Elements with an id keep their focus, and folded sections stay open. */
+export function replaceContent(region, next) {
+  const focused = region.contains(document.activeElement) ? document.activeElement.id : "";
+  const unfolded = [...region.querySelectorAll("details[id][open]")].map((section) => section.id);
+  region.replaceChildren(...next.childNodes);
+  for (const id of unfolded) document.getElementById(id)?.setAttribute("open", "");
+  if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
 }
 
 connect();

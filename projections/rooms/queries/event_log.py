@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Any, NamedTuple
 
@@ -59,15 +59,19 @@ class EventLogReader:
         faculty_ids: Collection[int] | None = None,
         before: int | None = None,
         limit: int = 50,
+        after: int = 0,
+        matches: Callable[[int], bool] | None = None,
     ) -> Sequence[LogEvent]:
         """Return up to `limit` events, newest first.
 
-        `types` filters by event type, `faculty_ids` by the faculty of the event's request, and `before` is an exclusive
-        upper limit for the sequence number.
+        `types` filters by event type, `faculty_ids` by the faculty of the event's request, and `matches` by any test of
+        the sequence number. `before` and `after` are exclusive limits for the sequence number.
         """
         last_seq = self._history.seq if before is None else min(before - 1, self._history.seq)
-        seqs = islice(self._matching_seqs(last_seq, types, faculty_ids), limit)
-        return [event for seq in seqs if (event := self.event(seq)) is not None]
+        seqs = self._matching_seqs(range(last_seq, after, -1), types, faculty_ids)
+        if matches is not None:
+            seqs = filter(matches, seqs)
+        return [event for seq in islice(seqs, limit) if (event := self.event(seq)) is not None]
 
     def moves(self, seq: int) -> Iterator[tuple[str, str, str | None]]:
         """Yield (program and section, old room, new room) for each change of a correction.
@@ -103,12 +107,12 @@ class EventLogReader:
         return None
 
     def _matching_seqs(
-        self, last_seq: int, types: Collection[str] | None, faculty_ids: Collection[int] | None
+        self, seqs: range, types: Collection[str] | None, faculty_ids: Collection[int] | None
     ) -> Iterator[int]:
         history = self._history
         kinds = {kind for kind, name in enumerate(KINDS) if kind != NOTE and (types is None or name in types)}
         notes, requesters = history.notes.values, history.askers.values
-        for seq in range(last_seq, 0, -1):
+        for seq in seqs:
             kind, subject = history.kinds[seq - 1], history.subjects[seq - 1]
             if kind == NOTE:
                 if faculty_ids is None and (types is None or notes[subject].type in types):

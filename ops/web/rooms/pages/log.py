@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
-from urllib.parse import urlencode
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
@@ -14,7 +13,7 @@ from starlette.routing import BaseRoute, Route
 
 from ops.terminal.options import pasteable_command
 from ops.terminal.output import XLSX
-from ops.text.dates import dates_in_words, range_in_words
+from ops.text.dates import date_in_words, dates_in_words, range_in_words
 from ops.text.effects import schedule_changes_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import amendments_in_words, closure_updates_in_words, move_in_words
@@ -23,6 +22,7 @@ from ops.text.translations import Translations
 from ops.web.rooms.actions.permissions import undo_actor
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
+from ops.web.rooms.pages.log_filters import LogFilters
 from ops.web.rooms.views.downloads import file_of
 from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.localization import KINDS, actor_name, event_in_words, release_day
@@ -31,13 +31,23 @@ from ops.web.server import download, page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.queries.effects import effects_of_event
+from projections.rooms.queries.event_filter import EventFilter
 from projections.rooms.queries.event_log import LogEvent
-from projections.rooms.queries.request_schedules import Revision, closure_updates, revisions_at, schedule_of
+from projections.rooms.queries.request_schedules import (
+    Revision,
+    closure_updates,
+    revisions_at,
+    revisions_of,
+    schedule_of,
+)
 
 PATH: Final = "/registro"
 DENIED: Final = "Denied"
+CORRECTED: Final = "Corrected"
 EVENTS: Final = 25
 """The number of events per page."""
+REQUESTS_NAMED: Final = 3
+"""The number of requests whose changes a row of the list describes."""
 
 MOVES_HEADS: Final = (
     "request.program", "week.group", "rooms.hours", "request.faculty", "log.room_before", "log.room_now",
@@ -50,6 +60,14 @@ class DescribedEvent(NamedTuple):
     event: LogEvent
     what: str
     who: str
+
+
+class EventListRow(NamedTuple):
+    """A row in the list of events. `omitted` counts the changed requests that `changes` leaves out."""
+
+    described: DescribedEvent
+    changes: Sequence[str]
+    omitted: int
 
 
 class RoomsAtEvent(NamedTuple):
@@ -75,17 +93,15 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVeri
     async def log(request: Request) -> Response:
         verifier.renew()
         params, translate, last = request.query_params, texts_in(request), follower.history.seq
-        kind, faculty_id = params.get("tipo", ""), params.get("facultad", "")
-        faculties = ordered_faculties(follower.history.faculties, follower.history)
-        events = follower.log.events(
-            types=KINDS.get(kind), before=_number(params.get("antes", "")), limit=EVENTS + 1,
-            faculty_ids=None if _number(faculty_id) not in faculties else {int(faculty_id)},
-        )  # fmt: skip
+        filters = LogFilters(params, follower.history, translate)
+        events = filters.events(_number(params.get("antes", "")), EVENTS + 1)
         seq = _event_number(params.get("evento", str(last)), last, translate)
         return page(
-            request, "rooms/log.html", last=last, seq=seq, kinds=KINDS, kind=kind, faculties=faculties,
-            faculty_id=faculty_id, events=[_describe(event, follower, translate) for event in events[:EVENTS]],
-            older=events[EVENTS - 1].seq if len(events) > EVENTS else None, address=_address(params),
+            request, "rooms/log.html", last=last, seq=seq, kinds=KINDS, filters=filters,
+            faculties=ordered_faculties(follower.history.faculties, follower.history),
+            events=[_list_row(event, filters, follower, translate) for event in events[:EVENTS]],
+            day_name=filters.day and date_in_words(filters.day, translate, weekday=True),
+            older=events[EVENTS - 1].seq if len(events) > EVENTS else None, address=filters.address(PATH),
             after=await _map_at_event(seq, follower, map_builder, translate) if seq else None,
             proof=verifier.worst(), is_proving=verifier.is_proving, verify_command=_verify_command(verifier),
             may_undo=undo_actor(person_of(request), follower.history, seq) is not None,
@@ -135,16 +151,26 @@ def _event_number(text: str, last: int, translate: Translations) -> int:
     return seq
 
 
-def _address(params: Mapping[str, str]) -> str:
-    """Return a URL prefix that preserves the current filters, ready for more parameters."""
-    filters = {name: params[name] for name in ("tipo", "facultad") if params.get(name)}
-    return f"{PATH}?{urlencode(filters)}&" if filters else f"{PATH}?"
-
-
 def _describe(event: LogEvent, follower: LogFollower, translate: Translations) -> DescribedEvent:
     return DescribedEvent(
         event, event_in_words(event, follower, translate), actor_name(event.actor, follower, translate)
     )
+
+
+def _list_row(event: LogEvent, filters: LogFilters, follower: LogFollower, translate: Translations) -> EventListRow:
+    """Describe an event and, for a correction, its first changes that match the filters."""
+    described = _describe(event, follower, translate)
+    if event.type != CORRECTED:
+        return EventListRow(described, (), 0)
+    history = follower.history
+    updates = list(closure_updates(history, event.body["term"], event.seq))
+    updates = [update for update in updates if update.room == filters.room] or updates
+    changes = list(closure_updates_in_words(updates, translate, with_whole_term=True))
+    numbers = list((filters.subject or EventFilter(history)).revised_requests(event.seq))
+    for number in numbers[:REQUESTS_NAMED]:
+        revisions = [revision for revision in revisions_of(history, number) if revision.seq == event.seq]
+        changes += _revisions_in_words(revisions, follower, translate)
+    return EventListRow(described, changes, len(numbers[REQUESTS_NAMED:]))
 
 
 def _verify_command(verifier: LogVerifier) -> str | None:

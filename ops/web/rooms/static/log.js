@@ -1,6 +1,6 @@
 // The event slider: shows the room map as of the selected event while the user drags it.
 
-import { fetched } from "/static/live.js";
+import { fetched, replaceContent } from "/static/live.js";
 
 const slider = document.querySelector("#time input");
 const moment = document.getElementById("moment");
@@ -23,9 +23,7 @@ async function show() {
     const answer = await fetched(address);
     if (!answer?.ok) break;
     const fresh = new DOMParser().parseFromString(await answer.text(), "text/html");
-    const focused = moment.contains(document.activeElement) ? document.activeElement.id : "";
-    moment.replaceChildren(...fresh.getElementById("moment").childNodes);
-    if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
+    replaceContent(moment, fresh.getElementById("moment"));
     history.replaceState(null, "", address);
   }
   isShowing = false;

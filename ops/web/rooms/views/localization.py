@@ -23,7 +23,7 @@ from ops.rooms.services.preview_mismatches import cause_of
 from ops.text.dates import date_in_words, meetings_in_words
 from ops.text.import_plans import section_name
 from ops.text.meeting_times import hours_in_words, listed
-from ops.text.requests import rooms_in_words
+from ops.text.requests import named_rooms, rooms_in_words
 from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
@@ -58,6 +58,7 @@ KINDS: Final = {
     "denied": ("Denied",),
     "answered": ("Confirmed", "Rejected", "Expired"),
     "released": ("Released",),
+    "corrected": ("Corrected",),
     "terms": ("CatalogAdopted", "TermOpened", "TermRelisted", "TermDated", "Corrected", "TermClosed"),
     "names": ("FacultyRegistered", "ProgramRegistered"),
     "cluster": ("EpochStarted", "InSyncChanged", "OutageExtended", "ClockAnomaly", "ReadConfirmed", "AlertRaised"),
@@ -202,11 +203,13 @@ def event_in_words(event: LogEvent, follower: LogFollower, translate: Translatio
     """Describe an event in one sentence. Events of other applications are described only by their type."""
     lifecycle = None if event.request is None else follower.requests.story(event.request)
     if lifecycle is not None:
-        granted_rooms_text = rooms_in_words(
+        schedule = schedule_of(follower.history, lifecycle.number, event.seq)
+        rooms = [placement.room for placement in schedule.placements]
+        granted_rooms_text = named_rooms(rooms, translate) or rooms_in_words(
             translate, len(lifecycle.classrooms) + len(lifecycle.mobile), len(lifecycle.labs)
         )
         requested_text = rooms_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs)
-        times_text = meetings_in_words(schedule_of(follower.history, lifecycle.number, event.seq).when, translate)
+        times_text = meetings_in_words(schedule.when, translate)
         program = f"{lifecycle.called} ({times_text})" if times_text else lifecycle.called
         key, day = event.type, release_day(event, follower.history, translate)
         if day:

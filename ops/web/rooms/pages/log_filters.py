@@ -1,0 +1,92 @@
+"""The filters of the log page."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Mapping, Sequence
+from datetime import date
+from typing import Final
+from urllib.parse import urlencode
+
+from es.name_validation import plain
+from ops.terminal.time_zone import local
+from ops.text.translations import Translations
+from ops.web.rooms.views.localization import KINDS
+from projections.rooms.domain.term_calendar import InvalidDates, parse_date
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.event_filter import EventFilter
+from projections.rooms.queries.event_log import EventLogReader, LogEvent
+
+FIELDS: Final = ("aula", "fecha", "registrado", "tipo", "facultad")
+
+
+class LogFilters:
+    """The filters in a query string. `errors` has a translated message for each invalid field."""
+
+    def __init__(self, params: Mapping[str, str], history: RequestHistory, translate: Translations) -> None:
+        self._history, self._translate = history, translate
+        self.values = {name: params.get(name, "").strip() for name in FIELDS}
+        self.errors: dict[str, str] = {}
+        terms = history.terms.values()
+        self.room_names = list(dict.fromkeys(name for term in terms for name in (*term.catalog.ids, *term.former)))
+        self.room = self._read_room()
+        self.day = self._read_date("fecha")
+        self._logged_on = self._read_date("registrado")
+        if self.day is not None and not self._is_in_a_term(self.day):
+            self.errors["fecha"] = translate("log.no_term_on", date=str(self.day))
+        faculty_id = next((known for known in history.faculties if str(known) == self.values["facultad"]), None)
+        self.subject: EventFilter | None = None
+        if (self.room, self.day, faculty_id) != (None, None, None):
+            self.subject = EventFilter(history, room=self.room, day=self.day, faculty_id=faculty_id)
+
+    def events(self, before: int | None, limit: int) -> Sequence[LogEvent]:
+        """Return the matching events that precede event `before`, newest first."""
+        if self.errors:
+            return []
+        seqs = self._logged_seqs()
+        return EventLogReader(self._history).events(
+            types=KINDS.get(self.values["tipo"]),
+            after=seqs.start - 1,
+            before=seqs.stop if before is None else min(before, seqs.stop),
+            limit=limit,
+            matches=self.subject.matches if self.subject else None,
+        )
+
+    def address(self, path: str) -> str:
+        """Return a URL prefix that preserves the filters, ready for more parameters."""
+        query = urlencode({name: value for name, value in self.values.items() if value})
+        return f"{path}?{query}&" if query else f"{path}?"
+
+    def _logged_seqs(self) -> range:
+        """Return the events that were logged on the selected date, or all events. Log time never decreases."""
+        seqs = range(1, self._history.seq + 1)
+        if self._logged_on is None:
+            return seqs
+
+        def day_number(seq: int) -> int:
+            return local(self._history.ts_us(seq)).toordinal()
+
+        wanted = self._logged_on.toordinal()
+        return seqs[bisect_left(seqs, wanted, key=day_number) : bisect_left(seqs, wanted + 1, key=day_number)]
+
+    def _read_room(self) -> str | None:
+        text = self.values["aula"]
+        if not text or text in self.room_names:
+            return text or None
+        similar_names = [name for name in self.room_names if plain(name) == plain(text)]
+        if len(similar_names) == 1:
+            return similar_names[0]
+        self.errors["aula"] = self._translate("log.no_room", room=text[:60])
+        return None
+
+    def _read_date(self, field: str) -> date | None:
+        text = self.values[field]
+        try:
+            return parse_date(text) if text else None
+        except InvalidDates:
+            self.errors[field] = self._translate("today.bad_date", text=text[:20])
+            return None
+
+    def _is_in_a_term(self, day: date) -> bool:
+        calendars = (term.calendar_at(self._history.seq) for term in self._history.terms.values())
+        return any(calendar is not None and day in calendar for calendar in calendars)
