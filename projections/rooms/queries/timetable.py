@@ -90,7 +90,7 @@ def week_of(
         for candidate in catalog.single
         if building in (None, candidate.building) and (room in (None, candidate.id) or candidate.id in parts)
     }
-    requests = None if program is None else _program_requests(chronicle, term, program)
+    requests = None if program is None else program_requests(chronicle, term, program)
     used_rooms = rooms.keys() if requests is None else rooms.keys() & _rooms_of(chronicle, term_history, requests, seq)
     timetable: list[Meeting] = []
     for holder, dated_times in occupants(chronicle, term_history, seq, used_rooms, today=today, with_past=with_past):
@@ -102,7 +102,7 @@ def week_of(
     return sorted(timetable, key=_sort_key)
 
 
-def _program_requests(history: RequestHistory, term: str, program: str) -> set[int]:
+def program_requests(history: RequestHistory, term: str, program: str) -> set[int]:
     """Return the numbers of a term's requests that belong to a program or are cross-listed under it."""
     ids = {key for key, name in history.programs.items() if name == program}
     requester_indexes = {number for number, requester in enumerate(history.askers.values) if requester[:2] in ids}
@@ -190,6 +190,27 @@ def programs_in(chronicle: RequestHistory, term: str) -> Sequence[str]:
     rows = list(_active_rows(chronicle, term))
     cross_listed_courses = {name for row in rows for name in _course_names((chronicle.wish_of(row).fit or ANY).also)}
     return sorted({chronicle.program_of(row) for row in rows} | cross_listed_courses, key=name_sort_key)
+
+
+def course_titles(history: RequestHistory, term: str) -> dict[str, str]:
+    """Return the programs of `programs_in`, each with a title of one of its sections, or "" if none has one."""
+    titles = dict.fromkeys(programs_in(history, term), "")
+    for row in _active_rows(history, term):
+        if title := (history.wish_of(row).fit or ANY).title:
+            titles[history.program_of(row)] = title
+    return titles
+
+
+def instructor_requests(history: RequestHistory, term: str) -> dict[str, list[int]]:
+    """Return the numbers of a term's requests by instructor. The detail `instructor` separates names with `;`."""
+    requests: dict[str, list[int]] = {}
+    for number, index in zip(history.decided, history.wish, strict=True):
+        parameters = history.wishes.values[index]
+        if parameters.term == term and parameters.fit and parameters.fit.details:
+            for name in dict(parameters.fit.details).get("instructor", "").split(";"):
+                if name.strip():
+                    requests.setdefault(name.strip(), []).append(number)
+    return requests
 
 
 def is_listed_under(program: str, also: Sequence[str]) -> bool:

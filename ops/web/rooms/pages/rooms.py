@@ -1,4 +1,4 @@
-"""/aulas: the room map, with a detail panel that shows who has the selected room, since when and why."""
+"""/aulas: the day grid (`pages.day`) or the room map, whose panel shows who has a room, since when and why."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from es.name_validation import plain
+from ops.terminal import time_zone
 from ops.text.dates import limits_in_words, meetings_in_words, weekly_hours
 from ops.text.meeting_times import duration_in_words, hours_in_words, unbroken
 from ops.text.placements import closure_in_words, closures_in_words
@@ -19,6 +20,7 @@ from ops.text.requests import in_words, move_with_reason, translated_reason
 from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import corrections_of, operator_of
 from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.pages.day import day_page
 from ops.web.rooms.views.downloads import EXPORTS, file_of
 from ops.web.rooms.views.room_map import (
     MapBuilding,
@@ -31,6 +33,7 @@ from ops.web.rooms.views.room_map import (
     map_for_request,
     summary,
 )
+from ops.web.rooms.views.schedule_context import requested_term
 from ops.web.rooms.views.time_input import times_typed
 from ops.web.server import download, long_page, page, texts_in
 from ops.web.sessions import person_of
@@ -38,9 +41,13 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, meetings, slots
 from projections.rooms.queries.explanations import reason_of
+from projections.rooms.queries.overview import nearest_day
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.request_schedules import Booking, revisions_of
 from projections.rooms.queries.requests import RequestLifecycle
+
+_MAP_PARAMETERS: Final = ("aula", "cuando", "estado")
+"""The query parameters that only the map has. Links from earlier releases select it with them."""
 
 _COLUMNS: Final = (
     "rooms.building", "rooms.room", "rooms.kind", "rooms.seats", "rooms.state", "request.program", "request.faculty",
@@ -83,6 +90,15 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
     """Return the routes of the room map, its table view and its downloads."""
 
     async def rooms(request: Request) -> Response:
+        params = request.query_params
+        if "fecha" in params:
+            return day_page(request, follower.history, map_builder)
+        is_map = params.get("vista") == "mapa" or any(name in params for name in _MAP_PARAMETERS)
+        if is_map or map_builder.extent(requested_term(request, follower.history, map_builder)) is None:
+            return map_page(request)
+        return day_page(request, follower.history, map_builder)
+
+    def map_page(request: Request) -> Response:
         room_map, translate = map_for_request(request, map_builder), texts_in(request)
         search = _search(request)
         selected_room = request.query_params.get("aula") or (search.words if _room_in(room_map, search.words) else None)
@@ -108,6 +124,8 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             address=f"{address_of(room_map, map_builder)}{when_query}",
             search_query=_search_query(room_map, map_builder, search),
             detail=detail,
+            has_times=map_builder.extent(room_map.term) is not None,
+            grid_day=nearest_day(room_map.calendar, time_zone.today()),
             is_sample=map_builder.has_sample_rooms(room_map.term) and operator_of(person_of(request)) is not None,
             corrections=corrections_of(person_of(request), detail.cell, closed)
             if detail and not room_map.is_over

@@ -1,4 +1,5 @@
-"""/aulas/semana: the weekly timetable of a room or program, a building's rooms on one day, and door signs.
+"""/aulas/semana: the week of a room or program. This module draws the typical week, for door signs and terms
+without dates, and passes other requests to `pages.dated_week`.
 
 /aulas/semana.xlsx and .csv serve a timetable as a download.
 """
@@ -13,10 +14,9 @@ from urllib.parse import urlencode
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import plain
 from ops.rooms.services.export_rows import COLUMNS
 from ops.rooms.services.placement_fields import used_columns
 from ops.rooms.services.timetable import (
@@ -32,21 +32,24 @@ from ops.text.meeting_times import duration_in_words
 from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from ops.text.translations import day as day_of
-from ops.web.rooms.actions.commands import corrections_of
+from ops.web.rooms.actions.commands import corrections_of, operator_of
 from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.pages.dated_week import BUILDING, PROGRAM, ROOM, week_page
+from ops.web.rooms.pages.day import day_page
 from ops.web.rooms.views.downloads import EXPORTS, file_of
 from ops.web.rooms.views.room_map import RoomCell, RoomMap, RoomMapBuilder, map_for_request
+from ops.web.rooms.views.schedule_context import requested_day, requested_term
 from ops.web.rooms.views.week_grid import (
     GridColumn,
     blocks_of,
     duration_classes,
     hours_drawn,
     meetings_in,
+    weekly_request_url,
     with_closure,
 )
 from ops.web.server import download, page, texts_in
 from ops.web.sessions import person_of
-from projections.rooms.domain.catalog import LAB
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.history.store import RequestHistory
@@ -56,17 +59,12 @@ from projections.rooms.queries.timetable import (
     Meeting,
     TimetableExtent,
     further_names,
-    programs_in,
     requirements_of,
     week_of,
 )
 
 PATH: Final = "/aulas/semana"
-ROOM, PROGRAM, BUILDING = ABOUT = "aula", "programa", "edificio"
-"""The query parameters that select a room, a program or a building."""
-
-NEAR: Final = 20
-"""The maximum number of suggestions when a name is not found."""
+ABOUT: Final = ROOM, PROGRAM, BUILDING
 
 HEADS = (
     "week.day", "week.start", "week.end", "rooms.room", "rooms.building", "request.program", "week.group",
@@ -100,29 +98,29 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
     """Return the route of the timetable page."""
     history = follower.history
 
-    def search_page(request: Request, room_map: RoomMap, text: str) -> Response:
-        """Redirect to the timetable with this name, or suggest names that contain it."""
-        rooms = [cell.room for cell in room_map.cells]
-        names = {
-            ROOM: [room.id for room in rooms],
-            PROGRAM: programs_in(history, room_map.term),
-            BUILDING: dict.fromkeys(room.building for room in rooms),
-        }
-        subjects = [(kind, name) for kind, candidates in names.items() for name in candidates]
-        exact = next(((kind, name) for kind, name in subjects if plain(name) == plain(text)), None)
-        if exact is not None:
-            return RedirectResponse(f"{PATH}?{_address(room_map, map_builder, *exact)}", 303)
-        suggestions = [
-            (name, _address(room_map, map_builder, kind, name)) for kind, name in subjects
-            if (plain(text) in plain(name) if text else kind == BUILDING)
-        ]  # fmt: skip
-        return page(request, "rooms/week_search.html", room_map=room_map, typed=text, near=suggestions[:NEAR])
+    def corrections_for(request: Request, term: str, room: str) -> Sequence[str]:
+        if operator_of(person_of(request)) is None:
+            return ()
+        room_map = map_builder.plan(term)
+        cell = next((cell for cell in room_map.cells if cell.room.id == room), None)
+        return () if cell is None or room_map.is_over else corrections_of(person_of(request), cell, room_map.closures())
 
     async def week(request: Request) -> Response:
-        room_map, translate, params = map_for_request(request, map_builder), texts_in(request), request.query_params
+        params = request.query_params
         kind = next((name for name in ABOUT if params.get(name)), None)
-        if kind is None:
-            return search_page(request, room_map, params.get("de", "").strip())
+        is_typical = "hojas" in params or params.get("vista") == "tipica"
+        term = requested_term(request, history, map_builder, requested_day(request))
+        if kind == BUILDING and not is_typical:
+            if not any(room.building == params[kind] for room in map_builder.catalog(term).offered):
+                raise HTTPException(404, texts_in(request)("week.none_such", name=params[kind]))
+            weekday = DAYS.index(params["dia"]) if params.get("dia") in DAYS else None
+            return day_page(request, history, map_builder, weekday=weekday)
+        if kind is not None and (is_typical or map_builder.calendar(term) is None):
+            return typical_week(request, map_builder.plan(term), kind)
+        return week_page(request, history, map_builder, corrections_for=partial(corrections_for, request))
+
+    def typical_week(request: Request, room_map: RoomMap, kind: str) -> Response:
+        translate, params = texts_in(request), request.query_params
         name, now = params[kind], time_zone.now()
         rooms = map_builder.parts_of(room_map.term, name) or (name,)  # a joined room gets a sheet for each part
         cells = [
@@ -146,14 +144,6 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         by_room = defaultdict[str, list[Meeting]](list)
         for meeting in meetings:
             by_room[meeting.room.id].append(meeting)
-        if kind == BUILDING and "hojas" not in params:
-            days = DAYS[: extent.days]
-            day = days.index(params["dia"]) if params.get("dia") in days else min(today, extent.days - 1)
-            columns = [
-                _room_column(room_map, map_builder, extent, cell, day, by_room[cell.room.id], translate)
-                for cell in cells
-            ]
-            return page(request, "rooms/week_building.html", columns=columns, day=day, days=days, **common_values)
         if kind == PROGRAM:
             sheets = [_sheet(room_map, extent, name, meetings, translate)]
         else:
@@ -161,8 +151,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         buildings = {
             cell.room.building: _address(room_map, map_builder, BUILDING, cell.room.building) for cell in cells
         }
-        is_room = kind == ROOM and not room_map.is_over
-        corrections = corrections_of(person_of(request), cells[0], room_map.closures()) if is_room else ()
+        corrections = corrections_for(request, room_map.term, cells[0].room.id) if kind == ROOM else ()
         return page(
             request, "rooms/week.html", sheets=sheets, first=today, date=day_of(int(now.timestamp()) * 1_000_000),
             buildings=buildings, is_program=kind == PROGRAM, corrections=corrections, **common_values,
@@ -202,8 +191,8 @@ def _notes(history: RequestHistory, room_map: RoomMap, translate: Translations, 
 
 
 def _address(room_map: RoomMap, map_builder: RoomMapBuilder, kind: str, name: str) -> str:
-    term = {} if room_map.term == map_builder.default_term else {"periodo": room_map.term}
-    return urlencode(term | {kind: name})
+    is_implied = room_map.term == map_builder.default_term == map_builder.terms_on(time_zone.today())[0]
+    return urlencode(({} if is_implied else {"periodo": room_map.term}) | {kind: name})
 
 
 def _sheet(
@@ -220,7 +209,9 @@ def _sheet(
     for day in range(extent.days):
         that_day = blocks_of((meeting for meeting in by_hour if meeting.day == day), *extent[:2])
         blocks = list(with_closure(that_day, cell.closure if cell else None, day, translate))
-        ask = None if cell is None or all_week else _request_url(room_map, cell, day, translate)
+        ask = None
+        if cell is not None and cell.state != CLOSED and not all_week and not room_map.is_over:
+            ask = partial(weekly_request_url, room_map.term, cell.room, day, translate=translate)
         columns.append(GridColumn(translate.table("days")[DAYS[day]].capitalize(), blocks, ask))
     all_week_names = [meeting.room.id if cell is None else meeting.program for meeting in all_week]
     groups, minutes = _weekly_use(by_hour)
@@ -238,32 +229,6 @@ def _weekly_use(meetings: Sequence[Meeting]) -> tuple[int, int]:
         (meeting.day, minute) for meeting in regular for minute in range(meeting.start, meeting.end, SLOT_MINUTES)
     }
     return len({meeting.request for meeting in regular}), SLOT_MINUTES * len(occupied)
-
-
-def _room_column(
-    room_map: RoomMap,
-    map_builder: RoomMapBuilder,
-    extent: TimetableExtent,
-    cell: RoomCell,
-    day: int,
-    meetings: Sequence[Meeting],
-    translate: Translations,
-) -> GridColumn:
-    that_day = [meeting for meeting in meetings if meeting.day in (None, day)]
-    link = f"{PATH}?{_address(room_map, map_builder, ROOM, cell.room.id)}"
-    blocks = list(with_closure(blocks_of(that_day, *extent[:2]), cell.closure, day, translate))
-    return GridColumn(cell.room.id, blocks, _request_url(room_map, cell, day, translate), link)
-
-
-def _request_url(room_map: RoomMap, cell: RoomCell, day: int, translate: Translations) -> str | None:
-    """Return the URL of the request form (`ops.web.rooms.pages.new_request`) for a room and day, with the times left
-    open.
-    """
-    if room_map.is_over or cell.state == CLOSED:
-        return None
-    kind, day_text = "laboratorios" if cell.room.kind == LAB else "salones", translate.table("short_days")[DAYS[day]]
-    select_meetings = {"periodo": room_map.term, kind: 1, "necesita": cell.room.id, "cuando": f"{day_text} "}
-    return f"/pedir?{urlencode(select_meetings)}"
 
 
 def _download_routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:

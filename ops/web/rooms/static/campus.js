@@ -89,7 +89,7 @@ function showSummary() {
 }
 
 function keepAddress(values) {
-  const url = withValues(location.href, values);
+  const url = withValues(location.href, { ...values, vista: filter.elements.vista?.value });
   if (url !== location.href) {
     history.replaceState(null, "", url);
     showSummary();
@@ -111,7 +111,7 @@ let whenPause;
 /** Show the rooms at the typed times. Incomplete times change nothing; they are reported when the field is left. */
 async function showWhen() {
   const cuando = when.value.trim();
-  const answer = await fetched(withValues(location.href, { cuando }));
+  const answer = await fetched(withValues(location.href, { cuando, vista: "mapa" }));
   if (!answer?.ok) return;
   const fresh = new DOMParser().parseFromString(await answer.text(), "text/html");
   if (cuando !== when.value.trim() || fresh.getElementById("unclear")) return;

@@ -30,7 +30,7 @@ from ops.web.live_updates import LiveUpdateHub
 from ops.web.rooms.live.log_follower import HistoryUpdate, LogFollower
 from ops.web.rooms.views.time_input import times_typed
 from ops.web.server import texts_in
-from projections.rooms.domain.catalog import CLASSROOM, LAB, Room
+from projections.rooms.domain.catalog import CLASSROOM, LAB, Catalog, Room
 from projections.rooms.domain.limits import ROOMS_MAX
 from projections.rooms.domain.meeting_times import Hours, weeks_in
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -155,11 +155,14 @@ class RoomMapBuilder:
                 return term
         return self.default_term
 
+    def catalog(self, term: str) -> Catalog:
+        """Return a term's rooms; until it is opened, the configured ones."""
+        term_history = self._follower.history.terms.get(term)
+        return self._catalog if term_history is None else term_history.catalog
+
     def parts_of(self, term: str, room: str) -> Sequence[str]:
         """Return the parts of a joined room, or nothing for any other name."""
-        term_history = self._follower.history.terms.get(term)
-        catalog = self._catalog if term_history is None else term_history.catalog
-        return next((candidate.parts for candidate in catalog.offered if candidate.id == room), ())
+        return next((candidate.parts for candidate in self.catalog(term).offered if candidate.id == room), ())
 
     def terms(self) -> Sequence[str]:
         """Return the names of all terms, newest last."""

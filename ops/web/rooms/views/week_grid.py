@@ -1,15 +1,17 @@
-"""Lay out a timetable grid. Time runs downward; the columns are days, or a building's rooms on one day."""
+"""Lay out the typical week of a room or program. Time runs downward, and the columns are weekdays."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
+from urllib.parse import urlencode
 
 from ops.text.dates import dates_in_words
 from ops.text.meeting_times import times_in_words, weeks_in_words
 from ops.text.translations import Translations
+from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY
+from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY
 from projections.rooms.domain.periods import ALL_WEEKS, Times
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.timetable import Meeting, TimetableExtent
@@ -60,21 +62,23 @@ class GridBlock(NamedTuple):
 
 
 class GridColumn(NamedTuple):
-    """A grid column: one day, or one room on one day.
-
-    `ask` is the URL of the request form without the times, or None if the room cannot be requested. `link` is the URL
-    of the day's or room's page.
-    """
+    """One weekday. `ask` returns the URL of the request form for a start and end, if the room can be requested."""
 
     title: str
     blocks: Sequence[GridBlock]
-    ask: str | None = None
-    link: str | None = None
+    ask: Callable[[int, int], str] | None = None
 
     @property
     def is_empty(self) -> bool:
         """Whether the column has neither meetings nor closures."""
         return len(self.blocks) == 1 and self.blocks[0].is_free
+
+
+def weekly_request_url(term: str, room: Room, weekday: int, start: int, end: int, translate: Translations) -> str:
+    """Return the URL of the request form (`pages.new_request`) for a room at a weekly time."""
+    kind = "laboratorios" if room.kind == LAB else "salones"
+    times = f"{translate.table('short_days')[DAYS[weekday]]} {times_in_words(start, end)}"
+    return f"/pedir?{urlencode({'periodo': term, kind: 1, 'necesita': room.id, 'cuando': times})}"
 
 
 def duration_classes(minutes: int) -> str:

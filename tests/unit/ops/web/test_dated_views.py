@@ -168,8 +168,8 @@ def test_cached_responses_are_refreshed_when_the_date_changes(campus, site, set_
     def mentions_exam():
         return [
             site.api("/rooms")["rooms"][2]["state"] == "shared", "exam" in site.get("/api/meetings"),
-            "exam" in site.get("/api/day?room=A3"), "exam" in site.get("/aulas/semana?aula=A3"),
-            "room classroom shared" in site.get("/aulas").partition("aula=A2")[2],
+            "exam" in site.get("/api/day?room=A3"), "exam" in site.get("/aulas/semana?aula=A3&hojas=1"),
+            "room classroom shared" in site.get("/aulas?vista=mapa").partition("aula=A2")[2],
             "exam" in str(schedules.of("Sistemas", texts_of("en"))),
         ]  # fmt: skip
 
@@ -204,8 +204,8 @@ def test_details_are_searchable_but_public_views_show_only_the_title(site):
     assert "algebra" in site.text("/solicitudes?programa=noether")
     schedule = ProgramScheduleCache(site.follower, RoomMapBuilder(site.follower, site.config), [])
     for public in (
-        site.get("/api/day?room=A1&date=2027-03-15"), site.get("/aulas/semana?aula=A1"), site.announcement(),
-        str(schedule.of("Sistemas", texts_of("en"))),
+        site.get("/api/day?room=A1&date=2027-03-15"), site.get("/aulas/semana?aula=A1&hojas=1"),
+        site.announcement(), str(schedule.of("Sistemas", texts_of("en"))),
     ):  # fmt: skip
         assert "Rings" in public and "Noether" not in public
 

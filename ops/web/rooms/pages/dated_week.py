@@ -1,0 +1,214 @@
+"""One week of a room, course or instructor with its real dates, and the search for them. See `pages.week`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from datetime import date, timedelta
+from functools import partial
+from typing import Final, NamedTuple
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+
+from es.name_validation import plain
+from ops.rooms.services.timetable import closure_notes
+from ops.text.dates import date_in_words, range_in_words
+from ops.web.rooms.views.room_map import RoomMapBuilder
+from ops.web.rooms.views.schedule_blocks import (
+    SIGNED_IN,
+    SYMBOLS,
+    Audience,
+    Block,
+    now_classes,
+    position_classes,
+    shown_hours,
+)
+from ops.web.rooms.views.schedule_context import ScheduleContext, schedule_context
+from ops.web.server import page, texts_in
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.name_matching import name_sort_key
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.dated_schedule import RoomDay
+from projections.rooms.queries.overview import nearest_day
+from projections.rooms.queries.timetable import course_titles, instructor_requests, program_requests
+
+ROOM, PROGRAM, BUILDING, INSTRUCTOR = "aula", "programa", "edificio", "docente"
+"""The query parameters that select whose schedule is shown."""
+
+SUGGESTIONS_MAX: Final = 60
+LANES_MAX: Final = 3
+"""With more simultaneous meetings than this, each day is drawn as a list."""
+
+
+class DayColumn(NamedTuple):
+    day: date
+    blocks: Sequence[Block]
+    note: str
+
+
+class Suggestion(NamedTuple):
+    """A schedule that a search found. `kind` is its query parameter."""
+
+    kind: str
+    name: str
+    title: str = ""
+
+
+def week_page(
+    request: Request,
+    history: RequestHistory,
+    map_builder: RoomMapBuilder,
+    audience: Audience = SIGNED_IN,
+    corrections_for: Callable[[str, str], Sequence[str]] = lambda _term, _room: (),
+) -> Response:
+    """Render the week that the query string selects, or the search page if it selects none.
+
+    `corrections_for` returns the corrections that the viewer may apply to a room in a term.
+    """
+    translate, params = texts_in(request), request.query_params
+    context = schedule_context(request, history, map_builder, audience)
+    kinds = (ROOM, PROGRAM) if audience.is_public else (ROOM, PROGRAM, INSTRUCTOR)
+    kind = next((kind for kind in kinds if params.get(kind)), None)
+    if kind is None:
+        return _search_page(request, history, context)
+    name, schedule, week = params[kind], context.schedule, _week_of(context)
+    room = next((room for room in schedule.catalog.offered if kind == ROOM and room.id == name), None)
+    if room is not None:
+        days = {day: schedule.in_room(room, day) for day in week}
+    elif kind != ROOM and (requests := _requests_of(history, kind, name)):
+        days = {day: RoomDay(schedule.of_requests(requests, day), ()) for day in week}
+    else:
+        raise HTTPException(404, translate("week.none_such", name=name))
+
+    times = [(meeting.start, meeting.end) for room_day in days.values() for meeting in room_day.meetings]
+    hours = shown_hours(context.extent.start, context.extent.end, times)
+    columns = [
+        _column(context, room, day, room_day, hours)
+        for day, room_day in days.items()
+        if day.weekday() < context.extent.days or room_day.meetings or day == context.day != context.today
+    ]
+    closed_rooms = {part.closure.room for room_day in days.values() for part in room_day.closures}
+    closures: Sequence[str] = ()
+    if closed_rooms and not audience.is_public and schedule.term in history.terms:
+        closures = closure_notes(history, schedule.term, closed_rooms, translate, week[0])
+    return page(
+        request,
+        "rooms/dated_week.html",
+        audience=audience,
+        context=context,
+        kind=kind,
+        name=name,
+        room=room,
+        subject={kind: name},
+        dates=context.with_year(range_in_words(columns[0].day, columns[-1].day, translate)),
+        week=week,
+        columns=columns,
+        is_list=any(block.lanes > LANES_MAX for column in columns for block in column.blocks),
+        hours=hours,
+        now_on=partial(now_classes, context.builder.now, hours=hours),
+        position=position_classes,
+        symbols=SYMBOLS,
+        closures=closures,
+        corrections=corrections_for(schedule.term, name) if room else (),
+        previous=context.day - timedelta(weeks=1),
+        following=context.day + timedelta(weeks=1),
+        nearest_day=nearest_day(schedule.calendar, context.day),
+        in_words=partial(date_in_words, translate=translate, weekday=True),
+    )
+
+
+def _week_of(context: ScheduleContext) -> tuple[date, ...]:
+    calendar = context.schedule.calendar
+    first_weekday = 0 if calendar is None else calendar.week_one.weekday()
+    first = context.day - timedelta((context.day.weekday() - first_weekday) % 7)
+    return tuple(first + timedelta(offset) for offset in range(7))
+
+
+def _requests_of(history: RequestHistory, kind: str, name: str) -> set[int]:
+    """Return a course's or instructor's requests in every term, because a week can belong to several."""
+    requests: set[int] = set()
+    for term in history.terms:
+        if kind == PROGRAM:
+            requests |= program_requests(history, term, name)
+        else:
+            requests.update(instructor_requests(history, term).get(name, ()))
+    return requests
+
+
+def _column(context: ScheduleContext, room: Room | None, day: date, room_day: RoomDay, hours: range) -> DayColumn:
+    builder, calendar = context.builder, context.schedule.calendar
+    if room is not None:
+        blocks = builder.room_blocks(room, day, room_day, hours)
+    else:
+        # A meeting that only changed rooms is listed once, at its new room, with the former room as a note.
+        meetings = builder.visible(room_day.meetings)
+        moved = [meeting for meeting in meetings if meeting.change and meeting.change.to == meeting[:3]]
+        former_rooms = {(meeting.request, meeting.start): meeting.room.id for meeting in moved if meeting.room}
+        blocks = []
+        for meeting in (meeting for meeting in meetings if meeting not in moved):
+            block = builder.meeting(meeting)
+            if not block.note and (former_room := former_rooms.get((meeting.request, meeting.start))) and meeting.room:
+                note = builder.translate("placements.moved", to=meeting.room.id, room=former_room)
+                block = block._replace(note=note, details=block.details[1:])
+            blocks.append(block)
+    note = ""
+    if not context.schedule.covers(day):
+        note = builder.translate("schedule.not_in_term")
+    elif calendar is not None and (pause := calendar.break_on(day)):
+        note = pause.name
+    return DayColumn(day, _in_lanes(blocks), note)
+
+
+def _in_lanes(blocks: Sequence[Block]) -> list[Block]:
+    """Place overlapping meetings side by side. Closures and free slots stay behind them."""
+    placed = list(blocks)
+    groups: list[list[int]] = []
+    lane_ends: list[int] = []
+    for index, block in enumerate(blocks):
+        if block.kind in ("closed", "free"):
+            continue
+        if block.start >= max(lane_ends, default=0):
+            groups.append([])
+            lane_ends = []
+        lane = next((lane for lane, end in enumerate(lane_ends) if end <= block.start), len(lane_ends))
+        lane_ends[lane : lane + 1] = [block.end]
+        placed[index] = block._replace(lane=lane)
+        groups[-1].append(index)
+    for group in groups:
+        lanes = 1 + max(placed[index].lane for index in group)
+        for index in group:
+            placed[index] = placed[index]._replace(lanes=lanes)
+    return placed
+
+
+def _search_page(request: Request, history: RequestHistory, context: ScheduleContext) -> Response:
+    """Redirect to the schedule with the name in `de`, or list the names and titles that contain it."""
+    audience, term = context.builder.audience, context.schedule.term
+    text = " ".join(request.query_params.get("de", "").split())
+    rooms = sorted(context.schedule.catalog.offered, key=lambda room: name_sort_key(room.id))
+    subjects = [Suggestion(ROOM, room.id) for room in rooms]
+    if text:
+        subjects += [Suggestion(PROGRAM, *course) for course in course_titles(history, term).items()]
+        subjects += [Suggestion(BUILDING, name) for name in dict.fromkeys(room.building for room in rooms)]
+    if text and not audience.is_public:
+        subjects += [Suggestion(INSTRUCTOR, name) for name in sorted(instructor_requests(history, term))]
+
+    def url_of(subject: Suggestion) -> str:
+        path = audience.day_path if subject.kind == BUILDING else audience.week_path
+        return context.url(path, None, **{subject.kind: subject.name})
+
+    wanted = plain(text)
+    found = [subject for subject in subjects if wanted in plain(f"{subject.name} {subject.title}")]
+    exact = [subject for subject in found if plain(subject.name) == wanted]
+    if exact:
+        return RedirectResponse(url_of(exact[0]), 303)
+    return page(
+        request,
+        "rooms/week_search.html",
+        audience=audience,
+        context=context,
+        typed=text,
+        suggestions=[(subject, url_of(subject)) for subject in found[:SUGGESTIONS_MAX]],
+        omitted=max(len(found) - SUGGESTIONS_MAX, 0),
+    )

@@ -1,0 +1,159 @@
+"""The day grid: the rooms of each building against the hours of one date. /aulas serves it (see `pages.rooms`)."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import date, timedelta
+from functools import partial
+from itertools import groupby
+from typing import Final, NamedTuple
+from urllib.parse import urlencode
+
+from starlette.requests import Request
+from starlette.responses import Response
+
+from ops.text.dates import date_in_words
+from ops.text.meeting_times import times_in_words
+from ops.web.rooms.views.day_filter import PARAMETERS, DayFilter, day_filter
+from ops.web.rooms.views.links import clock_time
+from ops.web.rooms.views.room_map import RoomMapBuilder
+from ops.web.rooms.views.schedule_blocks import (
+    SIGNED_IN,
+    SYMBOLS,
+    Audience,
+    Block,
+    now_classes,
+    position_classes,
+    shown_hours,
+)
+from ops.web.rooms.views.schedule_context import ScheduleContext, schedule_context
+from ops.web.server import page, texts_in
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.name_matching import name_sort_key
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.overview import nearest_day
+
+PAGE_ROOMS: Final = 150
+NEARBY_DAYS: Final = 7
+"""The page links to this many days before and after its own, so that last and next Tuesday are one click away."""
+
+
+class RoomRow(NamedTuple):
+    room: Room
+    url: str
+    blocks: Sequence[Block]
+
+
+def day_page(
+    request: Request,
+    history: RequestHistory,
+    map_builder: RoomMapBuilder,
+    audience: Audience = SIGNED_IN,
+    weekday: int | None = None,
+) -> Response:
+    """Render the day grid for the date and filters in the query string."""
+    translate, params = texts_in(request), request.query_params
+    search = day_filter(params, translate)
+    context = schedule_context(request, history, map_builder, audience, weekday)
+    builder = replace(context.builder, people=search.seats, features=", ".join(search.features))
+    schedule, day, offered = context.schedule, context.day, context.schedule.catalog.offered
+
+    rooms = _matching_rooms(context, search) if schedule.covers(day) else []
+    pages = _paginate(rooms)
+    number = min(_page_number(params.get("pagina", "")), len(pages))
+    room_days = {room: schedule.in_room(room, day) for room in pages[number - 1]}
+    times = [(meeting.start, meeting.end) for room_day in room_days.values() for meeting in room_day.meetings]
+    hours = shown_hours(context.extent.start, context.extent.end, [*times, *filter(None, [search.free])])
+    rows = [
+        RoomRow(
+            room,
+            context.url(audience.week_path, aula=room.id),
+            builder.room_blocks(room, day, room_day, hours, search.free),
+        )
+        for room, room_day in room_days.items()
+    ]
+    unplaced = [meeting for meeting in schedule.without_room(day) if search.matches(builder.searchable_text(meeting))]
+    return page(
+        request,
+        "rooms/day.html",
+        audience=audience,
+        context=context,
+        heading=_heading(context),
+        pause=schedule.calendar.break_on(day) if schedule.calendar else None,
+        search=search,
+        free_times=[clock_time(minutes) for minutes in search.free] if search.free else ["", ""],
+        found=_found_in_words(context, search, len(rooms)),
+        buildings=[(name, list(group)) for name, group in groupby(rows, key=lambda row: row.room.building)],
+        unplaced=[builder.meeting(meeting) for meeting in unplaced],
+        hours=hours,
+        now=now_classes(builder.now, day, hours),
+        position=position_classes,
+        symbols=SYMBOLS,
+        can_book=builder.can_book(day),
+        page_number=number,
+        page_count=len(pages),
+        link=partial(_link, request, context),
+        nearby_days=[day + timedelta(offset) for offset in range(-NEARBY_DAYS, NEARBY_DAYS + 1)],
+        nearest_day=nearest_day(schedule.calendar, day),
+        in_words=partial(date_in_words, translate=translate, weekday=True),
+        all_buildings=sorted({room.building for room in offered}, key=name_sort_key),
+        all_features=sorted(
+            {label for room in offered for label in room.labels} | {*search.features}, key=name_sort_key
+        ),
+        terms=map_builder.terms(),
+    )
+
+
+def _matching_rooms(context: ScheduleContext, search: DayFilter) -> list[Room]:
+    """Return the rooms that pass the filters, by building and name. The text may match a room or its meetings."""
+    builder, schedule, rooms = context.builder, context.schedule, []
+    kinds = builder.translate.table("rooms.kinds")
+    for room in filter(search.suits, schedule.catalog.offered):
+        is_named = not search.text or search.matches(" ".join((room.id, room.building, kinds[room.kind], *room.labels)))
+        if is_named and search.free is None:
+            rooms.append(room)
+            continue
+        room_day = schedule.in_room(room, context.day)
+        texts = map(builder.searchable_text, builder.visible(room_day.meetings))
+        if search.is_free(room_day) and (is_named or any(map(search.matches, texts))):
+            rooms.append(room)
+    return sorted(rooms, key=lambda room: (name_sort_key(room.building), room.building, name_sort_key(room.id)))
+
+
+def _paginate(rooms: Sequence[Room]) -> list[list[Room]]:
+    """Divide rooms into pages, and split only the buildings that do not fit on one."""
+    pages: list[list[Room]] = [[]]
+    for _, group in groupby(rooms, key=lambda room: room.building):
+        building = list(group)
+        for start in range(0, len(building), PAGE_ROOMS):
+            part = building[start : start + PAGE_ROOMS]
+            if len(pages[-1]) + len(part) > PAGE_ROOMS:
+                pages.append([])
+            pages[-1] += part
+    return pages
+
+
+def _page_number(text: str) -> int:
+    return max(int(text), 1) if text.isascii() and text.isdecimal() and len(text) < 6 else 1
+
+
+def _heading(context: ScheduleContext) -> str:
+    text = context.with_year(date_in_words(context.day, context.builder.translate, weekday=True))
+    return text[0].upper() + text[1:]
+
+
+def _found_in_words(context: ScheduleContext, search: DayFilter, count: int) -> str:
+    translate = context.builder.translate
+    if not search.is_set or not context.schedule.covers(context.day):
+        return ""
+    if search.free is None:
+        return translate.html("schedule.found", count=count)
+    return translate.html("schedule.found_free", count=count, times=times_in_words(*search.free))
+
+
+def _link(request: Request, context: ScheduleContext, day: date) -> str:
+    """Return the URL of the grid for another date, with the same filters."""
+    filters = [(name, value) for name, value in request.query_params.multi_items() if name in PARAMETERS and value]
+    url = context.url(context.builder.audience.day_path, day)
+    return f"{url}&{urlencode(filters, safe=':')}" if filters else url

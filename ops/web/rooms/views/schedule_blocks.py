@@ -1,0 +1,269 @@
+"""Turn meetings, closures and free time into the blocks that the day grid and the dated week draw.
+
+Templates get only blocks, so the `Audience` decides here what a page can reveal.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import date, datetime
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from ops.text.dates import date_in_words
+from ops.text.meeting_times import times_in_words
+from ops.text.requests import translated_reason
+from ops.text.translations import Translations
+from ops.web.rooms.views.links import booking_url, meeting_url, url_with
+from ops.web.rooms.views.week_grid import weekly_request_url
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.meeting_times import SLOT_MINUTES
+from projections.rooms.queries.dated_schedule import (
+    CANCELLED,
+    MOVED,
+    DatedSchedule,
+    MeetingChange,
+    RoomDay,
+    ScheduledClosure,
+    ScheduledMeeting,
+)
+from projections.rooms.queries.timetable import DAY_MINUTES
+
+BOOKING_MINUTES: Final = 60
+"""The duration that a free slot proposes."""
+
+SLOT_MINUTES_MIN: Final = 30
+"""Shorter free times, such as the breaks between classes, get no link."""
+
+SYMBOLS: Final = {"single": "◆", "problem": "⚠", "held": "◔", "changed": "↪"}
+"""The marks that distinguish kinds of blocks without relying on color."""
+
+
+class Audience(NamedTuple):
+    """Who views a schedule, where its links lead, and the template that its pages extend.
+
+    A public audience sees names, titles, times and rooms. It gets no other detail, no enrollment, faculty, reason or
+    pending proposal, and no link except to the day and week views.
+    """
+
+    day_path: str
+    week_path: str
+    is_public: bool = False
+    layout: str = "base.html"
+
+
+SIGNED_IN: Final = Audience("/aulas", "/aulas/semana")
+
+
+class Block(NamedTuple):
+    """A range of time in a schedule, in minutes since midnight.
+
+    kind     `weekly`, `single`, `held`, `problem`, `changed` (no longer here), `closed`, `free` or `wanted`
+    note     what a viewer must not miss: a problem, or where the meeting went
+    details  further lines, as far as they fit
+    lane     the block's column among `lanes` overlapping ones
+    """
+
+    kind: str
+    start: int
+    end: int
+    times: str
+    label: str = ""
+    url: str = ""
+    note: str = ""
+    details: Sequence[str] = ()
+    lane: int = 0
+    lanes: int = 1
+
+    @property
+    def symbol(self) -> str:
+        return SYMBOLS.get(self.kind, "")
+
+    @property
+    def summary(self) -> str:
+        return ", ".join(filter(None, (self.label, self.times, self.note, *self.details)))
+
+
+def position_classes(start: int, end: int) -> str:
+    """Return the CSS classes for a range of minutes. The content security policy forbids inline styles."""
+    return f"sh{start // 60} sm{start % 60} eh{end // 60} em{end % 60}"
+
+
+@dataclass(frozen=True, slots=True)
+class BlockBuilder:
+    """Build the blocks of one page. `people` and `features` are passed on to the booking form."""
+
+    schedule: DatedSchedule
+    audience: Audience
+    translate: Translations
+    now: datetime
+    is_open: bool
+    people: int = 0
+    features: str = ""
+
+    def visible(self, meetings: Iterable[ScheduledMeeting]) -> list[ScheduledMeeting]:
+        return [meeting for meeting in meetings if not (meeting.is_held and self.audience.is_public)]
+
+    def searchable_text(self, meeting: ScheduledMeeting) -> str:
+        requirements = meeting.requirements
+        texts = [meeting.name, *requirements.also, requirements.title]
+        if not self.audience.is_public:
+            texts += [meeting.faculty, *(text for _, text in requirements.details)]
+        return " ".join(texts)
+
+    def room_blocks(
+        self, room: Room, day: date, room_day: RoomDay, hours: range, wanted: tuple[int, int] | None = None
+    ) -> list[Block]:
+        """Return a room's day in order of time. `wanted` is a free interval that gets a slot of its own."""
+        meetings = self.visible(room_day.meetings)
+        blocks = [self.meeting(meeting, room, _rivals(meeting, meetings)) for meeting in meetings]
+        blocks += [self._closure(closure, room) for closure in room_day.closures]
+        busy_times = room_day.busy_times()
+        if wanted is not None and self.can_book(day):
+            label = self.translate("schedule.book")
+            blocks.append(Block("wanted", *wanted, times_in_words(*wanted), label, self.book_url(room, day, *wanted)))
+            busy_times = sorted([*busy_times, wanted])
+        if self.can_book(day):
+            for start, end in _gaps(busy_times, hours):
+                blocks += self._free_slots(room, day, start, end)
+        return sorted(blocks, key=lambda block: (block.start, block.kind == "free"))
+
+    def meeting(self, meeting: ScheduledMeeting, row_room: Room | None = None, rivals: Sequence[str] = ()) -> Block:
+        """Describe a meeting. Its room is named unless that is `row_room`, under which it is listed."""
+        requirements, translate = meeting.requirements, self.translate
+        label, title = meeting.name, requirements.title
+        if meeting.is_single and title:
+            label, title = title, "" if label.startswith(title) else label
+        details = [meeting.room.id if meeting.room and meeting.room != row_room else "", title, *requirements.also]
+        if not self.audience.is_public:
+            details.append(dict(requirements.details).get("instructor", ""))
+            if seats := requirements.seats_on(meeting.day):
+                details.append(translate("schedule.people", count=seats))
+        kind, note = self._status(meeting, rivals)
+        return Block(
+            kind=kind,
+            start=meeting.start,
+            end=meeting.end,
+            times=self._times(meeting.start, meeting.end),
+            label=label,
+            url=self._meeting_url(meeting),
+            note=note,
+            details=[detail for detail in details if detail],
+        )
+
+    def can_book(self, day: date) -> bool:
+        is_past = self.schedule.calendar is not None and day < self.now.date()
+        return self.is_open and not self.audience.is_public and self.schedule.covers(day) and not is_past
+
+    def book_url(self, room: Room, day: date, start: int, end: int) -> str:
+        term = self.schedule.term
+        if self.schedule.calendar is None:
+            return weekly_request_url(term, room, day.weekday(), start, end, self.translate)
+        return booking_url(
+            term=term, room=room.id, day=day, start=start, end=end, people=self.people, features=self.features
+        )
+
+    def _status(self, meeting: ScheduledMeeting, rivals: Sequence[str]) -> tuple[str, str]:
+        """Return the kind and the note of a meeting's block."""
+        translate = self.translate
+        if meeting.change is not None:
+            return "changed", self._change_in_words(meeting, meeting.change)
+        if meeting.room is None:
+            return "problem", translate("schedule.no_room")
+        if meeting.is_held:
+            return "held", translate("schedule.held")
+        if not self.audience.is_public and self.schedule.calendar is not None and rivals:
+            return "problem", translate("schedule.conflict", names=", ".join(rivals))
+        if not self.audience.is_public and meeting.is_over_capacity:
+            people = meeting.requirements.seats_on(meeting.day)
+            return "problem", translate("schedule.over_capacity", people=people, seats=meeting.room.seats)
+        return "single" if meeting.is_single else "weekly", ""
+
+    def _change_in_words(self, meeting: ScheduledMeeting, change: MeetingChange) -> str:
+        translate, rooms = self.translate, ", ".join(change.rooms)
+        if change.kind == MOVED:
+            return translate("schedule.moved", place=rooms) if rooms else translate("schedule.no_room")
+        if change.to is None:
+            return translate("schedule.cancelled" if change.kind == CANCELLED else "schedule.rescheduled")
+        parts = [] if change.to.day == meeting.day else [date_in_words(change.to.day, translate)]
+        parts.append(times_in_words(change.to.start, change.to.end))
+        if rooms and meeting.room is not None and rooms != meeting.room.id:
+            parts.append(rooms)
+        return translate("schedule.moved_in_time", when=", ".join(parts))
+
+    def _meeting_url(self, meeting: ScheduledMeeting) -> str:
+        if self.audience.is_public:
+            return url_with(self.audience.week_path, {"programa": meeting.program, "fecha": str(meeting.day)})
+        room, change = meeting.room.id if meeting.room else "", meeting.change
+        if change is not None and change.to is not None:
+            return meeting_url(meeting.request, change.to.day, change.to.start, next(iter(change.rooms), ""))
+        if change is not None or meeting.is_held or self.schedule.calendar is None:
+            return url_with(f"/solicitudes/{meeting.request}", {"aula": room if change is None else ""})
+        return meeting_url(meeting.request, meeting.day, meeting.start, room)
+
+    def _closure(self, part: ScheduledClosure, room: Room) -> Block:
+        closure, url = part.closure, ""
+        details = [] if closure.room == room.id else [closure.room]
+        if not self.audience.is_public:
+            details.append(translated_reason(closure.reason, self.translate))
+            url = url_with("/aulas", {"periodo": self.schedule.term, "aula": closure.room})
+        times = self._times(part.start, part.end)
+        return Block("closed", part.start, part.end, times, self.translate("placements.closed"), url, details=details)
+
+    def _free_slots(self, room: Room, day: date, start: int, end: int) -> Iterator[Block]:
+        """Divide a free time at the full hours. The first slot's label describes all of it, for the list layout."""
+        cuts = [start, *range(start // 60 * 60 + 60, end, 60), end]
+        slots = [slot for slot in pairwise(cuts) if slot[1] - slot[0] >= SLOT_MINUTES_MIN] or [(start, end)]
+        if self.schedule.calendar is not None and day == self.now.date():
+            slots = [slot for slot in slots if slot[1] > 60 * self.now.hour + self.now.minute]
+        for number, (first, last) in enumerate(slots):
+            until, label = min(first + BOOKING_MINUTES, end), ""
+            if number == 0:
+                # Today, a free time that began in an earlier hour is described from the current one.
+                since = start if first - start < SLOT_MINUTES_MIN else first
+                label = self.translate("schedule.free", times=times_in_words(since, end))
+            url = self.book_url(room, day, first, until)
+            yield Block("free", first, last, times_in_words(first, until), label, url)
+
+    def _times(self, start: int, end: int) -> str:
+        return self.translate("schedule.all_day") if end - start == DAY_MINUTES else times_in_words(start, end)
+
+
+def shown_hours(first: int, last: int, times: Iterable[tuple[int, int]]) -> range:
+    """Return the whole hours that cover the minutes from `first` to `last`, and all `times` except whole days."""
+    for start, end in times:
+        if end - start < DAY_MINUTES:
+            first, last = min(first, start), max(last, end)
+    return range(first // 60, -(-last // 60))
+
+
+def now_classes(now: datetime, day: date, hours: range) -> str:
+    """Return the CSS classes that place the line for the current time, or "" if the schedule does not include it."""
+    minutes = 60 * now.hour + now.minute // SLOT_MINUTES * SLOT_MINUTES
+    return position_classes(minutes, minutes) if day == now.date() and now.hour in hours else ""
+
+
+def _gaps(busy_times: Sequence[tuple[int, int]], hours: range) -> Iterator[tuple[int, int]]:
+    minute, last = 60 * hours.start, 60 * hours.stop
+    for start, end in (*busy_times, (last, last)):
+        if min(start, last) - minute >= SLOT_MINUTES_MIN:
+            yield minute, min(start, last)
+        minute = max(minute, end)
+
+
+def _rivals(meeting: ScheduledMeeting, meetings: Sequence[ScheduledMeeting]) -> list[str]:
+    """Return the names of the other meetings that have the same room at the same time."""
+    return [
+        other.name
+        for other in meetings
+        if other.start < meeting.end
+        and meeting.start < other.end
+        and other.request != meeting.request
+        and other.change is None
+        and _parts(other) & _parts(meeting)
+    ]
+
+
+def _parts(meeting: ScheduledMeeting) -> set[str]:
+    return set(meeting.room.parts or (meeting.room.id,)) if meeting.room else set()

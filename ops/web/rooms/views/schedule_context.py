@@ -1,0 +1,118 @@
+"""Select the term and date that a schedule page shows, and build its links to other dates."""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+from typing import NamedTuple
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+
+from ops.terminal import time_zone
+from ops.text.dates import date_in_words
+from ops.web.rooms.views.links import url_with
+from ops.web.rooms.views.room_map import RoomMapBuilder
+from ops.web.rooms.views.schedule_blocks import Audience, BlockBuilder
+from ops.web.rooms.views.week_grid import hours_drawn
+from ops.web.server import texts_in
+from projections.rooms.domain.term_calendar import YEARS, InvalidDates, parse_date
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.dated_schedule import DatedSchedule
+from projections.rooms.queries.overview import nearest_day, terms_on
+from projections.rooms.queries.timetable import TimetableExtent
+
+
+class ScheduleContext(NamedTuple):
+    """The date and term of a page. `term_parameter` is empty if the date alone selects the term."""
+
+    day: date
+    builder: BlockBuilder
+    extent: TimetableExtent
+    term_parameter: str
+
+    @property
+    def schedule(self) -> DatedSchedule:
+        return self.builder.schedule
+
+    @property
+    def today(self) -> date:
+        return self.builder.now.date()
+
+    def url(self, path: str, day: date | None = None, **fields: str) -> str:
+        """Return a URL for this term and date, or for another date."""
+        return url_with(path, {"periodo": self.term_parameter, **fields, "fecha": str(day or self.day)})
+
+    def with_year(self, text: str) -> str:
+        """Append the year to the description of the page's date, unless it is the current one."""
+        if self.day.year == self.today.year:
+            return text
+        return self.builder.translate("today.with_year", date=text, year=str(self.day.year))
+
+    def term_line(self, days: tuple[date, ...]) -> str:
+        """Say where these days lie in the term: `Term 2026-2, week 7 of 16.`"""
+        translate, term, calendar = self.builder.translate, self.schedule.term, self.schedule.calendar
+        if calendar is None:
+            return translate("schedule.undated", term=term)
+        day = next((day for day in days if day in calendar), None)
+        if day is None:
+            first, last = (f"{date_in_words(end, translate)} ({end.year})" for end in (calendar.first, calendar.last))
+            return translate("schedule.outside", term=term, first=first, last=last)
+        line = translate("today.term.week", term=term, week=calendar.week_of(day), weeks=calendar.week_count)
+        return line if self.builder.is_open else f"{line} {translate('today.term.closed', term=term)}"
+
+
+def schedule_context(
+    request: Request,
+    history: RequestHistory,
+    map_builder: RoomMapBuilder,
+    audience: Audience,
+    weekday: int | None = None,
+) -> ScheduleContext:
+    """Read `periodo` and `fecha`. Raises a 400 for an invalid date and a 404 for an unknown term.
+
+    Without a date, the page shows today or the term's nearest day, or else the next `weekday` from then on.
+    """
+    translate, now = texts_in(request), time_zone.now()
+    day = requested_day(request)
+    term = requested_term(request, history, map_builder, day)
+    calendar = map_builder.calendar(term)
+    if day is None:
+        day = nearest_day(calendar, now.date())
+        if weekday is not None:
+            day += timedelta((weekday - day.weekday()) % 7)
+            if calendar is not None and day > calendar.last:
+                day -= timedelta(weeks=1)
+    schedule = DatedSchedule(history, term, map_builder.catalog(term), calendar, now.date())
+    is_open = term not in history.terms or history.terms[term].closed_seq is None
+    builder = BlockBuilder(schedule, audience, translate, now, is_open)
+    is_implied = term == map_builder.terms_on(day)[0] == map_builder.terms_on(now.date())[0]
+    return ScheduleContext(day, builder, hours_drawn(map_builder.extent(term)), "" if is_implied else term)
+
+
+def requested_term(
+    request: Request, history: RequestHistory, map_builder: RoomMapBuilder, day: date | None = None
+) -> str:
+    """Return the term in the query string, unless only another one contains `day`; by default, the current term."""
+    term = request.query_params.get("periodo")
+    if not term:
+        return map_builder.terms_on(day or time_zone.today())[0]
+    if term not in map_builder.terms():
+        raise HTTPException(404, texts_in(request)("rooms.no_term", term=term))
+    calendar = map_builder.calendar(term)
+    if day is None or calendar is None or day in calendar:
+        return term
+    return next(iter(terms_on(history, day, map_builder.default_term, with_closed=True)), term)
+
+
+def requested_day(request: Request) -> date | None:
+    """Return the date in `fecha`, if any. Raises a 400."""
+    text = request.query_params.get("fecha", "").strip()
+    if not text:
+        return None
+    try:
+        day = parse_date(text)
+    except InvalidDates:
+        day = None
+    if day is None or day.year not in YEARS:
+        raise HTTPException(400, texts_in(request)("today.bad_date", text=text[:20]))
+    return day

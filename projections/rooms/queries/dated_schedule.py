@@ -1,0 +1,311 @@
+"""Query what happens on a date in a room or for a request: meetings, closures, and moved or cancelled meetings."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import date, timedelta
+from functools import cached_property, lru_cache
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from projections.rooms.domain.catalog import Catalog, Room, positions_in
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, is_weekly, spans_of, week_set
+from projections.rooms.domain.periods import ALL_WEEKS, WHOLE_DAYS, Times
+from projections.rooms.domain.placements import Placements, unplaced_times
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.shared_rooms import same_rooms
+from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, occupied
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.overview import terms_on
+from projections.rooms.queries.placements import PlacementQuery, RoomClosure
+
+MOVED: Final = "moved"
+RESCHEDULED: Final = "rescheduled"
+CANCELLED: Final = "cancelled"
+
+NOTICE_WEEKS: Final = 2
+"""For this many weeks after a permanent change, a meeting is still listed at its former room and time."""
+
+
+class MeetingChange(NamedTuple):
+    """What became of a meeting: it was MOVED to `rooms` (none if it has no room), RESCHEDULED or CANCELLED.
+
+    `to` is None if it was cancelled, or if no single meeting of a new weekly pattern corresponds to it.
+    """
+
+    kind: str
+    to: Occurrence | None = None
+    rooms: tuple[str, ...] = ()
+
+
+class ScheduledMeeting(NamedTuple):
+    """A meeting on one date, with times in minutes since midnight.
+
+    `room` is None if it lacks one. If `change` is set, the meeting no longer takes place at this room and time.
+    """
+
+    day: date
+    start: int
+    end: int
+    room: Room | None
+    request: int
+    program: str
+    faculty: str
+    requirements: Requirements
+    is_held: bool = False
+    change: MeetingChange | None = None
+
+    @property
+    def name(self) -> str:
+        return section_name(self.program, self.requirements.group)
+
+    @property
+    def is_single(self) -> bool:
+        """Whether it was booked for particular dates and not as a weekly series."""
+        return _is_single(self.requirements)
+
+    @property
+    def is_over_capacity(self) -> bool:
+        return self.room is not None and 0 < self.room.seats < self.requirements.seats_on(self.day)
+
+
+class ScheduledClosure(NamedTuple):
+    """The part of a closure that falls on one date."""
+
+    start: int
+    end: int
+    closure: RoomClosure
+
+
+class RoomDay(NamedTuple):
+    meetings: Sequence[ScheduledMeeting]
+    closures: Sequence[ScheduledClosure]
+
+    def busy_times(self) -> list[tuple[int, int]]:
+        """Return the sorted times at which the room cannot be booked. They may overlap."""
+        times = [(meeting.start, meeting.end) for meeting in self.meetings if meeting.change is None]
+        return sorted(times + [(closure.start, closure.end) for closure in self.closures])
+
+
+class _Slot(NamedTuple):
+    """A room's catalog position, and the times of a meeting in it."""
+
+    position: int
+    start: int
+    end: int
+
+
+class DatedSchedule:
+    """The schedule of a term's rooms, including their use by other terms. Create a new one after more events.
+
+    In a term without dates, a date stands for its weekday in any week. The cost of a question depends only on the
+    requests that it concerns, so a page pays for the rooms that it shows.
+    """
+
+    def __init__(
+        self, history: RequestHistory, term: str, catalog: Catalog, calendar: TermCalendar | None, today: date
+    ) -> None:
+        self.term, self.catalog, self.calendar = term, catalog, calendar
+        self._history, self._today = history, today
+        self._positions = {room: position for position, room in enumerate(catalog.ids)}
+        self._terms = {name: _TermSchedule(history, name) for name in history.terms}
+        self._terms_by_day: dict[date, list[_TermSchedule]] = {}
+
+    def covers(self, day: date) -> bool:
+        """Return whether the term's rooms can be booked for a date."""
+        return self.calendar is None or day in self.calendar
+
+    def in_room(self, room: Room, day: date) -> RoomDay:
+        """Return the meetings and closures that occupy any part of a room."""
+        meetings: list[ScheduledMeeting] = []
+        closures: list[ScheduledClosure] = []
+        for term in self._terms_on(day):
+            mask = same_rooms(self.catalog.bits[self._positions[room.id]], self.catalog, term.catalog)
+            meetings += term.meetings_in(mask, day)
+            closures += term.closures_of(mask, day)
+        return RoomDay(sorted(meetings, key=_by_time), closures)
+
+    def of_requests(self, requests: Iterable[int], day: date) -> list[ScheduledMeeting]:
+        """Return the meetings of the requests with these numbers, one for each room."""
+        terms = {term.name: term for term in self._terms_on(day)}
+        meetings: list[ScheduledMeeting] = []
+        for request in requests:
+            row = self._history.rows_until(request) - 1
+            if term := terms.get(self._history.wish_of(row).term):
+                meetings += term.meetings_of(row, day)
+        return sorted(meetings, key=_by_time)
+
+    def without_room(self, day: date) -> list[ScheduledMeeting]:
+        """Return the meetings whose room a correction took away."""
+        meetings = (meeting for term in self._terms_on(day) for meeting in term.unplaced_meetings(day))
+        return sorted(meetings, key=_by_time)
+
+    def _terms_on(self, day: date) -> list[_TermSchedule]:
+        if day not in self._terms_by_day:
+            names = [self.term] if self.term in self._terms and self.covers(day) else []
+            if self.calendar is not None:
+                names += terms_on(self._history, day, self.term, with_closed=day < self._today)
+            self._terms_by_day[day] = [self._terms[name] for name in dict.fromkeys(names)]
+        return self._terms_by_day[day]
+
+
+class _TermSchedule:
+    """The meetings and closures of one term: now or, if it is closed, at its end."""
+
+    def __init__(self, history: RequestHistory, name: str) -> None:
+        self.name, self._history, self._term = name, history, history.terms[name]
+        self._seq = self._term.last_seq or history.seq
+        self.catalog, self._calendar = self._term.catalog_at(self._seq), self._term.calendar_at(self._seq)
+
+    @cached_property
+    def _joined_positions(self) -> list[int]:
+        return [position for position, room in enumerate(self.catalog.rooms) if room.parts]
+
+    @cached_property
+    def _closures(self) -> dict[str, RoomClosure]:
+        return {closure.room: closure for closure in PlacementQuery(self._history, self.name).closures()}
+
+    def closures_of(self, mask: int, day: date) -> Iterator[ScheduledClosure]:
+        for position in positions_in(mask):
+            if closure := self._closures.get(self.catalog.ids[position]):
+                for start, end in _times_on(closure.when.stored, (), self._calendar, day):
+                    yield ScheduledClosure(start, end, closure)
+
+    def meetings_in(self, mask: int, day: date) -> Iterator[ScheduledMeeting]:
+        term, catalog = self._term, self.catalog
+        joined = [position for position in self._joined_positions if catalog.bits[position] & mask]
+        positions = [*positions_in(mask), *joined]
+        rooms = {catalog.ids[position] for position in positions}
+        rows: set[int] = set()
+        for position in positions:
+            rows.update(mark // 2 for mark in term.given.get(position, ()))
+            rows.update(mark // 2 for _, mark in term.marks(position))
+        for row in rows:
+            for meeting in self.meetings_of(row, day):
+                if meeting.room is not None and meeting.room.id in rooms:
+                    yield meeting
+
+    def unplaced_meetings(self, day: date) -> Iterator[ScheduledMeeting]:
+        for row in self._history.versions:
+            if self._history.wish_of(row).term == self.name and not self._has_ended(row):
+                yield from self._unplaced(row, day)
+
+    def meetings_of(self, row: int, day: date) -> Iterator[ScheduledMeeting]:
+        history, has_ended = self._history, self._has_ended(row)
+        placements = (history.past_placements if has_ended else history.placements)(row, self._seq)
+        for position, start, end in self._slots(placements, history.hours(row), day):
+            yield self._meeting(row, Occurrence(day, start, end), self.catalog.rooms[position])
+        if row in history.versions and not has_ended:
+            yield from self._unplaced(row, day)
+            yield from self._former_meetings(row, day)
+
+    def _has_ended(self, row: int) -> bool:
+        return 0 < self._history.ended[row] <= self._seq
+
+    def _slots(self, placements: Placements, hours: Hours, day: date) -> list[_Slot]:
+        return [
+            _Slot(position, start, end)
+            for position, times, _ in placements
+            for start, end in _times_on(times, hours, self._calendar, day)
+        ]
+
+    def _meeting(self, row: int, when: Occurrence, room: Room | None) -> ScheduledMeeting:
+        history = self._history
+        return ScheduledMeeting(
+            *when,
+            room=room,
+            request=history.decided[row],
+            program=history.program_of(row),
+            faculty=history.faculties[history.asker_of(row).faculty_id],
+            requirements=history.wish_of(row).fit or ANY,
+            is_held=not 0 < history.answered[row] <= self._seq,
+        )
+
+    def _unplaced(self, row: int, day: date) -> Iterator[ScheduledMeeting]:
+        hours = self._history.hours(row)
+        times = unplaced_times(self._history.placements(row, self._seq), hours)
+        for start, end in _times_on(times, hours, self._calendar, day):
+            yield self._meeting(row, Occurrence(day, start, end), None)
+
+    def _former_meetings(self, row: int, day: date) -> Iterator[ScheduledMeeting]:
+        """Yield the meetings that a request had on a date before it was corrected, each with what became of it."""
+        if self._calendar is None:
+            return
+        versions = self._history.versions[row]
+        hours = [(self._history.wishes.values[version.wish].fit or ANY).times for version in versions]
+        seen = set(self._slots(versions[-1].placements, hours[-1], day))
+        for index in reversed(range(len(versions) - 1)):
+            slots = self._slots(versions[index].placements, hours[index], day)
+            for slot in slots:
+                if slot not in seen and self._needs_notice(row, slot, day):
+                    when = Occurrence(day, slot.start, slot.end)
+                    former_rooms = {other.position for other in slots if other.start == slot.start}
+                    change = self._change(row, when, hours[index:], former_rooms)
+                    yield self._meeting(row, when, self.catalog.rooms[slot.position])._replace(change=change)
+            seen.update(slots)
+
+    def _needs_notice(self, row: int, slot: _Slot, day: date) -> bool:
+        """Return whether people may still look for a meeting at its former room and time.
+
+        That is not so long after a permanent change, or if the section never met there.
+        """
+        assert self._calendar is not None
+        history = self._history
+        if _is_single(history.wish_of(row).fit or ANY):
+            return True
+        placements, hours = history.placements(row, self._seq), history.hours(row)
+        is_closed = any(self.closures_of(self.catalog.bits[slot.position], day))
+        first_week = -self._calendar.week_of(day) if is_closed else -NOTICE_WEEKS
+        weeks = range(first_week, self._calendar.week_count - self._calendar.week_of(day) + 1)
+        return any(slot in self._slots(placements, hours, day + timedelta(weeks=week)) for week in weeks)
+
+    def _change(self, row: int, when: Occurrence, hours: Sequence[Hours], former_rooms: set[int]) -> MeetingChange:
+        """Follow a meeting through the successive `hours` of its request to its current time and rooms."""
+        current = when
+        # A request for the whole week has no meetings that could be rescheduled.
+        for before, after in pairwise(hours) if hours[0] else ():
+            old, new = _occurrences(before, self._calendar), _occurrences(after, self._calendar)
+            if current in new:
+                continue
+            lost, gained = sorted(old - new), sorted(new - old)
+            same_day = [occurrence for occurrence in gained if occurrence.day == current.day]
+            if len(lost) == len(gained) and len(same_day) != 1:
+                current = gained[lost.index(current)]
+            elif same_day:
+                current = same_day[0]
+            else:
+                return MeetingChange(RESCHEDULED if gained else CANCELLED)
+        slots = self._slots(self._history.placements(row, self._seq), hours[-1], current.day)
+        positions = [slot.position for slot in slots if slot.start < current.end and current.start < slot.end]
+        if current != when:
+            return MeetingChange(RESCHEDULED, current, self.catalog.names(tuple(positions)))
+        new_positions = tuple(position for position in positions if position not in former_rooms)
+        return MeetingChange(MOVED, current, self.catalog.names(new_positions))
+
+
+@lru_cache(maxsize=16_384)  # a term has few distinct meeting times
+def _times_on(times: Times, hours: Hours, calendar: TermCalendar | None, day: date) -> tuple[tuple[int, int], ...]:
+    """Return the start and end of each meeting of `hours` that `times` contains on a date."""
+    if calendar is not None and day not in calendar:
+        return ()
+    midnight = day.weekday() * SLOTS_A_DAY
+    weeks = ALL_WEEKS if calendar is None else week_set([calendar.week_of(day)])
+    on_day = occupied(calendar, times, is_weekly(hours)) & Times(((midnight, midnight + SLOTS_A_DAY, weeks),))
+    spans = (span for meeting in spans_of(hours or WHOLE_DAYS) for span in (on_day & Times((meeting,))).spans)
+    return tuple(((start - midnight) * SLOT_MINUTES, (end - midnight) * SLOT_MINUTES) for start, end, _ in spans)
+
+
+@lru_cache(maxsize=1_024)
+def _occurrences(hours: Hours, calendar: TermCalendar | None) -> frozenset[Occurrence]:
+    return frozenset(DatedTimes(Times.of(hours), hours, calendar).occurrences())
+
+
+def _is_single(requirements: Requirements) -> bool:
+    if is_weekly(requirements.times):
+        return False
+    return bool(requirements.dates) or requirements.weeks.bit_count() == 1
+
+
+def _by_time(meeting: ScheduledMeeting) -> tuple[int, int, int]:
+    return meeting.start, meeting.end, meeting.request
