@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import Final
 
 from nodes.imports.columns import cell_at
@@ -32,7 +33,7 @@ def with_counted_rooms(table: DetectedTable) -> DetectedTable:
         if "weeks" in indexes:
             row = with_cell(row, indexes["weeks"], re.sub(r"(?<=\d) (?=\d)", ",", cell_at(row, indexes["weeks"])))
         rows.append(row)
-    table = table._replace(rows=rows, notes=notes.all())
+    table = replace(table, rows=rows, notes=notes.all())
     table = table.with_field(indexes["classrooms"], CLASSROOMS).with_field(indexes["labs"], LABS)
     has_weeks = "weeks" in indexes and any(cell_at(row, indexes["weeks"]) for row in rows)
     return table.with_field(indexes["weeks"], WEEKS) if has_weeks else table

@@ -37,7 +37,8 @@ _COURSE_NUMBER_TITLES: Final = frozenset(
 _CRN_TITLES: Final = frozenset(("comp numb", "call number", "call no", "course reference number", "section id"))
 _COLLEGE_TITLES: Final = frozenset(("college", "coll", "coll code", "college code", "college name"))
 _ID_TITLES: Final = frozenset(("#", "id", "no", "n", "nr", "num", "numero", "item"))
-_ROOM_WORDS: Final = word_set("room rooms classroom hall venue location aula salon sala raum salle")
+_PLACE_WORDS: Final = word_set("hall venue location")
+_ROOM_WORDS: Final = _PLACE_WORDS | word_set("room rooms classroom aula salon sala raum salle")
 _BUILDING_WORDS: Final = word_set("building bldg edificio predio gebaude campus sede")
 _MEETING_WORDS: Final = (
     _ROOM_WORDS
@@ -144,6 +145,11 @@ def room_columns(table: DetectedTable) -> Sequence[int]:
         if (words := words_in(table.columns[index].title)) and words[-1] in _ROOM_WORDS
         and words[0] not in ("tipo", "type")
     ]  # fmt: skip
+
+
+def is_place_title(title: str) -> bool:
+    """Return whether a title, such as `Location`, may denote a building or campus as well as a room."""
+    return not _PLACE_WORDS.isdisjoint(words_in(title))
 
 
 def building_columns(table: DetectedTable) -> Sequence[int]:

@@ -28,6 +28,7 @@ class ColumnVocabulary(NamedTuple):
     all_words: The title words of all fields.
     repeatable: The fields that may appear in more than one column.
     key_titles: Titles that denote the key field only if no other column does, best first.
+    explicit_fields: Fields that `--columns` names by exactly these words, whatever they would mean as titles.
     """
 
     key: str
@@ -36,6 +37,7 @@ class ColumnVocabulary(NamedTuple):
     all_words: frozenset[str]
     repeatable: tuple[str, ...] = (LABELS,)
     key_titles: tuple[str, ...] = ()
+    explicit_fields: tuple[str, ...] = ()
 
 
 def build_vocabulary(
@@ -44,11 +46,12 @@ def build_vocabulary(
     *words: tuple[str, str],
     repeatable: tuple[str, ...] = (),
     key_titles: tuple[str, ...] = (),
+    explicit_fields: tuple[str, ...] = (),
 ) -> ColumnVocabulary:
     """Build a `ColumnVocabulary` from pairs of a field and the space-separated header words that identify it."""
     sets = tuple((field, word_set(text)) for field, text in words)
     all_words = frozenset[str]().union(*(field_words for _, field_words in sets))
-    return ColumnVocabulary(key, usual_fields, sets, all_words, (LABELS, *repeatable), key_titles)
+    return ColumnVocabulary(key, usual_fields, sets, all_words, (LABELS, *repeatable), key_titles, explicit_fields)
 
 
 SEATS_WORDS: Final = (
@@ -210,6 +213,8 @@ def named_columns(column_names: str, header: HeaderRow | None, vocabulary: Colum
     titles = [] if header is None else [column.title for column in header.columns]
     columns = []
     for word, title in zip_longest(map(str.strip, column_names.split(",")), titles, fillvalue=""):
-        field = IGNORED if word in ("", IGNORED) else field_for_title(word, vocabulary)
+        field = field_for_title(word, vocabulary)
+        if word in ("", IGNORED, *vocabulary.explicit_fields):
+            field = word or IGNORED
         columns.append(Column(title, LABELS, word) if field is None else Column(title, field))
     return columns

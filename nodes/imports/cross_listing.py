@@ -8,37 +8,49 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from functools import lru_cache
+from functools import cache, lru_cache
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from nodes.imports.ambiguous_columns import building_columns, room_columns
-from nodes.imports.cells import is_placeholder, means_no, words_in
-from nodes.imports.columns import IGNORED, cell_at
+from nodes.imports.ambiguous_columns import building_columns, is_place_title, room_columns
+from nodes.imports.cells import is_placeholder, means_no, word_set, words_in
+from nodes.imports.columns import IGNORED, LABELS_WORDS, SEATS_WORDS, cell_at
+from nodes.imports.files.tables import Row
+from nodes.imports.named_rooms import RoomFinder
+from nodes.imports.request_builder import TransactionIds
 from nodes.imports.request_rows import ParsedRequestRow
 from nodes.imports.sections import ImportedSection, names_room
 from nodes.imports.table_detection import DetectedTable
 from projections.rooms.domain.catalog import SEATS_MAX, Catalog
 from projections.rooms.domain.name_matching import spelling
 from projections.rooms.domain.requirements import ANY, FURTHER_NAMES_MAX, Requirements, section_name
+from projections.rooms.planning.imported_request import ImportedRequest
 
 _TITLE: Final = re.compile(r"\b(?:(?:x|cross) ?li?st|xl\b|(?:taught|meets|combined) with|(?:junto|dictad[oa]) con)")
 _MARKS: Final = frozenset(("y", "yes", "x", "si", "true"))
 """Cells that say that a section is cross-listed, but not with which others."""
 
+_FACTS: Final = word_set(f"{SEATS_WORDS} {LABELS_WORDS} date data fecha dia hora")
+"""Words of titles that end in a word for a room but do not name one, such as `Capacidad del salón`."""
+
 
 class SectionGroup(NamedTuple):
-    """Cross-listed sections, as indexes with the one that names the request first, and their combined request."""
+    """Cross-listed sections, as indexes with the one that names the request first.
+
+    `capacity` is that of the room that they share in the file, or 0 if it is unknown.
+    """
 
     members: Sequence[int]
-    parsed: ParsedRequestRow
+    capacity: int
 
 
 def section_groups(
-    table: DetectedTable, sections: Sequence[ImportedSection], catalog: Catalog | None
+    table: DetectedTable, sections: Sequence[ImportedSection], catalog: Catalog | None, room_finder: RoomFinder
 ) -> list[SectionGroup]:
     """Return the groups of cross-listed sections. `catalog` has the capacities of the rooms that the file names."""
-    clues, capacities = _CrossListingClues(table, sections), _capacities(catalog)
+    clues, capacities = _CrossListingClues(table, sections, room_finder), _capacities(catalog)
+    if not any(clues.rooms) and not any(clues.cells):
+        return []
     by_times = defaultdict[object, list[int]](list)
     for index, (_, _, classrooms, labs, requirements) in enumerate(section.parsed for section in sections):
         # Exact dates are left out, so that a file yields the same groups and ids as in earlier releases.
@@ -52,8 +64,8 @@ def section_groups(
                 members = linked[start : start + FURTHER_NAMES_MAX + 1]
                 if len({_name(sections[index]) for index in members}) > 1:
                     common_rooms = set.intersection(*(clues.rooms[index] for index in members))
-                    capacity = max((capacities.get(room, 0) for room in common_rooms), default=0)
-                    groups.append(SectionGroup(members, _combined([sections[index] for index in members], capacity)))
+                    capacity = max((capacities.get(name, 0) for name, _ in common_rooms), default=0)
+                    groups.append(SectionGroup(members, capacity))
     return sorted(groups, key=lambda group: min(group.members))
 
 
@@ -71,26 +83,44 @@ def _capacities(catalog: Catalog | None) -> dict[str, int]:
     return {_key(name): room.seats for room in rooms for name in (f"{room.building} {room.id}", room.id)}
 
 
+def _listed_rooms(
+    table: DetectedTable, sections: Sequence[ImportedSection], room_finder: RoomFinder
+) -> list[set[tuple[str, str]]]:
+    """Return the rooms that the file lists for each section, each as its name and the place in which it lies."""
+    titled_rooms = room_columns(table)
+    buildings = [index for index in building_columns(table) if index not in titled_rooms][-1:]
+    rooms = [index for index in titled_rooms if _FACTS.isdisjoint(words_in(table.columns[index].title))]
+    places = [index for index in rooms if is_place_title(table.columns[index].title)]
+    has_only_places = places == rooms
+    rooms, places = (places, []) if has_only_places else ([index for index in rooms if index not in places], places)
+
+    @cache
+    def is_room(cell: str) -> bool:
+        if has_only_places and not any(map(str.isdigit, cell)):
+            return bool(room_finder.rooms_in(cell))  # a place such as `Main Campus` holds many rooms
+        return names_room(cell)
+
+    def rooms_of(row: Row) -> Iterator[tuple[str, str]]:
+        for room in rooms:
+            if is_room(cell_at(row, room)):
+                name = " ".join([cell_at(row, index) for index in (*buildings, room)])
+                yield _key(name), _key(" ".join([cell_at(row, index) for index in places]))
+
+    return [{room for row in section.rows for room in rooms_of(row)} for section in sections]
+
+
 class _CrossListingClues:
     """The rooms that the file lists for each section, and its cells in columns of cross-listings."""
 
-    def __init__(self, table: DetectedTable, sections: Sequence[ImportedSection]) -> None:
+    def __init__(self, table: DetectedTable, sections: Sequence[ImportedSection], room_finder: RoomFinder) -> None:
         self._sections = sections
-        rooms = room_columns(table)
-        buildings = [index for index in building_columns(table) if index not in rooms][-1:]
         columns = [
             index
             for index in table.column_indexes(IGNORED)
             if _TITLE.search(" ".join(words_in(table.columns[index].title)))
         ]
-        self.rooms = [
-            {
-                _key(" ".join(cell_at(row, index) for index in (*buildings, room)))
-                for row in section.rows for room in rooms if names_room(cell_at(row, room))
-            }
-            for section in sections
-        ]  # fmt: skip
-        self._cells = [
+        self.rooms = _listed_rooms(table, sections, room_finder)
+        self.cells = [
             {
                 _key(cell) for row in section.rows for index in columns
                 if not means_no(cell := cell_at(row, index)) and not is_placeholder(cell)
@@ -100,16 +130,16 @@ class _CrossListingClues:
 
     def links(self, indexes: Sequence[int]) -> Iterator[tuple[int, int]]:
         """Yield the cross-listed pairs among sections that have the same meeting times."""
-        first_index: dict[tuple[str, str], int] = {}
+        first_index: dict[tuple[str, object], int] = {}
         for index in indexes:
             for shared in (
                 *(("room", room) for room in self.rooms[index]),
-                *(("code", cell) for cell in self._cells[index]),
+                *(("code", cell) for cell in self.cells[index]),
             ):
                 yield index, first_index.setdefault(shared, index)
         by_word = defaultdict[str, list[tuple[int, str]]](list)
         for index in indexes:
-            for cell in self._cells[index]:
+            for cell in self.cells[index]:
                 for word in set(cell.split(" ")):
                     by_word[word].append((index, f" {cell} "))
 
@@ -140,24 +170,32 @@ def _connected(links: Iterable[tuple[int, int]]) -> list[list[int]]:
     return [sorted(group) for index, group in groups.items() if group[0] == index]
 
 
-def _combined(sections: Sequence[ImportedSection], capacity: int) -> ParsedRequestRow:
-    """Return one request for several sections, without their preferences.
+def combined_request(
+    members: Sequence[ImportedRequest], students: int, capacity: int, ids: TransactionIds
+) -> ImportedRequest:
+    """Return one request for several sections, with the name, row id and details of the first.
 
-    Each section's maximum often counts the whole class, so the sum is capped at the capacity of the room that they
-    shared before (0 if unknown), but never below the largest section.
+    Each section's limit often counts the whole class, so the sum is capped at the `capacity` of the room that they
+    shared before (0 if unknown), but never below the largest section or the `students` who are really enrolled.
     """
-    all_requirements = [section.parsed.fit or ANY for section in sections]
-    seats = max(
-        min(sum(requirements.seats for requirements in all_requirements), capacity or SEATS_MAX),
-        *(requirements.seats for requirements in all_requirements),
+    all_requirements = [member.fit or ANY for member in members]
+    sizes = [requirements.seats for requirements in all_requirements]
+    seats = max(min(sum(sizes), capacity or SEATS_MAX), min(students, SEATS_MAX), *sizes)
+    names = dict.fromkeys(section_name(member.program, (member.fit or ANY).group) for member in members)
+    fit = _with_all_dates(all_requirements)._replace(
+        seats=seats,
+        needs=tuple(dict.fromkeys(need for requirements in all_requirements for need in requirements.needs)),
+        wishes=(),
+        also=tuple(names)[1:],
     )
-    return sections[0].parsed._replace(
-        fit=_with_all_dates(all_requirements)._replace(
-            seats=seats,
-            needs=tuple(dict.fromkeys(need for requirements in all_requirements for need in requirements.needs)),
-            wishes=(),
-            also=tuple(dict.fromkeys(map(_name, sections)))[1:],
-        )
+    first = members[0]
+    transaction_id = ids.id_of(ParsedRequestRow(first.faculty_id, first.program, first.classrooms, first.labs, fit))
+    preferences = dict.fromkeys(label for requirements in all_requirements for label in requirements.wishes)
+    return first._replace(
+        line=min(member.line for member in members),
+        transaction_id=transaction_id,
+        fit=fit._replace(wishes=tuple(preferences)),
+        stated=frozenset(name for member in members for name in member.stated or ()),
     )
 
 

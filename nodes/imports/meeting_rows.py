@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from datetime import date
 from functools import reduce
 from itertools import chain, islice, zip_longest
@@ -214,10 +215,10 @@ def with_checked_columns(table: DetectedTable, *, has_first_day: bool = False) -
 
     Date columns are ignored unless the term's first day is known.
     """
-    table = table._replace(columns=_map_weekday_letters(table.columns))
-    table = _map_exam_columns(table._replace(columns=_map_weekday_names(table)))
+    table = replace(table, columns=_map_weekday_letters(table.columns))
+    table = _map_exam_columns(replace(table, columns=_map_weekday_names(table)))
     if (index := table.column_index(DATES)) is not None and not has_first_day:
-        table = table._replace(notes=[*table.notes, Diagnostic("dates", (table.columns[index].title,))])
+        table = replace(table, notes=[*table.notes, Diagnostic("dates", (table.columns[index].title,))])
     group, shift = table.column_index(GROUP), table.column_index(SHIFT)
     if group is None or (shift is not None and _shift_names_sections(table, shift, group)):
         group = shift
@@ -248,7 +249,7 @@ def with_checked_columns(table: DetectedTable, *, has_first_day: bool = False) -
         return column.field
 
     columns = [column._replace(field=resolve(index, column)) for index, column in enumerate(table.columns)]
-    return table._replace(columns=columns, notes=notes)
+    return replace(table, columns=columns, notes=notes)
 
 
 def _map_weekday_names(table: DetectedTable) -> Sequence[Column]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from nodes.imports.ambiguous_columns import id_columns
 from nodes.imports.cells import whole_number, words_in
@@ -38,7 +39,7 @@ def with_records(table: DetectedTable) -> DetectedTable:
             notes.extend([Diagnostic("continued", (), row.continued, row.sheet)])
         if any(index in amounts and cell_at(row, index) for index in row.merged):
             notes.add("shared_cells", rows=[row])
-    return table._replace(rows=rows, notes=notes.all())
+    return replace(table, rows=rows, notes=notes.all())
 
 
 def without_totals(table: DetectedTable) -> DetectedTable:
@@ -59,7 +60,7 @@ def without_totals(table: DetectedTable) -> DetectedTable:
             group_start = len(rows)
         else:
             rows.append(row)
-    return table._replace(rows=rows, notes=notes.all())
+    return replace(table, rows=rows, notes=notes.all())
 
 
 def _adds_up(table: DetectedTable, row: Row, subject: str | None, rows_above: Sequence[Row]) -> bool:

@@ -11,16 +11,17 @@ from functools import reduce
 from typing import Final, NamedTuple
 
 from es.name_validation import composed, name_fault
-from nodes.imports.cells import labels_in
+from nodes.imports.cells import labels_in, whole_number
 from nodes.imports.columns import (
+    BUILDING,
     DAYS,
     FACULTY,
     FACULTY_WORDS,
     FROM,
     HOURS,
     IGNORED,
-    LABELS,
     LABELS_WORDS,
+    ROOM,
     SEATS,
     SEATS_WORDS,
     UNTIL,
@@ -46,15 +47,28 @@ CRN: Final = "crn"
 DEPARTMENT: Final = "department"
 """The department becomes part of the course name if the course is only a number: `MATH` and `101`."""
 
+TITLE, INSTRUCTOR, CONTACT, NOTE = "title", "instructor", "contact", "note"
+DETAIL: Final = "detail"
+"""Any other detail. It is named after its column's title, without `DETAIL_PREFIX`."""
+
+DETAIL_PREFIX: Final = "detail:"
+"""The start of a detail's column title in Aulario's exports."""
+
+DETAIL_FIELDS: Final = (TITLE, INSTRUCTOR, CONTACT, NOTE, DETAIL)
+ROW_ID, DURATION = "id", "duration"
+EXTRA_FIELDS: Final = (*DETAIL_FIELDS, ROOM, BUILDING, ROW_ID, DURATION)
+"""The fields that do not identify a request. See `extra_columns`."""
+
 WEEKDAYS: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
 
 EXAM_WORDS: Final = "exam exams examination examen examenes exame prova prufung klausur esame"
 """Titles with these words count only in a list of exams."""
 
-_SEATS: Final = (
-    f"{SEATS_WORDS} students estudiantes alumnos inscritos matriculados demanda demand alunos studierende etudiants "
-    "effectif inscrits studenti iscritti estudiants"
+STUDENTS_WORDS: Final = (
+    "students estudiantes alumnos inscritos matriculados demanda demand alunos studierende etudiants effectif inscrits "
+    "studenti iscritti estudiants"
 )
+_SEATS: Final = f"{SEATS_WORDS} {STUDENTS_WORDS}"
 _LABS: Final = "labs lab laboratories laboratorios laboratorio labore laboratoires laboratori laboratoris"
 _NEEDS: Final = (
     "needs need requires requiere requisitos necesita necesidades requer braucht bedarf besoins esigenze necessitats "
@@ -85,6 +99,7 @@ REQUEST_COLUMNS: Final = build_vocabulary(
     (PROGRAM, _PROGRAM),
     (IGNORED, "number numero no cantidad quantidade"),
     key_titles=_COURSE_TITLES,
+    explicit_fields=EXTRA_FIELDS,
 )
 SECTIONS: Final = build_vocabulary(
     PROGRAM,
@@ -114,13 +129,9 @@ SECTIONS: Final = build_vocabulary(
     (IGNORED, "numero no cantidad quantidade class clase meeting 1 2 3 4 5 6"),
     repeatable=(PROGRAM, HOURS, DAYS, FROM, UNTIL, DATES),
     key_titles=_COURSE_TITLES,
+    explicit_fields=EXTRA_FIELDS,
 )  # fmt: skip
-"""The vocabulary of section files. A `room` column is ignored: it holds an earlier term's room, not a count."""
-
-_STATED_BY: Final = {
-    "needs": (NEEDS, LABELS), "wishes": (PREFERENCES,), "rooms": (CLASSROOMS, LABS), "dates": (WEEKS, DATES),
-}  # fmt: skip
-"""The columns that state each field of a request, apart from its enrollment and details."""
+"""The vocabulary of section files. A `room` column names a room rather than counting rooms."""
 
 
 def is_code_title(title: str) -> bool:
@@ -148,8 +159,6 @@ class RequestRowParser:
         self._faculty_id = faculty_id
         titles = [column.title for column in table.columns]
         self._programs = sorted(table.column_indexes(PROGRAM), key=lambda index: not is_code_title(titles[index]))
-        self._stated = frozenset(name for name, fields in _STATED_BY.items() if table.column_indexes(*fields))
-        self._stated_with_seats = self._stated | {"seats"}
         self.notes = Diagnostics(table.notes)
         self.unknown_faculties: Counter[str] = Counter()
 
@@ -190,7 +199,9 @@ class RequestRowParser:
             self.notes.add("no_rooms", rows=[row])
             return None
         if seats is None and self._table.column_index(SEATS) is not None:
-            self.notes.add("no_enrollment", rows=[row])
+            further_cells = (cell_at(row, index) for index in self._table.extra_indexes(SEATS))
+            if not any(map(whole_number, further_cells)):
+                self.notes.add("no_enrollment", rows=[row])
         needs = [*labels_in(composed(self._table.cell(row, NEEDS))), *self._table.labels(row)]
         preferences = labels_in(composed(self._table.cell(row, PREFERENCES)))
         requirements = Requirements(seats or 0, tuple(needs), tuple(preferences))
@@ -202,10 +213,6 @@ class RequestRowParser:
         """Return the id of a row's faculty, or None if it is unknown."""
         name = self._faculty_name(row)
         return self._faculty_id if not name and self._faculty_id is not None else self._faculties.number(name)
-
-    def stated_fields(self, parsed_row: ParsedRequestRow) -> frozenset[str]:
-        """Return the fields that a row states (`ImportedRequest.stated`)."""
-        return self._stated_with_seats if parsed_row.fit and parsed_row.fit.seats else self._stated
 
     def _faculty_name(self, row: Row) -> str:
         if self._faculty_id is None and self._table.column_index(FACULTY) is None:

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import json
 import re
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
 from functools import cache, partial
 from typing import Final, NamedTuple
-from uuid import UUID, uuid5
 
 from nodes.imports.allocations_as_requests import with_counted_rooms
 from nodes.imports.ambiguous_columns import (
@@ -20,13 +17,17 @@ from nodes.imports.ambiguous_columns import (
     with_faculty_column,
 )
 from nodes.imports.columns import DAYS, FACULTY, FROM, HOURS, UNTIL, Column, column_list, field_for_title, shortened
-from nodes.imports.cross_listing import SectionGroup, section_groups
+from nodes.imports.cross_listing import SectionGroup, combined_request, section_groups
+from nodes.imports.extra_columns import with_detected_extras, with_named_extras
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row, SourceRow, read_source
 from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser, find_ignored_time_column
+from nodes.imports.named_rooms import RoomFinder
+from nodes.imports.request_builder import RequestBuilder
+from nodes.imports.request_builder import TransactionIds as TransactionIds
 from nodes.imports.request_row_selection import with_records, without_totals
-from nodes.imports.request_rows import CRN, DATES, SECTIONS, WEEKDAYS, ParsedRequestRow, RequestRowParser
+from nodes.imports.request_rows import DATES, SECTIONS, WEEKDAYS, WEEKS, ParsedRequestRow, RequestRowParser
 from nodes.imports.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
 from nodes.imports.result_columns import TITLES, split_result_columns, with_preferred_rooms
 from nodes.imports.section_dates import RowSchedule, with_exact_dates
@@ -38,9 +39,6 @@ from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.changed_rows import names_of
 from projections.rooms.planning.imported_request import ImportedRequest
-
-_ID_NAMESPACE: Final = UUID("5a4f9f1c-6d0e-5d0e-9a55-0f3f2f1f7c11")
-"""The UUIDv5 namespace of the transaction ids."""
 
 _ONLY_TIMES: Final = re.compile(r"(?:[\d\W]|[ap]\.? ?m|h|uhr|\b(?:a|to|bis)\b)+", re.IGNORECASE)
 
@@ -69,6 +67,7 @@ class RequestImport:
     `sheets` are the sheets that were read. `similar_sheets` have the same columns, but were not read.
     `unknown_faculties` counts how often each unknown faculty is named.
     `combined` are the cross-listed sections that are one request in `requests`; `combinable` are still separate.
+    `room_choices` maps transaction ids to the term's rooms that the rows name.
     """
 
     columns: Sequence[Column]
@@ -83,14 +82,36 @@ class RequestImport:
     unknown_faculties: Mapping[str, int] = field(default_factory=dict)
     combined: Sequence[CrossListing] = ()
     combinable: Sequence[CrossListing] = ()
+    room_choices: Mapping[str, Sequence[str]] = field(default_factory=dict)
 
     @property
     def has_hours(self) -> bool:
         """Whether the file lists sections with meeting times."""
         return bool(self.typed or self.left_out)
 
+    @property
+    def named_rooms(self) -> int:
+        """The number of requests whose rows name a room that the term has."""
+        return sum(request.transaction_id in self.room_choices for request in self.requests)
+
+    def with_named_rooms(self) -> RequestImport:
+        """Return the import with the rooms that the rows name as first preference. Transaction ids stay the same."""
+
+        def preferring(request: ImportedRequest) -> ImportedRequest:
+            if rooms := self.room_choices.get(request.transaction_id):
+                return _preferring(request, rooms)._replace(stated=(request.stated or frozenset()) | {"wishes"})
+            return request
+
+        combined, combinable = (
+            [CrossListing(list(map(preferring, members)), preferring(request)) for members, request in groups]
+            for groups in (self.combined, self.combinable)
+        )
+        return replace(self, requests=list(map(preferring, self.requests)), combined=combined, combinable=combinable)
+
     def with_combined(self, groups: Sequence[CrossListing]) -> RequestImport:
         """Return the import with one request for each of `groups`, in the place of its first section."""
+        if not groups:
+            return self
         group_of = {member.transaction_id: group.request for group in groups for member in group.members}
         requests = dict.fromkeys(group_of.get(request.transaction_id, request) for request in self.requests)
         typed_times, rows = dict(self.typed), dict(self.source_rows)
@@ -101,6 +122,11 @@ class RequestImport:
             self, requests=list(requests), typed=typed_times, source_rows=rows, combined=[*self.combined, *groups],
             combinable=[group for group in self.combinable if group.members[0].transaction_id not in group_of],
         )  # fmt: skip
+
+
+def _preferring(request: ImportedRequest, rooms: Sequence[str]) -> ImportedRequest:
+    requirements = request.fit or ANY
+    return request._replace(fit=requirements._replace(wishes=tuple(dict.fromkeys((*rooms, *requirements.wishes)))))
 
 
 def read_requests(
@@ -138,6 +164,8 @@ def read_requests(
     if not has_hours and columns is None:
         _refuse_ignored_times(table)
     table = with_records(with_counted_rooms(table))
+    if columns is None:
+        table = with_detected_extras(table, has_hours=has_hours)
     if not has_hours:
         table = without_totals(table)
 
@@ -158,19 +186,23 @@ def read_requests(
         raise InvalidImportFile(Diagnostic("nothing", ("request",)))
     _note_repeated(records, row_parser.notes)
 
-    ids = TransactionIds(term)
-    requests, typed_times, source_rows = [], {}, {}
+    room_finder = RoomFinder(catalog)
+    has_dates = has_hours and bool(table.column_indexes(WEEKS, DATES))
+    builder = RequestBuilder(table, term, room_finder, row_parser.notes, has_dates=has_dates)
+    requests, typed_times, source_rows, room_choices = [], {}, {}, {}
     for record in records:
-        transaction_id = ids.id_of(record.parsed)
+        request = builder.build(record.rows, record.parsed)
         positions = sorted(position for row in record.rows for position in table.source_rows(row))
-        row_id, stated = table.cell(record.rows[0], CRN), row_parser.stated_fields(record.parsed)
-        request = ImportedRequest(record.rows[0].line, transaction_id, *record.parsed, row_id, stated)
-        requests.append(with_preferred_rooms(request, positions, previous_rooms))
-        source_rows[transaction_id] = positions
+        source_rows[request.transaction_id] = positions
         if has_hours:
-            typed_times[transaction_id] = record.typed
+            typed_times[request.transaction_id] = record.typed
+            if rooms := builder.named_rooms(record.rows):
+                room_choices[request.transaction_id] = rooms
+            if rooms := builder.preferred_rooms(record.rows):
+                request = _preferring(request, rooms)
+        requests.append(with_preferred_rooms(request, positions, previous_rooms) if previous_rooms else request)
     result = RequestImport(
-        columns=table.columns,
+        columns=table.all_columns,
         requests=requests,
         notes=row_parser.notes.all(),
         problems=problems.all(),
@@ -180,9 +212,12 @@ def read_requests(
         sheets=table.sheets,
         similar_sheets=table.similar_sheets,
         unknown_faculties=row_parser.unknown_faculties,
+        room_choices=room_choices,
     )
-    groups = section_groups(table, sections, catalog) if has_hours and cross_listing else []
-    return _with_cross_listings(result, groups, ids, cross_listed)
+    if not has_hours or not cross_listing:
+        return result
+    groups = section_groups(table, sections, catalog, room_finder)
+    return _with_cross_listings(result, groups, sections, builder, cross_listed)
 
 
 class _Record(NamedTuple):
@@ -199,7 +234,7 @@ def _with_faculties(
     """Choose the faculty column. Raise `InvalidImportFile` if no column, sheet name or default names a faculty."""
     table = with_faculty_column(table, FacultyResolver(faculties), has_default=has_default, is_explicit=is_explicit)
     if not has_default and table.column_index(FACULTY) is None and all(row.sheet is None for row in table.rows):
-        error = InvalidImportFile(Diagnostic("no_faculty"), column_list(table.columns))
+        error = InvalidImportFile(Diagnostic("no_faculty"), column_list(table.all_columns))
         error.similar_sheets = table.similar_sheets
         raise error
     return table
@@ -263,27 +298,25 @@ def _note_repeated(records: Sequence[_Record], notes: Diagnostics) -> None:
 
 
 def _with_cross_listings(
-    result: RequestImport, groups: Sequence[SectionGroup], ids: TransactionIds, already_combined: frozenset[str]
+    result: RequestImport,
+    groups: Sequence[SectionGroup],
+    sections: Sequence[ImportedSection],
+    builder: RequestBuilder,
+    already_combined: frozenset[str],
 ) -> RequestImport:
     """Offer to combine each group, and combine those whose sections already share a request in the term."""
-    combinable, combined = [], []
+    combinable, combined, room_choices = [], [], dict(result.room_choices)
     for group in groups:
         members = [result.requests[index] for index in group.members]
-        cross_listing = _cross_listing(members, ids.id_of(group.parsed), group.parsed)
-        combinable.append(cross_listing)
-        if names_of(cross_listing.request.program, cross_listing.request.fit) & already_combined:
-            combined.append(cross_listing)
-    return replace(result, combinable=combinable).with_combined(combined)
-
-
-def _cross_listing(
-    members: Sequence[ImportedRequest], transaction_id: str, parsed_row: ParsedRequestRow
-) -> CrossListing:
-    preferences = dict.fromkeys(label for member in members for label in (member.fit or ANY).wishes)
-    parsed_row = parsed_row._replace(fit=(parsed_row.fit or ANY)._replace(wishes=tuple(preferences)))
-    line = min(member.line for member in members)
-    stated = frozenset(name for member in members for name in member.stated or ())
-    return CrossListing(members, ImportedRequest(line, transaction_id, *parsed_row, members[0].row_id, stated))
+        students = sum(builder.enrollments.students(sections[index].rows) for index in group.members)
+        request = combined_request(members, students, group.capacity, builder.ids)
+        combinable.append(CrossListing(members, request))
+        if names_of(request.program, request.fit) & already_combined:
+            combined.append(combinable[-1])
+        rooms = dict.fromkeys(room for member in members for room in room_choices.get(member.transaction_id, ()))
+        if rooms:
+            room_choices[request.transaction_id] = tuple(rooms)
+    return replace(result, combinable=combinable, room_choices=room_choices).with_combined(combined)
 
 
 def _find_request_table(
@@ -294,13 +327,13 @@ def _find_request_table(
     if sections is not None and RowTimesParser(sections, first_day).has_hours:
         return (with_course_numbers(sections) if columns is None else sections), True
     try:
-        table = find_table(source, REQUEST_COLUMNS, columns, sheets)
+        table = with_named_extras(find_table(source, REQUEST_COLUMNS, columns, sheets))
     except InvalidImportFile:
         if sections is None or not sections.column_indexes(HOURS, DAYS, FROM, UNTIL, DATES):
             raise
         # The header was recognized, so blame the cells.
         error = Diagnostic("no_start_and_end") if sections.rows else Diagnostic("nothing", ("request",))
-        raise InvalidImportFile(error, column_list(sections.columns)) from None
+        raise InvalidImportFile(error, column_list(sections.all_columns)) from None
     if sections is not None and columns is None and (title := has_days_without_times(sections)):
         table = table.with_note(Diagnostic("no_times", (title,)))
     return table, False
@@ -314,22 +347,3 @@ def _require_days(table: DetectedTable, left_out: Sequence[SkippedRow]) -> None:
     if left_out and all(_ONLY_TIMES.fullmatch(row.typed) for row in left_out):
         example = shortened(left_out[0].typed)
         raise InvalidImportFile(Diagnostic("no_days", (example,)), column_list(suggest_days_column(table).columns))
-
-
-class TransactionIds:
-    """Derive transaction ids for one term. A request gets the same id every time its file is read."""
-
-    def __init__(self, term: str) -> None:
-        self._term = term
-        self._occurrences: Counter[str] = Counter()
-
-    def id_of(self, parsed_row: ParsedRequestRow) -> str:
-        # Ids must not change between releases. Dates and later fields are therefore left out, and so is the section
-        # of a row without meeting times.
-        requirements: tuple[object, ...] | None = None
-        if parsed_row.fit is not None:
-            length = 7 if parsed_row.fit.also else 6
-            requirements = parsed_row.fit[: length if parsed_row.fit.hours else 3]
-        content = json.dumps([self._term, *parsed_row[:-1], requirements], ensure_ascii=False)
-        self._occurrences[content] += 1
-        return str(uuid5(_ID_NAMESPACE, f"{self._occurrences[content]} {content}"))

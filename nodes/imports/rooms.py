@@ -247,7 +247,7 @@ def _distinct_rooms(entries: Sequence[_RoomRow], parser: _RoomRowParser) -> Sequ
     shared_name = next((name for name, sites in buildings.items() if len(sites) > 1), None)
     if shared_name is not None:
         parser.notes.add("numbers", repr(shared_name))
-        entries = [_RoomRow(row, _prefix_building(room)) for row, room in entries]
+        entries = [_RoomRow(row, room._replace(id=name_in_building(room.building, room.id))) for row, room in entries]
     variants: dict[str, dict[Room, list[Row]]] = {}
     owners: dict[str, set[OwningFaculty]] = {}
     for row, room in entries:
@@ -263,8 +263,9 @@ def _distinct_rooms(entries: Sequence[_RoomRow], parser: _RoomRowParser) -> Sequ
     return [next(iter(rooms))._replace(kept_for=tuple(sorted(owners[name]))) for name, rooms in variants.items()]
 
 
-def _prefix_building(room: Room) -> Room:
-    return room._replace(id="+".join(f"{room.building} {part.strip()}" for part in room.id.split("+")))
+def name_in_building(building: str, name: str) -> str:
+    """Return a room's name with its building before it, and before each part of a joined room."""
+    return "+".join(f"{building} {part.strip()}" for part in name.split("+"))
 
 
 def _with_joined_rooms(rooms: Sequence[Room], notes: Diagnostics) -> Sequence[Room]:

@@ -11,8 +11,8 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import Final, TypeAlias
 
+from nodes.imports.request_builder import TransactionIds
 from nodes.imports.request_rows import ParsedRequestRow
-from nodes.imports.requests import TransactionIds
 from projections.rooms.domain.name_matching import spelling
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.transaction_ids import request_id_of

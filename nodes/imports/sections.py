@@ -12,6 +12,7 @@ from es.name_validation import composed
 from nodes.imports.ambiguous_columns import building_columns, descriptive_columns, possible_course_columns, room_columns
 from nodes.imports.cells import detect_conversion, means_no, words_in
 from nodes.imports.columns import DAYS, FACULTY, FROM, HOURS, IGNORED, SEATS, UNTIL, cell_at, shortened
+from nodes.imports.extra_columns import with_named_extras
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row
 from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser, with_checked_columns
@@ -73,7 +74,7 @@ def find_section_table(
         raise
     if columns is None:
         table = with_checked_columns(table, has_first_day=first_day is not None)
-    return table
+    return with_named_extras(table)
 
 
 def read_sections(

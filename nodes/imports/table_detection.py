@@ -5,8 +5,10 @@ If column titles are not recognized, their meaning is inferred from the cells.
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Sequence
-from typing import Final, NamedTuple
+from collections.abc import Container, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from dataclasses import field as dataclass_field
+from typing import Final
 
 from es.name_validation import composed
 from nodes.imports.cells import detect_conversion, is_placeholder, labels_in, means_no, whole_number
@@ -150,10 +152,12 @@ def _guess_count_field(largest: int, unassigned: Sequence[str]) -> str | None:
     return candidates[0] if candidates else None
 
 
-class DetectedTable(NamedTuple):
+@dataclass(frozen=True, slots=True)
+class DetectedTable:
     """A table detected in an import file: its columns, its data rows, and notes on how it was interpreted.
 
     `sheets` are the sheets that were read. `similar_sheets` have the same columns, but were not read.
+    `extra_fields` gives a field to some of the ignored columns, by index (see `extra_columns`).
     """
 
     columns: Sequence[Column]
@@ -161,15 +165,29 @@ class DetectedTable(NamedTuple):
     notes: Sequence[Diagnostic]
     sheets: Sequence[str] = ()
     similar_sheets: Sequence[str] = ()
+    extra_fields: Mapping[int, str] = dataclass_field(default_factory=dict)
+    _indexes: dict[tuple[str, ...], Sequence[int]] = dataclass_field(default_factory=dict, init=False, compare=False)
+
+    @property
+    def all_columns(self) -> Sequence[Column]:
+        """The columns with their fields, including the extra ones."""
+        return [
+            Column(column.title, self.extra_fields[index]) if index in self.extra_fields else column
+            for index, column in enumerate(self.columns)
+        ]
+
+    def title(self, index: int) -> str:
+        """Return a column's title for a message, or its number if it has none."""
+        return shortened(self.columns[index].title) or str(index + 1)
 
     def with_field(self, index: int, field: str) -> DetectedTable:
         """Return a copy in which a column maps to the field `field`."""
         columns = list(self.columns)
         columns[index] = Column(columns[index].title, field)
-        return self._replace(columns=columns)
+        return replace(self, columns=columns)
 
     def with_note(self, note: Diagnostic) -> DetectedTable:
-        return self._replace(notes=[*self.notes, note])
+        return replace(self, notes=[*self.notes, note])
 
     def source_rows(self, row: Row) -> tuple[SourceRow, ...]:
         """Return the position of a row in the file, followed by those of the rows that were joined to it."""
@@ -178,12 +196,13 @@ class DetectedTable(NamedTuple):
 
     def column_index(self, field: str) -> int | None:
         """Return the index of the first column for the field `field`, or None."""
-        return next((index for index, column in enumerate(self.columns) if column.field == field), None)
+        indexes = self.column_indexes(field)
+        return indexes[0] if indexes else None
 
     def cell(self, row: Row, field: str) -> str:
         """Return the row's text for the field `field` on one line, or an empty string if there is no such column."""
-        index = self.column_index(field)
-        return "" if index is None else cell_at(row, index)
+        indexes = self.column_indexes(field)
+        return cell_at(row, indexes[0]) if indexes else ""
 
     def number(self, row: Row, field: str, maximum: int, problems: Diagnostics) -> int | None:
         """Return the row's integer for the field `field`, or None if the cell is empty or a placeholder.
@@ -212,7 +231,17 @@ class DetectedTable(NamedTuple):
 
     def column_indexes(self, *fields: str) -> Sequence[int]:
         """Return the indexes of the columns for any of the fields in `fields`."""
-        return [index for index, column in enumerate(self.columns) if column.field in fields]
+        if fields not in self._indexes:  # asked several times for every row
+            self._indexes[fields] = [index for index, column in enumerate(self.columns) if column.field in fields]
+        return self._indexes[fields]
+
+    def extra_indexes(self, *fields: str) -> Sequence[int]:
+        """Return the indexes of the extra columns for any of the fields in `fields`."""
+        return sorted(index for index, field in self.extra_fields.items() if field in fields)
+
+    def unused_indexes(self) -> Sequence[int]:
+        """Return the indexes of the columns that are not read at all."""
+        return [index for index in self.column_indexes(IGNORED) if index not in self.extra_fields]
 
     def damaged_cells(self, row: Row, *fields: str) -> Sequence[Diagnostic]:
         """Return errors for cells that a spreadsheet damaged.
@@ -268,7 +297,7 @@ def find_table(
         notes.append(Diagnostic("similar_sheets", (", ".join(similar),)))
     if source.first_non_utf8_line is not None:
         notes.append(Diagnostic("encoding", (), (source.first_non_utf8_line,)))
-    return detected._replace(notes=notes, sheets=selected_sheets, similar_sheets=similar)
+    return replace(detected, notes=notes, sheets=selected_sheets, similar_sheets=similar)
 
 
 def select_tables(

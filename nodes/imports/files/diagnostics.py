@@ -30,6 +30,9 @@ SENTENCES: Final[Mapping[str, str]] = {
     "hidden_rooms": "hidden in the spreadsheet, but included",
     "no_known_faculty": "column {0} names no known faculty: add its faculties, or choose another column or one faculty",
     "no_times": "column {0} has days, but there is no column for times: rooms are requested for the whole week",
+    "unused_enrollment": "column {0} looks like an enrollment but is not used, so rooms of any size may be allocated",
+    "larger_unused": "column {0} is not used, although it has a larger enrollment than the one requested",
+    "unread_enrollment": "column {0} has no valid enrollment here, so the other enrollment is used",
     "early_meeting": "a meeting starts before 06:00: check its times",
     "long_meeting": "a meeting lasts more than eight hours: check its times",
     "other_weekday": "the date falls on another day of the week: the named day is used, in the week of that date",
@@ -42,6 +45,9 @@ SENTENCES: Final[Mapping[str, str]] = {
     "one_room": "a room name with spaces is counted as one room",
     "repeated": "same request as an earlier row: each gets its own rooms",
     "no_enrollment": "enrollment unknown: a room of any size may be allocated",
+    "larger_enrollment": "the enrollment is taken from column {0}, which has the larger number",
+    "long_detail": "the detail {0} is too long and was shortened",
+    "many_details": "a request has at most {0} details: dropped {1}",
     "encoding": "not UTF-8: read as Windows-1252",
     "sheets": "only the sheet {0} is read, not {1}",
     "titles": "skipped: this row looks like a header, not a {0}",
@@ -112,7 +118,7 @@ SENTENCES: Final[Mapping[str, str]] = {
 
 WARNINGS: Final = frozenset((
     "similar_sheets", "merged_courses", "hidden", "hidden_rooms", "no_known_faculty", "no_times", "early_meeting",
-    "long_meeting", "other_weekday", "widened_dates",
+    "long_meeting", "other_weekday", "widened_dates", "unused_enrollment", "larger_unused", "unread_enrollment",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
 

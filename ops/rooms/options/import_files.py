@@ -34,6 +34,8 @@ _REMEDIES: Final = {
     "hidden": "unhide the rows to include them",
     "no_known_faculty": "use --add-faculties, --columns or --faculty ID",
     "no_times": "name the times with --columns",
+    "unused_enrollment": "if it is one, name it seats in --columns",
+    "larger_unused": "to use the larger number, name both columns seats in --columns",
 }
 
 

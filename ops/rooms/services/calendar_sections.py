@@ -172,6 +172,6 @@ def _version(booking: Booking, catalog: Catalog, change_stamp: ChangeStamp) -> S
         meetings=Times.of(requirements.times) - booking.released,
         is_all_week=not requirements.hours,
         placements=tuple(placements),
-        summary=f"{names}: {requirements.title}" if requirements.title else names,
+        summary=names if requirements.title in names else f"{names}: {requirements.title}",
         stamp=change_stamp,
     )

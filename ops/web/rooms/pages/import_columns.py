@@ -56,7 +56,7 @@ REQUEST_FILES: Final = FileKind(
         request_rows.PROGRAM, request_rows.CODE, request_rows.GROUP, request_rows.CRN, fields.FACULTY, fields.SEATS,
         fields.DAYS, fields.HOURS, fields.FROM, fields.UNTIL, request_rows.WEEKS, request_rows.DATES,
         request_rows.CLASSROOMS, request_rows.LABS, request_rows.NEEDS, request_rows.PREFERENCES,
-        *request_rows.WEEKDAYS,
+        *request_rows.EXTRA_FIELDS, *request_rows.WEEKDAYS,
     ),
 )  # fmt: skip
 

@@ -228,7 +228,7 @@ def test_dates_are_read_with_the_terms_calendar():
         registrar.read(HEADER + "Art,A,80,Mo 8-10,", first_day=date(2026, 8, 24))
 
 
-LISTED = "Course,Section,Students,Hours,Room,Taught with\n"
+LISTED = "Course,Section,Max Enrollment,Hours,Room,Taught with\n"
 
 
 @pytest.mark.parametrize(

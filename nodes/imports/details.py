@@ -1,0 +1,97 @@
+"""Read a request's details, such as its title and instructor, from the columns of its rows."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from functools import lru_cache
+from typing import Final
+
+from es.name_validation import TEXT_CHARS_MAX, composed, is_name
+from nodes.imports.cells import detect_conversion, is_placeholder
+from nodes.imports.columns import cell_at
+from nodes.imports.extra_columns import extra_field_for_title
+from nodes.imports.files.diagnostics import Diagnostics
+from nodes.imports.files.tables import Row
+from nodes.imports.request_rows import DETAIL, DETAIL_FIELDS, DETAIL_PREFIX, PROGRAM, TITLE
+from nodes.imports.table_detection import DetectedTable
+from projections.rooms.domain.limits import DETAILS_BYTES_MAX, DETAILS_MAX
+from projections.rooms.domain.requirements import NamedTexts
+
+_ELLIPSIS: Final = "…"
+
+
+class DetailsReader:
+    """Read the details of a table's requests. `names` are the details for which the table has a column."""
+
+    def __init__(self, table: DetectedTable, notes: Diagnostics) -> None:
+        self._notes = notes
+        columns: dict[str, list[int]] = {}
+        for index in table.extra_indexes(*DETAIL_FIELDS):
+            columns.setdefault(_name_of(table, index), []).append(index)
+        for index in table.column_indexes(PROGRAM):  # a title may also serve as the course's name
+            if extra_field_for_title(table.columns[index].title) == TITLE:
+                columns.setdefault(TITLE, [index])
+        self._columns = sorted(columns.items())
+        self.names = frozenset(columns)
+
+    def read(self, rows: Sequence[Row]) -> NamedTexts:
+        """Return the details of a request. Texts that exceed a limit are shortened or dropped, with a note."""
+        texts = {}
+        for name, indexes in self._columns:
+            # Sorted, so that reordering a section's rows is not a change.
+            cells = sorted({_clean(cell_at(row, index)) for row in rows for index in indexes})
+            if text := "; ".join(filter(None, cells)):
+                texts[name] = text
+        for name in list(texts)[DETAILS_MAX:]:
+            self._notes.add("many_details", str(DETAILS_MAX), name, rows=rows[:1])
+            del texts[name]
+        fitted_texts = _within_limits(texts)
+        for name, text in texts.items():
+            if fitted_texts.get(name) != text:
+                self._notes.add("long_detail", name, rows=rows[:1])
+        return tuple(fitted_texts.items())
+
+
+def _name_of(table: DetectedTable, index: int) -> str:
+    if table.extra_fields[index] != DETAIL:
+        return table.extra_fields[index]
+    title = table.columns[index].title.removeprefix(DETAIL_PREFIX)
+    return _clean(title)[:TEXT_CHARS_MAX].strip() or str(index + 1)
+
+
+@lru_cache(maxsize=4_096)
+def _clean(cell: str) -> str:
+    """Return a cell's text without characters that the log refuses, or an empty string if it has no value."""
+    if is_placeholder(cell) or detect_conversion(cell) == "error":
+        return ""
+    text = composed(cell).strip()
+    if is_name(text):
+        return text
+    kept = ""
+    for character in text[: 2 * TEXT_CHARS_MAX]:
+        # Whether a joiner or an accent is valid depends on the character before it.
+        if is_name(f"{kept[-1:].strip() or 'x'}{character}x") and (kept or is_name(character)):
+            kept += character
+    return composed(kept).strip()
+
+
+def _within_limits(texts: Mapping[str, str]) -> Mapping[str, str]:
+    """Shorten the longest texts until each fits its own limit and all fit into a request."""
+    sizes = {name: len(name.encode()) + len(text.encode()) for name, text in texts.items()}
+    if sum(sizes.values()) <= TEXT_CHARS_MAX:
+        return texts
+    fitted_texts, free_bytes = {}, DETAILS_BYTES_MAX
+    for position, name in enumerate(sorted(texts, key=sizes.__getitem__)):
+        share = free_bytes // (len(texts) - position)
+        if text := _shortened(texts[name], share - len(name.encode())):
+            fitted_texts[name] = text
+            free_bytes -= len(name.encode()) + len(text.encode())
+    return dict(sorted(fitted_texts.items()))
+
+
+def _shortened(text: str, bytes_max: int) -> str:
+    if len(text) <= TEXT_CHARS_MAX and len(text.encode()) <= bytes_max:
+        return text
+    size = max(bytes_max - len(_ELLIPSIS.encode()), 0)
+    start = text[: TEXT_CHARS_MAX - 1].encode()[:size].decode(errors="ignore").rstrip()
+    return start and start + _ELLIPSIS

@@ -1,0 +1,95 @@
+"""Take the largest of a row's enrollments, and report numbers in unused columns that may be enrollments."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from statistics import median
+from typing import Final
+
+from nodes.imports.ambiguous_columns import id_columns
+from nodes.imports.cells import is_placeholder, whole_number, word_set, words_in
+from nodes.imports.columns import SEATS, SEATS_WORDS, cell_at, field_for_title
+from nodes.imports.extra_columns import ENROLLMENT_WORDS, LIMIT_WORDS
+from nodes.imports.files.diagnostics import Diagnostics
+from nodes.imports.files.tables import Row
+from nodes.imports.request_rows import SECTIONS
+from nodes.imports.table_detection import DetectedTable
+from projections.rooms.domain.catalog import SEATS_MAX
+
+_GROUPED: Final = re.compile(r"[1-9]\d?[,.' \u2019]\d{3}")
+_SIZE_WORDS: Final = ENROLLMENT_WORDS | LIMIT_WORDS | word_set(f"{SEATS_WORDS} size headcount candidates expected")
+_NOT_A_LIMIT: Final = ENROLLMENT_WORDS | word_set("actual act")
+_TYPICAL_CLASS: Final = range(10, 100)
+"""The median of a column with an unknown title must lie here. Credits are smaller, and course numbers larger."""
+
+
+class Enrollments:
+    """The enrollment columns of a table. Student systems export both a limit and a count, and either may be larger."""
+
+    def __init__(self, table: DetectedTable, notes: Diagnostics) -> None:
+        self._table, self._notes = table, notes
+        self._further = table.extra_indexes(SEATS)
+        self._used = [*table.column_indexes(SEATS)[:1], *self._further]
+        words = [set(words_in(column.title)) for column in table.columns]
+        counts = [index for index, title in enumerate(words) if title & _NOT_A_LIMIT and not _is_limit(title)]
+        self._counts = [index for index in counts if index in self._used]
+        unused = table.unused_indexes() if self._used else ()
+        self._unused_counts = [index for index in counts if index in unused and words[index] & ENROLLMENT_WORDS]
+        if not self._used and (index := self._likely_column(words)) is not None:
+            notes.add("unused_enrollment", table.title(index))
+
+    def largest(self, rows: Sequence[Row], seats: int) -> int:
+        """Return the enrollment of a request whose first enrollment column says `seats`."""
+        for index in self._further:
+            if unreadable_rows := [row for row in rows if _is_unreadable(cell_at(row, index))]:
+                self._notes.add("unread_enrollment", self._table.title(index), rows=unreadable_rows)
+            if (number := _largest(rows, index)) > seats:
+                seats = number
+                self._notes.add("larger_enrollment", self._table.title(index), rows=rows[:1])
+        for index in self._unused_counts:
+            if _largest(rows, index) > seats:
+                self._notes.add("larger_unused", self._table.title(index), rows=rows[:1])
+        return seats
+
+    def students(self, rows: Sequence[Row]) -> int:
+        """Return the number of students who are really enrolled, or 0 if the rows give only a limit."""
+        return max((_largest(rows, index) for index in self._counts), default=0)
+
+    def is_stated(self, rows: Sequence[Row]) -> bool:
+        return any(_number(cell_at(row, index)) is not None for row in rows for index in self._used)
+
+    def _likely_column(self, words: Sequence[set[str]]) -> int | None:
+        """Return the unused column that most resembles an enrollment, by its title or else by its numbers."""
+        table, by_numbers = self._table, None
+        for index in table.unused_indexes():
+            cells = [cell for row in table.rows if not is_placeholder(cell := cell_at(row, index))]
+            numbers = [number for cell in cells if (number := _number(cell)) is not None]
+            if 2 * len(numbers) <= len(cells):
+                continue
+            if words[index] & _SIZE_WORDS:
+                return index
+            is_known = index in id_columns(table) or field_for_title(table.columns[index].title, SECTIONS)
+            is_counter = len(numbers) > 2 and numbers == list(range(numbers[0], numbers[0] + len(numbers)))
+            if by_numbers is None and not is_known and not is_counter and int(median(numbers)) in _TYPICAL_CLASS:
+                by_numbers = index
+        return by_numbers
+
+
+def _is_limit(title_words: set[str]) -> bool:
+    return bool(title_words & (LIMIT_WORDS | word_set(SEATS_WORDS)))
+
+
+def _number(cell: str) -> int | None:
+    number = whole_number(cell)
+    if number is None and _GROUPED.fullmatch(cell):
+        number = int(re.sub(r"\D", "", cell))
+    return None if number is None or number > SEATS_MAX else number
+
+
+def _largest(rows: Sequence[Row], index: int) -> int:
+    return max(_number(cell_at(row, index)) or 0 for row in rows)
+
+
+def _is_unreadable(cell: str) -> bool:
+    return _number(cell) is None and not is_placeholder(cell)

@@ -1,0 +1,107 @@
+"""Find the columns that add to a request without identifying it: details, rooms, ids and further enrollments.
+
+Rows are grouped, and transaction ids derived, as if these columns were ignored. Earlier releases did ignore them, and a
+list that they imported must still yield the same sections.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from nodes.imports.ambiguous_columns import is_place_title
+from nodes.imports.cells import whole_number, word_set, words_in
+from nodes.imports.columns import BUILDING, IGNORED, ROOM, SEATS, SEATS_WORDS, Column, cell_at
+from nodes.imports.request_rows import (
+    CONTACT,
+    DETAIL,
+    DETAIL_PREFIX,
+    EXAM_WORDS,
+    EXTRA_FIELDS,
+    INSTRUCTOR,
+    NOTE,
+    ROW_ID,
+    STUDENTS_WORDS,
+    TITLE,
+)
+from nodes.imports.table_detection import DetectedTable
+
+ENROLLMENT_WORDS: Final = word_set(f"{STUDENTS_WORDS} enrolled enrollment enrolment enroll enrl registered")
+LIMIT_WORDS: Final = word_set("max maximum maximo maxima limit limite cap cupo cupos vagas")
+_CAPACITY_WORDS: Final = word_set(SEATS_WORDS) - LIMIT_WORDS
+
+_TITLES: Final = {
+    TITLE: ("title titulo titel titre titolo", f"course section class long short curso asignatura {EXAM_WORDS}"),
+    INSTRUCTOR: (
+        "instructor instructors teacher teachers lecturer lecturers professor profesor profesores docente docentes "
+        "dozent enseignant",
+        "name names primary nombre 1 2 3",
+    ),
+    CONTACT: ("contact contacto", ""),
+    NOTE: ("note notes notas observaciones", ""),
+    ROW_ID: ("id", ""),
+    ROOM: (
+        "room classroom hall venue location aula salon sala raum salle",
+        "id code name number no nr numero nombre codigo assigned asignado asignada atribuida a meeting lecture class "
+        f"building bldg and {EXAM_WORDS}",
+    ),
+    BUILDING: ("building bldg edificio bloque predio gebaude", "id code name nombre codigo"),
+    SEATS: (
+        " ".join((*ENROLLMENT_WORDS, *LIMIT_WORDS, *_CAPACITY_WORDS, "actual", "act")),
+        "current total tot expected number no num numero class section",
+    ),
+}  # fmt: skip
+"""For each field, the words of which a title needs one, and the other words that it may have."""
+
+_TITLE_WORDS: Final = {field: (word_set(names), word_set(others)) for field, (names, others) in _TITLES.items()}
+_FILLERS: Final = word_set("of the s de del la da do")
+
+
+def extra_field_for_title(title: str) -> str | None:
+    """Return the extra field that a column title plainly names, or None."""
+    if title.startswith(DETAIL_PREFIX):
+        return DETAIL
+    words = set(words_in(title)) - _FILLERS
+    for field, (names, others) in _TITLE_WORDS.items():
+        if words & names and words <= names | others:
+            return field
+    return None
+
+
+def with_named_extras(table: DetectedTable) -> DetectedTable:
+    """Set aside the extra columns among those that the user named."""
+    extras = {index: table.columns[index].field for index in table.column_indexes(*EXTRA_FIELDS)}
+    extras |= dict.fromkeys(table.column_indexes(SEATS)[1:], SEATS)
+    columns = [
+        Column(column.title, IGNORED) if index in extras else column for index, column in enumerate(table.columns)
+    ]
+    return replace(table, columns=columns, extra_fields=extras)
+
+
+def with_detected_extras(table: DetectedTable, *, has_hours: bool) -> DetectedTable:
+    """Recognize extra columns among the ignored ones by their titles."""
+    fields = {index: extra_field_for_title(table.columns[index].title) for index in table.column_indexes(IGNORED)}
+    names_rooms = ROOM in fields.values()
+    places = [index for index, field in fields.items() if field == ROOM and is_place_title(table.columns[index].title)]
+    if len(places) < list(fields.values()).count(ROOM):
+        fields |= dict.fromkeys(places, None if BUILDING in fields.values() else BUILDING)
+    extras = dict(table.extra_fields)
+    for index, field in fields.items():
+        if field in (ROOM, BUILDING) and not (has_hours and names_rooms):
+            continue
+        if field == SEATS and not _is_further_enrollment(table, index, names_rooms=names_rooms):
+            continue
+        if field in (TITLE, ROW_ID) and field in extras.values():
+            continue
+        if field is not None:
+            extras.setdefault(index, field)
+    return replace(table, extra_fields=extras)
+
+
+def _is_further_enrollment(table: DetectedTable, index: int, *, names_rooms: bool) -> bool:
+    if table.column_index(SEATS) is None:
+        return False
+    words = set(words_in(table.columns[index].title))
+    if names_rooms and words & _CAPACITY_WORDS and not words & ENROLLMENT_WORDS:
+        return False  # the size of the room that the row names
+    return any(whole_number(cell_at(row, index)) is not None for row in table.rows)

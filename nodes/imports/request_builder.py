@@ -1,0 +1,95 @@
+"""Turn parsed rows into requests, adding what their extra columns say."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Sequence
+from typing import Final
+from uuid import UUID, uuid5
+
+from nodes.imports.ambiguous_columns import is_place_title
+from nodes.imports.columns import BUILDING, LABELS, ROOM, cell_at
+from nodes.imports.details import DetailsReader
+from nodes.imports.enrollments import Enrollments
+from nodes.imports.files.diagnostics import Diagnostics
+from nodes.imports.files.tables import Row
+from nodes.imports.named_rooms import RoomFinder
+from nodes.imports.request_rows import CLASSROOMS, CRN, LABS, NEEDS, PREFERENCES, ROW_ID, ParsedRequestRow
+from nodes.imports.table_detection import DetectedTable
+from projections.rooms.domain.requirements import ANY, FLAT_FIELDS
+from projections.rooms.planning.imported_request import ImportedRequest
+
+_ID_NAMESPACE: Final = UUID("5a4f9f1c-6d0e-5d0e-9a55-0f3f2f1f7c11")
+"""The UUIDv5 namespace of the transaction ids."""
+
+_STATED_BY: Final = {"needs": (NEEDS, LABELS), "wishes": (PREFERENCES,), "rooms": (CLASSROOMS, LABS)}
+_encode: Final = json.JSONEncoder(ensure_ascii=False).encode
+
+
+class TransactionIds:
+    """Derive transaction ids for one term. A request gets the same id every time its file is read."""
+
+    def __init__(self, term: str) -> None:
+        self._term = term
+        self._occurrences: Counter[str] = Counter()
+
+    def id_of(self, parsed_row: ParsedRequestRow) -> str:
+        # Ids must not change between releases. Dates and later fields are therefore left out, and so is the section
+        # of a row without meeting times.
+        requirements: tuple[object, ...] | None = None
+        if parsed_row.fit is not None and any(parsed_row.fit[:FLAT_FIELDS]):
+            length = 7 if parsed_row.fit.also else 6
+            requirements = parsed_row.fit[: length if parsed_row.fit.hours else 3]
+        content = _encode([self._term, *parsed_row[:-1], requirements])
+        self._occurrences[content] += 1
+        return str(uuid5(_ID_NAMESPACE, f"{self._occurrences[content]} {content}"))
+
+
+class RequestBuilder:
+    """Build the requests of one table, in file order. `has_dates` says whether its weeks or dates are read."""
+
+    def __init__(
+        self, table: DetectedTable, term: str, rooms: RoomFinder, notes: Diagnostics, *, has_dates: bool
+    ) -> None:
+        self._table, self._rooms = table, rooms
+        self.ids = TransactionIds(term)
+        self.enrollments = Enrollments(table, notes)
+        self._details = DetailsReader(table, notes)
+        self._id_columns = [*table.column_indexes(CRN), *table.extra_indexes(ROW_ID)]
+        self._room_columns = table.extra_indexes(ROOM)
+        # A column such as `Location` that names none of the term's buildings holds campuses.
+        self._building_columns = [
+            index for index in table.extra_indexes(BUILDING)
+            if any(map(rooms.has_building, {cell_at(row, index) for row in table.rows}))
+            or not is_place_title(table.columns[index].title)
+        ]  # fmt: skip
+        stated = {name for name, fields in _STATED_BY.items() if table.column_indexes(*fields)}
+        stated |= {f"details.{name}" for name in self._details.names}
+        self._stated = frozenset(stated | {"dates"} if has_dates else stated)
+        self._stated_with_seats = self._stated | {"seats"}
+
+    def build(self, rows: Sequence[Row], parsed_row: ParsedRequestRow) -> ImportedRequest:
+        requirements = parsed_row.fit or ANY
+        seats = self.enrollments.largest(rows, requirements.seats)
+        if seats != requirements.seats:
+            requirements = requirements._replace(seats=seats)
+        # A row without meeting times is recognized only by its id, so a further enrollment must not change that.
+        content = ParsedRequestRow(*parsed_row[:-1], requirements) if requirements.hours else parsed_row
+        transaction_id = self.ids.id_of(content)
+        if details := self._details.read(rows):
+            requirements = requirements._replace(details=details)
+        row_id = next(filter(None, (cell_at(rows[0], index) for index in self._id_columns)), "")
+        stated = self._stated_with_seats if seats or self.enrollments.is_stated(rows) else self._stated
+        fit = None if requirements == ANY else requirements
+        return ImportedRequest(rows[0].line, transaction_id, *parsed_row[:-1], fit, row_id, stated)
+
+    def named_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:
+        """Return the term's rooms that the rows name in room columns."""
+        return self._rooms.room_ids(rows, self._room_columns, self._building_columns) if self._room_columns else ()
+
+    def preferred_rooms(self, rows: Sequence[Row]) -> tuple[str, ...]:
+        """Return the rooms that a column of preferences names together with a building in another column."""
+        preferences = self._table.column_indexes(PREFERENCES)
+        buildings = [*preferences, *self._table.extra_indexes(BUILDING)]
+        return self._rooms.room_ids(rows, preferences, buildings) if preferences and len(buildings) > 1 else ()
