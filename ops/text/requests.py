@@ -8,11 +8,12 @@ from typing import Final, NamedTuple
 from ops.text.dates import requested_in_words
 from ops.text.meeting_times import days_in_words, listed, weeks_in_words, when_in_words
 from ops.text.placements import amendments_in_words, move_in_words
+from ops.text.room_ranges import shortened
 from ops.text.translations import Translations, texts_of
 from projections.rooms.decisions.open_term import SAMPLES_REPLACED
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, REJECTED, RequestHistory
+from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, REJECTED, RELEASED, RequestHistory
 from projections.rooms.queries.explanations import FEWER, MOBILE, NOT_ENOUGH, WHOLE, ResultExplanation
 from projections.rooms.queries.request_schedules import DatedMove, Revision, revisions_of
 from projections.rooms.queries.requests import EndEvent, RequestLifecycle
@@ -150,17 +151,22 @@ class LifecycleStep(NamedTuple):
     sentence: str
 
 
-def steps(history: RequestHistory, lifecycle: RequestLifecycle, translate: Translations) -> Iterator[LifecycleStep]:
-    """Yield the steps of a request's lifecycle in order."""
+def steps(
+    history: RequestHistory, lifecycle: RequestLifecycle, translate: Translations, *, for_registrar: bool = False
+) -> Iterator[LifecycleStep]:
+    """Yield the steps of a request's lifecycle in order.
+
+    `for_registrar` speaks of bookings instead of the protocol: an accepted proposal is one step.
+    """
+    section = "request.steps" if for_registrar else "story"
     revisions, calendar = (
         revisions_of(history, lifecycle.number),
         history.terms[lifecycle.term].calendar_at(history.seq),
     )
     requirements = revisions[0].before if revisions else lifecycle.fit
     requested_text = asked_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs, requirements, calendar)
-    yield LifecycleStep(
-        *lifecycle.decided, translate("story.fewer" if lifecycle.partial else "story.asked", rooms=requested_text)
-    )
+    request_key = f"{section}.fewer" if lifecycle.partial else f"{section}.asked"
+    yield LifecycleStep(*lifecycle.decided, translate(request_key, rooms=requested_text))
     if lifecycle.result == DENIED:
         yield LifecycleStep(*lifecycle.decided, translate("story.denied"))
         dismissed_seq = history.dismissed.get(history.rows_until(lifecycle.number) - 1)
@@ -168,13 +174,15 @@ def steps(history: RequestHistory, lifecycle: RequestLifecycle, translate: Trans
             sentence = translate("story.dismissed", who=actor_in_words(note.actor, translate))
             yield LifecycleStep(dismissed_seq, history.ts_us(dismissed_seq), sentence)
         return
-    yield LifecycleStep(
-        *lifecycle.decided,
-        translate("story.proposed", count=len(lifecycle.classrooms) + len(lifecycle.labs) + len(lifecycle.mobile)),
-    )
-    if lifecycle.answered is not None:
-        answer = lifecycle.result if lifecycle.result in (REJECTED, EXPIRED) else CONFIRMED
-        yield LifecycleStep(*lifecycle.answered, translate(f"story.{answer}"))
+    rooms = (*lifecycle.classrooms, *lifecycle.mobile, *lifecycle.labs)
+    answer = lifecycle.result if lifecycle.result in (REJECTED, EXPIRED) else CONFIRMED
+    if for_registrar and lifecycle.answered is not None and answer == CONFIRMED:
+        booked_text = translate("request.steps.booked", count=len(rooms), rooms=shortened(rooms))
+        yield LifecycleStep(*lifecycle.answered, booked_text)
+    else:
+        yield LifecycleStep(*lifecycle.decided, translate("story.proposed", count=len(rooms)))
+        if lifecycle.answered is not None:
+            yield LifecycleStep(*lifecycle.answered, translate(f"story.{answer}"))
     for revision in revisions:
         for sentence in revision_in_words(revision, translate):
             yield LifecycleStep(revision.seq, revision.ts_us, sentence)
@@ -183,9 +191,8 @@ def steps(history: RequestHistory, lifecycle: RequestLifecycle, translate: Trans
         actor_name = lifecycle.faculty if is_own else actor_in_words(lifecycle.ended.actor, translate)
         reason = reason_in_words(lifecycle.ended, translate)
         reason_suffix = f": {reason}" if reason else "."
-        yield LifecycleStep(
-            *lifecycle.ended[:2], translate(f"story.{lifecycle.result}", who=actor_name, why=reason_suffix)
-        )
+        end_key = f"{section}.released" if lifecycle.result == RELEASED else "story.closed"
+        yield LifecycleStep(*lifecycle.ended[:2], translate(end_key, who=actor_name, why=reason_suffix))
 
 
 def revision_in_words(revision: Revision, translate: Translations) -> Iterator[str]:

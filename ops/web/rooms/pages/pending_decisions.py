@@ -28,6 +28,7 @@ class DecisionRow(NamedTuple):
     url: str
     size: int = 1
     dismiss_url: str | None = None
+    title: str = ""
 
 
 class DecisionGroup(NamedTuple):
@@ -90,7 +91,8 @@ def _section_row(section: PendingSection, person: SignedInUser | None, translate
         else:  # the page of a denied request explains what would have got it a room
             action, url = "find", url if section.is_denied else f"{url}/aula"
     name = f"{section.name} ({section.fit.seats})" if section.fit.seats and section.room is None else section.name
-    return DecisionRow(name, section_in_words(section, translate), action, url, dismiss_url=dismiss_url)
+    title = "" if section.fit.title == section.name else section.fit.title
+    return DecisionRow(name, section_in_words(section, translate), action, url, dismiss_url=dismiss_url, title=title)
 
 
 def _closure_row(

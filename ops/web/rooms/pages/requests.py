@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator, Sequence
 from functools import partial
 from itertools import groupby
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 from urllib.parse import urlencode
 
 from starlette.exceptions import HTTPException
@@ -16,10 +16,10 @@ from starlette.routing import BaseRoute, Route
 
 from nodes.rooms import principals
 from ops.terminal.time_zone import today
-from ops.text.dates import meetings_in_words
+from ops.text.dates import dates_in_words, meetings_in_words
 from ops.text.meeting_times import hours_in_words
-from ops.text.placements import placements_in_words
-from ops.text.requests import in_words, reason_in_words, rooms_in_words, steps
+from ops.text.placements import placements_in_words, with_dates
+from ops.text.requests import in_words, named_rooms, reason_in_words, rooms_in_words, steps
 from ops.text.room_ranges import shortened
 from ops.text.shortfalls import blocked_rows, remedy_in_words
 from ops.text.translations import Translations
@@ -27,6 +27,7 @@ from ops.web.rooms.actions.commands import may_change, operator_of, speaker_for
 from ops.web.rooms.actions.permissions import may_dismiss
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.faculty_order import ordered_faculties
+from ops.web.rooms.views.request_meetings import meeting_rows, room_rows
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
@@ -51,20 +52,20 @@ from projections.rooms.queries.shortfalls import shortfall_of
 PATH: Final = "/solicitudes"
 SHOWN: Final = 25
 """The number of requests per page."""
-
-MARKS: Final = {HELD: "held", CONFIRMED: "taken"}
-"""The CSS class of a request's rooms, by result. Requests with any other result have no rooms."""
+NEXT_MEETINGS: Final = 5
+LINKED_ROOMS_MAX: Final = 2
+"""More rooms than this, for all meetings, are summarized by building."""
 
 
 class RequestListRow(NamedTuple):
-    """A row in the list of requests, with the request's current rooms."""
+    """A row in the list of requests, with the current rooms. `problem` names the dates without a room."""
 
     lifecycle: RequestLifecycle
     asked: str
     result: str
-    mark: str
     when: str
     rooms: Sequence[str]
+    problem: str
 
 
 class RoomsInBuilding(NamedTuple):
@@ -142,6 +143,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         schedule, revisions = schedule_of(history, number), revisions_of(history, number)
         moments = lifecycle.decided, lifecycle.answered, *revisions, lifecycle.ended
         last = max(moment.seq for moment in moments if moment is not None)
+        upcoming_schedule = schedule_of(history, number, today=today())
         original_rooms = (
             (*lifecycle.classrooms, *lifecycle.mobile, *lifecycle.labs)
             if lifecycle.corrections or lifecycle.ended
@@ -153,11 +155,12 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             lifecycle=lifecycle,
             when=hours_in_words(in_weeks(requirements.hours, requirements.weeks), translate),
             meets=meetings_in_words(schedule.when, translate),
-            headline=_headline(lifecycle, schedule_of(history, number, today=today()), translate),
-            placements=_split_rooms(lifecycle, schedule, translate) or _past_rooms(history, number, translate),
-            too_small=list(_too_small(history, lifecycle, translate)),
-            steps=list(steps(history, lifecycle, translate)),
-            buildings=() if lifecycle.result == RELEASED else list(_by_building(follower, lifecycle)),
+            headline=_headline(lifecycle, upcoming_schedule, translate),
+            requirements=requirements,
+            problems=list(_problems(history, lifecycle, upcoming_schedule, translate)),
+            steps=list(steps(history, lifecycle, translate, for_registrar=True)),
+            **_meetings(lifecycle, schedule, "sesiones" in request.query_params, translate),
+            **_rooms(history, lifecycle, schedule, translate),
             competitors=competitors,
             why=in_words(reason, translate.language, lists_rooms=False, calendar=schedule.when.calendar),
             original_rooms=shortened(original_rooms),
@@ -209,50 +212,71 @@ def _is_number(text: str) -> bool:
 
 
 def _row(history: RequestHistory, lifecycle: RequestLifecycle, translate: Translations) -> RequestListRow:
-    requested_rooms, schedule = (
-        rooms_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs),
-        schedule_of(history, lifecycle.number, today=today()),
-    )
-    result, times_text = translate(f"request.results.{lifecycle.result}"), meetings_in_words(schedule.when, translate)
-    rooms = _split_rooms(lifecycle, schedule, translate) or [
-        shortened(lifecycle.rooms) or translate("placements.no_room")
-    ]
+    schedule = schedule_of(history, lifecycle.number, today=today())
+    rooms: list[str] = []
+    problem = ""
+    if lifecycle.result in (HELD, CONFIRMED):
+        if schedule.is_split:
+            rooms = placements_in_words(schedule.placements, None, translate)
+        elif lifecycle.rooms:
+            rooms = [shortened(lifecycle.rooms) or ""]
+        if schedule.unplaced is not None:
+            problem = with_dates(translate("placements.no_room"), schedule.unplaced, translate)
     return RequestListRow(
         lifecycle,
-        requested_rooms,
-        result,
-        MARKS.get(lifecycle.result, "free"),
-        times_text,
-        rooms * (lifecycle.result in MARKS),
+        asked=rooms_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs),
+        result=translate(f"request.results.{lifecycle.result}"),
+        when=meetings_in_words(schedule.when, translate),
+        rooms=rooms,
+        problem=problem,
     )
 
 
-def _split_rooms(lifecycle: RequestLifecycle, schedule: Schedule, translate: Translations) -> list[str]:
-    """Return each room with its dates if the rooms differ between meetings, and otherwise nothing."""
-    is_shown = schedule.is_split and lifecycle.result != RELEASED
-    return placements_in_words(schedule.placements, schedule.unplaced, translate) if is_shown else []
+def _meetings(
+    lifecycle: RequestLifecycle, schedule: Schedule, shows_all: bool, translate: Translations
+) -> dict[str, Any]:
+    """Return the template values for a booking's next meetings, or for all of them."""
+    rows = meeting_rows(lifecycle.number, schedule, translate) if lifecycle.result == CONFIRMED else []
+    next_rows = [row for row in rows if row.day >= today()][:NEXT_MEETINGS]
+    return {"meetings": rows if shows_all else next_rows, "meeting_count": len(rows)}
 
 
-def _past_rooms(history: RequestHistory, number: int, translate: Translations) -> list[str]:
-    """Return the rooms and dates of the meetings that took place before a release."""
-    return placements_in_words(past_placements_of(history, number), None, translate)
+def _rooms(
+    history: RequestHistory, lifecycle: RequestLifecycle, schedule: Schedule, translate: Translations
+) -> dict[str, Any]:
+    """Return the template values for a request's rooms: a row for each room, or for each building if there are many."""
+    if lifecycle.result == RELEASED:
+        placements = past_placements_of(history, lifecycle.number)
+    elif schedule.is_split or len(lifecycle.rooms) <= LINKED_ROOMS_MAX:
+        placements = list(schedule.placements)
+    else:
+        return {"rooms": (), "buildings": list(_by_building(history, lifecycle))}
+    return {"rooms": room_rows(placements, lifecycle.term, today(), translate), "buildings": ()}
 
 
 def _headline(lifecycle: RequestLifecycle, schedule: Schedule, translate: Translations) -> str:
-    key = f"request.headlines.{lifecycle.result}"
-    if lifecycle.result == CONFIRMED and schedule.unplaced is not None:
-        key = "placements.headline_unplaced" if lifecycle.rooms else "placements.headline_no_room"
-    elif lifecycle.result == CONFIRMED and schedule.is_split:
-        key = "placements.headline"
-    return translate(key, program=lifecycle.called, count=len(lifecycle.rooms))
+    values = {"program": lifecycle.called, "count": len(lifecycle.rooms)}
+    if lifecycle.result == CONFIRMED and schedule.unplaced is not None and not lifecycle.rooms:
+        return translate("placements.headline_no_room", **values)
+    rooms = named_rooms(lifecycle.rooms, translate)
+    if rooms and lifecycle.result in translate.table("request.named_headlines"):
+        return translate(f"request.named_headlines.{lifecycle.result}", rooms=rooms, **values)
+    if lifecycle.result == CONFIRMED and schedule.is_split:
+        return translate("request.named_headlines.confirmed", rooms=shortened(lifecycle.rooms), **values)
+    return translate(f"request.headlines.{lifecycle.result}", **values)
 
 
-def _too_small(history: RequestHistory, lifecycle: RequestLifecycle, translate: Translations) -> Iterator[str]:
-    """Yield a sentence for each room that has fewer seats than the enrollment of its remaining meetings."""
+def _problems(
+    history: RequestHistory, lifecycle: RequestLifecycle, schedule: Schedule, translate: Translations
+) -> Iterator[str]:
+    """Yield a sentence for the remaining meetings that have no room, and for each room that is too small for them."""
     if lifecycle.result != CONFIRMED:
         return
+    if schedule.unplaced is not None:
+        dates = dates_in_words(schedule.unplaced, translate) or translate("placements.whole_term")
+        yield translate("request.unplaced", dates=dates)
     catalog = history.terms[lifecycle.term].catalog
-    for room_id, dated_times in schedule_of(history, lifecycle.number, today=today()).placements:
+    for room_id, dated_times in schedule.placements:
         times = (
             dated_times.times
             if dated_times.calendar is None
@@ -264,9 +288,9 @@ def _too_small(history: RequestHistory, lifecycle: RequestLifecycle, translate: 
             yield translate("placements.over_capacity", room=room_id, seats=seats, students=students)
 
 
-def _by_building(follower: LogFollower, lifecycle: RequestLifecycle) -> Iterator[RoomsInBuilding]:
+def _by_building(history: RequestHistory, lifecycle: RequestLifecycle) -> Iterator[RoomsInBuilding]:
     """Yield a request's current or final rooms, grouped by building."""
-    catalog = follower.history.terms[lifecycle.term].catalog
+    catalog = history.terms[lifecycle.term].catalog
     mobile_labs, rooms = set(lifecycle.mobile), [room for room in catalog.rooms if room.id in lifecycle.rooms]
     for building, group in groupby(rooms, key=lambda room: room.building):
         room_ids = [room.id for room in group]

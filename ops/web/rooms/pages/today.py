@@ -14,15 +14,18 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
+from nodes.rooms import principals
 from ops.terminal import time_zone
 from ops.text.dates import date_in_words
 from ops.text.meeting_times import times_in_words
 from ops.text.today import term_in_words
 from ops.text.translations import Translations
+from ops.web.authentication import SignedInUser
 from ops.web.rooms.actions.commands import operator_of
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.overviews import OverviewCache
 from ops.web.rooms.pages.pending_decisions import PAGE_ROWS, decision_groups, own_faculties
+from ops.web.rooms.views.links import booking_url
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
@@ -81,6 +84,9 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
             before=_neighbor(overview, day.day, -1),
             after=_neighbor(overview, day.day, 1),
             buildings=day.buildings if params.get("edificios") else day.buildings[:BUILDINGS_SHOWN],
+            weeks=_weeks_around(overview),
+            date_name=partial(date_in_words, translate=translate, weekday=True),
+            may_book=_may_book(config, person, overview),
             is_operator=operator_of(person) is not None,
             is_sample=map_builder.has_sample_rooms(overview.term),
         )
@@ -92,13 +98,31 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
         row = next((candidate for candidate in (day.total, *day.buildings) if candidate.building == name), None)
         if row is None or hour is None or hour not in row.free:
             raise HTTPException(404)
+        may_book = _may_book(config, person_of(request), overview) and day.day >= overview.today
+        book_url = partial(booking_url, term=overview.term, day=day.day, start=60 * hour, end=60 * hour + 60)
         return page(
             request, "rooms/free_rooms.html", overview=overview, building=name, link=partial(_link, request),
             date=_date_title(translate, day.day), hours=times_in_words(60 * hour, 60 * hour + 60),
-            rooms=_free_until(row, hour),
+            rooms=_free_until(row, hour), day=day.day, book_url=book_url if may_book else None,
         )  # fmt: skip
 
     return [Route(PATH, start), Route(f"{PATH}/libres", free)]
+
+
+def _may_book(config: ClusterConfig, person: SignedInUser | None, overview: Overview) -> bool:
+    if person is None or overview.is_closed:
+        return False
+    return any(person.may_be(principals.program(faculty.id)) for faculty in config.faculties)
+
+
+def _weeks_around(overview: Overview) -> list[list[date]]:
+    """Return the dates of the previous, current and next week, or nothing if the term has no dates."""
+    calendar = overview.calendar
+    if calendar is None:
+        return []
+    current_week = calendar.week_of(overview.day.day)
+    starts = [calendar.week_one + timedelta(weeks=current_week - 1 + offset) for offset in (-1, 0, 1)]
+    return [[start + timedelta(days) for days in range(7)] for start in starts]
 
 
 def _date_title(translate: Translations, day: date) -> str:

@@ -220,7 +220,7 @@ def test_log_and_chat_describe_cancellations_releases_and_unsatisfiable_rows(cam
     assert "no longer meets March 15, 8:00–10:00" in site.text("/registro")
     release(campus)
     assert site.announcement() == "algebra (Rings) no longer meets from March 10\nReason: ended"
-    assert "no longer uses one classroom from March 10" in site.text("/registro")
+    assert "no longer uses A1 from March 10" in site.text("/registro")
     campus.book("choir", seats=500, origin=(("key", "choir"),))
     assert site.announcement().startswith("No room is suitable for choir")
     campus.correct(dismisses=((1, "choir"),))

@@ -1,0 +1,92 @@
+"""The log page's filters by room, meeting date, recording date and faculty."""
+
+from __future__ import annotations
+
+import re
+from datetime import timedelta
+
+import pytest
+
+from ops.terminal.time_zone import local
+from projections.rooms.commands import Release
+from projections.rooms.domain.meeting_times import hours_of
+from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401
+from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR, TERM, Campus, on
+
+
+@pytest.fixture
+def site(tmp_path):
+    """Return a site whose `events` has the number of the last event of each step."""
+    campus = Campus()
+    steps = {
+        "algebra": lambda: campus.book("algebra", seats=15),  # Mondays in A1
+        "choir": lambda: campus.book("choir", hours=hours_of(["TU 08:00-10:00"]), seats=50),  # Tuesdays in A3
+        "move": lambda: campus.move("algebra", "A1", "A2", on("2027-03-15")),
+        "cancel": lambda: campus.amend("algebra", on("2027-03-29"), cancels=True),
+        "enrollment": lambda: campus.amend("choir", FROM_TODAY, seats=55),
+        "closure": lambda: campus.correct(closes=("A2",), **on("2027-03-17")),
+        "release": lambda: campus.do(Release("choir", 1, OPERATOR, "ended", since="2027-03-10")),
+        "holiday": lambda: campus.set_dates(TERM, "2027-02-22", "2027-04-09", (("2027-04-01", "2027-04-01", "Fair"),)),
+    }
+    new_site = Site(campus, tmp_path)
+    new_site.events = {}
+    for name, step in steps.items():
+        step()
+        new_site.events[name] = campus.batches[-1].last_seq
+    assert len(set(new_site.events.values())) == len(steps), "a step was refused"
+    return new_site
+
+
+def listed_events(site, query):
+    return {int(seq) for seq in re.findall(r'id="event-(\d+)"', site.get(f"/registro?{query}"))}
+
+
+@pytest.mark.parametrize(
+    ("query", "steps"),
+    [
+        ("aula=A1", ["algebra", "move", "cancel"]),
+        ("aula=a2", ["move", "closure"]),
+        ("aula=A3", ["choir", "enrollment", "release"]),
+        ("fecha=2027-03-08", ["algebra"]),
+        ("fecha=2027-03-09", ["choir"]),
+        ("fecha=2027-03-15", ["algebra", "move"]),
+        ("fecha=2027-03-16", ["choir", "enrollment", "release"]),
+        ("fecha=2027-03-17", ["closure"]),
+        ("fecha=2027-04-01", ["holiday"]),
+        ("fecha=2027-03-29", ["algebra", "cancel"]),
+        ("aula=A2&fecha=2027-03-15", ["move"]),
+        ("aula=A2&fecha=2027-03-08", []),
+        ("aula=A1&tipo=corrected", ["move", "cancel"]),
+        ("facultad=1", ["algebra", "choir", "move", "cancel", "enrollment", "release"]),
+    ],
+)
+def test_filter_lists_the_events_that_affected_the_room_or_date(site, query, steps):
+    listed = listed_events(site, query)
+    assert [name for name, seq in site.events.items() if seq in listed] == steps
+
+
+def test_recording_date_selects_by_the_time_of_the_event(site):
+    day = local(site.campus.batches[-1].ts_us).date()
+    assert listed_events(site, f"registrado={day}") == listed_events(site, "") != set()
+    for days in (-1, 1):
+        assert listed_events(site, f"registrado={day + timedelta(days)}") == set()
+
+
+def test_correction_row_says_what_changed_and_links_to_the_schedule(site):
+    query = "/registro?aula=A2&fecha=2027-03-15"
+    assert "Sistemas algebra: A2 instead of A1, March 15" in site.text(query)
+    assert 'href="/aulas/semana?aula=A2&amp;fecha=2027-03-15"' in site.get(query)
+
+
+@pytest.mark.parametrize(
+    ("query", "message"),
+    [
+        ("aula=Z9", "No room is named “Z9”."),
+        ("fecha=tuesday", "“tuesday” is not a date."),
+        ("registrado=2027-02-30", "“2027-02-30” is not a date."),
+        ("fecha=2028-01-01", "No term's dates include 2028-01-01."),
+    ],
+)
+def test_invalid_filter_is_explained_and_lists_nothing(site, query, message):
+    assert message in site.text(f"/registro?{query}")
+    assert listed_events(site, query) == set()
