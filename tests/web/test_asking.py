@@ -60,7 +60,7 @@ def test_parsed_hours_are_shown_before_the_request_is_sent(site: Site, visit: Vi
     expect(page.get_by_role("status").filter(has_text="La solicitud aún no se ha enviado")).to_be_visible()
     assert confirmed_count(site, "Coro") == 0
     page.get_by_role("button", name="Solicitar", exact=True).click()
-    expect(page.locator("h1")).to_have_text("Coro 02 recibió un aula")
+    expect(page.locator("h1")).to_have_text(re.compile(r"^Coro 02 en B\d\d-C\d\d$"))
     expect(page.locator(".story")).to_contain_text("cada martes y jueves 8:00–10:00")
 
 

@@ -61,7 +61,7 @@ def test_room_map_after_any_event_matches_a_replay(site: Site, visit: Visitor) -
 
 def test_event_is_found_by_filter_and_shows_its_changes(visit: Visitor) -> None:
     page = visit("/registro")
-    page.get_by_label("Tipo de evento").select_option("Liberaciones")
+    page.get_by_label("Tipo de evento").select_option("Reservas canceladas")
     page.get_by_role("button", name="Filtrar").click()
     rows = page.locator("#events tbody tr")
     expect(rows).to_have_count(1)

@@ -64,10 +64,10 @@ def test_pending_proposals_are_listed_first(site: Site, visit: Visitor, faculty:
 def test_page_shows_the_same_times_as_the_terminal_and_names_the_zone(site: Site, visit: Visitor) -> None:
     ask(site, "Geografía", 1, "--transaction-id", "clock")
     explanation = aulario("explain", "clock", "--dir", site.cluster.directory).stdout
-    times = re.findall(r"  [\d-]+ ([\d:]+)  event", explanation)
+    times = re.findall(r"  ([\d-]+ [\d:]+)  event", explanation)
     page = visit("/solicitudes?programa=geografia")
     page.get_by_role("link", name="Geografía").click()
-    expect(page.locator(".story time")).to_have_text(times)
+    expect(page.locator(".story time")).to_have_text([times[0], times[-1]])
     expect(page.get_by_role("contentinfo")).to_contain_text("Zona horaria: Asia/Kathmandu")
 
 
@@ -75,7 +75,7 @@ def test_requests_are_found_by_program_and_result(site: Site, visit: Visitor) ->
     ask(site, "Música", 1)
     ask(site, "Música", 900)
     page = visit("/solicitudes?programa=musica&resultado=confirmed")
-    expect(page.locator("#requests tbody tr")).to_contain_text(re.compile(r"aceptada\s*B\d\d-C\d\d.* B\d\d-L\d\d"))
+    expect(page.locator("#requests tbody tr")).to_contain_text(re.compile(r"B\d\d-C\d\d.* B\d\d-L\d\d\s*reservada"))
     page = visit("/solicitudes")
     page.get_by_role("searchbox").fill("musica")
     page.get_by_role("combobox", name="Resultado").select_option("denegada")
@@ -97,7 +97,7 @@ def test_a_denial_says_how_many_rooms_were_missing(site: Site, visit: Visitor) -
     expect(page.locator("#remedies")).to_contain_text("Solicitar menos aulas")
     expect(page.locator("#blocked")).to_contain_text("toda la semana")
     expect(page.locator("#blocked a").first).to_have_attribute("href", re.compile(r"^/solicitudes/\d+$"))
-    page.get_by_text("Mensajes del protocolo, para estudiantes de sistemas distribuidos").click()
+    page.get_by_text("Detalles técnicos").click()
     expect(page.locator(".arrows")).to_contain_text(re.compile("SOL.*RES", re.DOTALL))
     page.get_by_role("link", name="Solicitar de nuevo").click()
     expect(page.get_by_label("Programa")).to_have_value("Derecho")

@@ -54,10 +54,11 @@ def test_room_detail_shows_current_and_earlier_holders(visit: Visitor) -> None:
     detail = page.locator("#detail")
     expect(detail.locator("dl")).to_contain_text("Química")
     expect(detail.locator(".why")).to_contain_text("La solicitud era de 7 salones y 2 laboratorios.")
-    expect(detail.locator("ol li")).to_have_text([re.compile("Química.*aceptada"), re.compile("Física.*liberada")])
+    expect(detail.locator("ol li")).to_have_text([re.compile("Química.*reservada"), re.compile("Física.*cancelada")])
     assert page.url.endswith("?aula=B01-C01")
     detail.get_by_role("link", name="Ver la solicitud").click()
     expect(page.locator("h1")).to_have_text("Química recibió 9 aulas")
+    page.get_by_text("Detalles técnicos").click()
     page.get_by_role("link", name=re.compile(r"Evento \d+")).click()
     expect(page.locator("#moment aside h2")).to_contain_text("para Química")
 

@@ -118,7 +118,7 @@ def test_open_pages_follow_corrections_and_changes_to_a_term(site: Site, visit: 
     expect(room_map.locator("#plan a.taken")).to_have_attribute("title", re.compile("^102, .*Química"))
 
     site.run("term", "close", term, "--yes")
-    expect(request.get_by_role("link", name="Liberar")).to_have_count(0)
+    expect(request.get_by_role("link", name="Cancelar la reserva")).to_have_count(0)
 
 
 def test_term_rooms_can_be_imported_from_a_file(visit: Visitor, tmp_path: Path) -> None:
@@ -235,7 +235,7 @@ def test_rooms_are_released_with_a_reason(site: Site, visit: Visitor) -> None:
     site.run("request", "Biología", 2, 0, "--faculty", 2)
     page = visit("/aulas?aula=B01-C02")
     page.get_by_role("link", name="Ver la solicitud").click()
-    page.get_by_role("link", name="Liberar").click()
+    page.get_by_role("link", name="Cancelar la reserva").click()
     expect(page.locator("#chosen")).to_have_text("B01-C02")
     page.get_by_label("B01-C01").check()
     expect(page.locator("#chosen")).to_have_text("B01-C01, B01-C02")
@@ -248,12 +248,12 @@ def test_rooms_are_released_with_a_reason(site: Site, visit: Visitor) -> None:
     page.wait_for_load_state()
     page.get_by_label("B01-C02").uncheck()
     page.locator("#motivo").press("Enter")
-    expect(page.locator("h1")).to_have_text("Biología recibió un aula")
+    expect(page.locator("h1")).to_have_text("Biología en B01-C02")
     expect(page.locator(".story")).to_contain_text("Se liberó B01-C01: un grupo menos")
-    page.get_by_role("link", name="Liberar").click()
+    page.get_by_role("link", name="Cancelar la reserva").click()
     page.locator("#motivo").fill("el grupo se canceló")
     page.locator("#motivo").press("Enter")
-    expect(page.locator("h1")).to_contain_text("fue liberada")
+    expect(page.locator("h1")).to_contain_text("Se canceló Biología")
     expect(page.locator("main")).to_contain_text("el grupo se canceló")
 
 

@@ -44,10 +44,9 @@ class EventFilter:
             return any(self.revised_requests(seq)) or self._matches_closure(dict(note.body)["term"], seq)
         if note.type == TermDated.__name__ and self._day is not None and self._faculty_id is None:
             term = history.terms[dict(note.body)["term"]]
-            had_classes = _has_classes(term.calendar_at(seq - 1), self._day)
-            return bool(self._positions.get(term.name)) and had_classes != _has_classes(
-                term.calendar_at(seq), self._day
-            )
+            old_calendar, calendar = term.calendar_at(seq - 1), term.calendar_at(seq)
+            if old_calendar is not None and calendar is not None and self._positions.get(term.name):
+                return _has_classes(old_calendar, self._day) != _has_classes(calendar, self._day)
         return False
 
     def revised_requests(self, seq: int) -> Iterator[int]:
@@ -158,5 +157,5 @@ def _overlapping_positions(term: TermRoomHistory, room: str | None) -> set[int]:
     return {position} | {other for other, other_bits in enumerate(bits) if other_bits & bits[position]}
 
 
-def _has_classes(calendar: TermCalendar | None, day: date) -> bool:
-    return calendar is not None and day in calendar and calendar.break_on(day) is None
+def _has_classes(calendar: TermCalendar, day: date) -> bool:
+    return day in calendar and calendar.break_on(day) is None

@@ -49,13 +49,22 @@ class LogFilters:
             after=seqs.start - 1,
             before=seqs.stop if before is None else min(before, seqs.stop),
             limit=limit,
-            matches=self.subject.matches if self.subject else None,
+            matches=self._matches if self.subject else None,
         )
 
     def address(self, path: str) -> str:
         """Return a URL prefix that preserves the filters, ready for more parameters."""
         query = urlencode({name: value for name, value in self.values.items() if value})
         return f"{path}?{query}&" if query else f"{path}?"
+
+    def _matches(self, seq: int) -> bool:
+        assert self.subject is not None
+        if (self.room or self.day) and not self.values["tipo"]:
+            # In the history of a room or a day, the answer to a proposal stands for both events.
+            row = self._history.row_of(seq)
+            if row is not None and self._history.answered[row] > seq:
+                return False
+        return self.subject.matches(seq)
 
     def _logged_seqs(self) -> range:
         """Return the events that were logged on the selected date, or all events. Log time never decreases."""

@@ -66,6 +66,7 @@ class RequestListRow(NamedTuple):
     when: str
     rooms: Sequence[str]
     problem: str
+    needs_decision: bool
 
 
 class RoomsInBuilding(NamedTuple):
@@ -222,13 +223,15 @@ def _row(history: RequestHistory, lifecycle: RequestLifecycle, translate: Transl
             rooms = [shortened(lifecycle.rooms) or ""]
         if schedule.unplaced is not None:
             problem = with_dates(translate("placements.no_room"), schedule.unplaced, translate)
+    is_dismissed = history.row_of(lifecycle.number) in history.dismissed
     return RequestListRow(
         lifecycle,
         asked=rooms_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs),
-        result=translate(f"request.results.{lifecycle.result}"),
+        result=translate("request.dismissed" if is_dismissed else f"request.results.{lifecycle.result}"),
         when=meetings_in_words(schedule.when, translate),
         rooms=rooms,
         problem=problem,
+        needs_decision=lifecycle.result == DENIED and not is_dismissed,
     )
 
 
@@ -256,7 +259,8 @@ def _rooms(
 
 def _headline(lifecycle: RequestLifecycle, schedule: Schedule, translate: Translations) -> str:
     values = {"program": lifecycle.called, "count": len(lifecycle.rooms)}
-    if lifecycle.result == CONFIRMED and schedule.unplaced is not None and not lifecycle.rooms:
+    lost_its_rooms = lifecycle.result == CONFIRMED and schedule.unplaced is not None and not lifecycle.rooms
+    if lost_its_rooms or (lifecycle.result == DENIED and lifecycle.asked_classrooms + lifecycle.asked_labs == 1):
         return translate("placements.headline_no_room", **values)
     rooms = named_rooms(lifecycle.rooms, translate)
     if rooms and lifecycle.result in translate.table("request.named_headlines"):

@@ -7,6 +7,7 @@ from html import unescape
 
 import pytest
 
+from projections.rooms.commands import PlacementChange
 from tests.unit.ops.web.test_dated_views import DETAILS, Site, release, set_clock  # noqa: F401
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, Campus, on
 
@@ -62,7 +63,9 @@ def test_meetings_link_to_their_panels_and_rooms_to_the_week_of_their_next_use(s
 
 def test_meeting_without_a_room_is_a_warning(site):
     assert "warning" not in site.get(site.request_url)
-    site.campus.move("algebra", "A1", None, on("2027-03-15"))
+    site.campus.correct(closes=("A2", "A3"), **on("2027-03-15"))
+    moves = (PlacementChange(1, "algebra", "A1", None),)
+    site.campus.correct(changes=moves, allow_unplaced=True, **on("2027-03-15"))
     assert '<div class="note warning" role="status"><p>No room: March 15.</p>' in site.get(site.request_url)
     assert '<span class="problem">no room, March 15</span>' in site.get("/solicitudes")
 
