@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from datetime import date, timedelta
 from functools import partial
 from typing import Final, NamedTuple
@@ -74,12 +74,16 @@ def week_page(
         return _search_page(request, history, context)
     name, schedule, week = params[kind], context.schedule, _week_of(context)
     room = next((room for room in schedule.catalog.offered if kind == ROOM and room.id == name), None)
+    nearest_meeting = None
     if room is not None:
         days = {day: schedule.in_room(room, day) for day in week}
-    elif kind != ROOM and (requests := _requests_of(history, kind, name)):
-        days = {day: RoomDay(schedule.of_requests(requests, day), ()) for day in week}
     else:
-        raise HTTPException(404, translate("week.none_such", name=name))
+        requests = () if kind == ROOM else _requests_of(history, kind, name)
+        days = {day: RoomDay(schedule.of_requests(requests, day), ()) for day in week}
+        if not any(context.builder.visible(room_day.meetings) for room_day in days.values()):
+            nearest_meeting = _nearest_meeting(history, context, requests)
+            if nearest_meeting is None:
+                raise HTTPException(404, translate("week.none_such", name=name))
 
     times = [(meeting.start, meeting.end) for room_day in days.values() for meeting in room_day.meetings]
     hours = shown_hours(context.extent.start, context.extent.end, times)
@@ -113,7 +117,7 @@ def week_page(
         corrections=corrections_for(schedule.term, name) if room else (),
         previous=context.day - timedelta(weeks=1),
         following=context.day + timedelta(weeks=1),
-        nearest_day=nearest_day(schedule.calendar, context.day),
+        nearest_day=nearest_meeting or nearest_day(schedule.calendar, context.day),
         in_words=partial(date_in_words, translate=translate, weekday=True),
     )
 
@@ -136,22 +140,24 @@ def _requests_of(history: RequestHistory, kind: str, name: str) -> set[int]:
     return requests
 
 
+def _nearest_meeting(history: RequestHistory, context: ScheduleContext, requests: Collection[int]) -> date | None:
+    """Return the date of the requests' next meeting or else of their last one, or None if they never meet."""
+    terms = {history.wish_of(history.rows_until(request) - 1).term for request in requests}
+    days: set[date] = set()
+    for term in terms:
+        if calendar := history.terms[term].calendar_at(history.seq):
+            days.update(
+                calendar.first + timedelta(offset) for offset in range((calendar.last - calendar.first).days + 1)
+            )
+    for day in sorted(days, key=lambda day: (day < context.day, abs(day - context.day))):
+        if context.builder.visible(context.schedule.of_requests(requests, day)):
+            return day
+    return None
+
+
 def _column(context: ScheduleContext, room: Room | None, day: date, room_day: RoomDay, hours: range) -> DayColumn:
     builder, calendar = context.builder, context.schedule.calendar
-    if room is not None:
-        blocks = builder.room_blocks(room, day, room_day, hours)
-    else:
-        # A meeting that only changed rooms is listed once, at its new room, with the former room as a note.
-        meetings = builder.visible(room_day.meetings)
-        moved = [meeting for meeting in meetings if meeting.change and meeting.change.to == meeting[:3]]
-        former_rooms = {(meeting.request, meeting.start): meeting.room.id for meeting in moved if meeting.room}
-        blocks = []
-        for meeting in (meeting for meeting in meetings if meeting not in moved):
-            block = builder.meeting(meeting)
-            if not block.note and (former_room := former_rooms.get((meeting.request, meeting.start))) and meeting.room:
-                note = builder.translate("placements.moved", to=meeting.room.id, room=former_room)
-                block = block._replace(note=note, details=block.details[1:])
-            blocks.append(block)
+    blocks = builder.room_blocks(room, day, room_day, hours) if room else builder.request_blocks(room_day.meetings)
     note = ""
     if not context.schedule.covers(day):
         note = builder.translate("schedule.not_in_term")

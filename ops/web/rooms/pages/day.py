@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
 from functools import partial
@@ -13,13 +13,15 @@ from urllib.parse import urlencode
 from starlette.requests import Request
 from starlette.responses import Response
 
+from es.name_validation import plain
 from ops.text.dates import date_in_words
 from ops.text.meeting_times import times_in_words
-from ops.web.rooms.views.day_filter import PARAMETERS, DayFilter, day_filter
+from ops.web.rooms.views.day_filter import PARAMETERS, DayFilter, day_filter, is_free_during
 from ops.web.rooms.views.links import clock_time
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.rooms.views.schedule_blocks import (
     SIGNED_IN,
+    SLOT_MINUTES_MIN,
     SYMBOLS,
     Audience,
     Block,
@@ -32,9 +34,11 @@ from ops.web.server import page, texts_in
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.overview import nearest_day
 
 PAGE_ROOMS: Final = 150
+OTHER_TIMES_MAX: Final = 4
 NEARBY_DAYS: Final = 7
 """The page links to this many days before and after its own, so that last and next Tuesday are one click away."""
 
@@ -43,6 +47,14 @@ class RoomRow(NamedTuple):
     room: Room
     url: str
     blocks: Sequence[Block]
+
+
+class OtherTime(NamedTuple):
+    """An interval in which some rooms are free, offered if none is free in the one that was asked for."""
+
+    times: str
+    rooms: int
+    url: str
 
 
 def day_page(
@@ -56,10 +68,15 @@ def day_page(
     translate, params = texts_in(request), request.query_params
     search = day_filter(params, translate)
     context = schedule_context(request, history, map_builder, audience, weekday)
-    builder = replace(context.builder, people=search.seats, features=", ".join(search.features))
+    builder = replace(context.builder, people=search.seats, features=", ".join(search.features), sought=search.text)
     schedule, day, offered = context.schedule, context.day, context.schedule.catalog.offered
 
     rooms = _matching_rooms(context, search) if schedule.covers(day) else []
+    other_times: Sequence[OtherTime] = ()
+    if search.free is not None:
+        candidates = {room: schedule.in_room(room, day) for room in rooms}
+        rooms = [room for room, room_day in candidates.items() if search.is_free(room_day)]
+        other_times = () if rooms else _other_times(request, context, search.free, candidates.values())
     pages = _paginate(rooms)
     number = min(_page_number(params.get("pagina", "")), len(pages))
     room_days = {room: schedule.in_room(room, day) for room in pages[number - 1]}
@@ -73,7 +90,7 @@ def day_page(
         )
         for room, room_day in room_days.items()
     ]
-    unplaced = [meeting for meeting in schedule.without_room(day) if search.matches(builder.searchable_text(meeting))]
+    unplaced = [meeting for meeting in schedule.without_room(day) if not search.text or builder.is_sought(meeting)]
     return page(
         request,
         "rooms/day.html",
@@ -83,6 +100,7 @@ def day_page(
         pause=schedule.calendar.break_on(day) if schedule.calendar else None,
         search=search,
         free_times=[clock_time(minutes) for minutes in search.free] if search.free else ["", ""],
+        other_times=other_times,
         found=_found_in_words(context, search, len(rooms)),
         buildings=[(name, list(group)) for name, group in groupby(rows, key=lambda row: row.room.building)],
         unplaced=[builder.meeting(meeting) for meeting in unplaced],
@@ -106,19 +124,34 @@ def day_page(
 
 
 def _matching_rooms(context: ScheduleContext, search: DayFilter) -> list[Room]:
-    """Return the rooms that pass the filters, by building and name. The text may match a room or its meetings."""
+    """Return the rooms that pass all filters but the free interval. The text may match a room or its meetings."""
     builder, schedule, rooms = context.builder, context.schedule, []
     kinds = builder.translate.table("rooms.kinds")
     for room in filter(search.suits, schedule.catalog.offered):
-        is_named = not search.text or search.matches(" ".join((room.id, room.building, kinds[room.kind], *room.labels)))
-        if is_named and search.free is None:
-            rooms.append(room)
-            continue
-        room_day = schedule.in_room(room, context.day)
-        texts = map(builder.searchable_text, builder.visible(room_day.meetings))
-        if search.is_free(room_day) and (is_named or any(map(search.matches, texts))):
+        description = " ".join((room.id, room.building, kinds[room.kind], *room.labels))
+        if plain(search.text) in plain(description) or any(
+            map(builder.is_sought, builder.visible(schedule.in_room(room, context.day).meetings))
+        ):
             rooms.append(room)
     return sorted(rooms, key=lambda room: (name_sort_key(room.building), room.building, name_sort_key(room.id)))
+
+
+def _other_times(
+    request: Request, context: ScheduleContext, wanted: tuple[int, int], room_days: Iterable[RoomDay]
+) -> list[OtherTime]:
+    """Return the nearest intervals of the wanted length in which some of the rooms are free."""
+    busy_times = [room_day.busy_times() for room_day in room_days]
+    duration, now = wanted[1] - wanted[0], context.builder.now
+    earliest = max(context.extent.start, 60 * now.hour + now.minute if context.day == now.date() else 0)
+    starts = [start for start in range(0, context.extent.end - duration + 1, SLOT_MINUTES_MIN) if start >= earliest]
+    found = {}
+    for start in sorted(starts, key=lambda start: abs(start - wanted[0])):
+        if count := sum(is_free_during(times, start, start + duration) for times in busy_times):
+            url = _link(request, context, context.day, desde=clock_time(start), hasta=clock_time(start + duration))
+            found[start] = OtherTime(times_in_words(start, start + duration), count, url)
+        if len(found) == OTHER_TIMES_MAX:
+            break
+    return [found[start] for start in sorted(found)]
 
 
 def _paginate(rooms: Sequence[Room]) -> list[list[Room]]:
@@ -152,8 +185,10 @@ def _found_in_words(context: ScheduleContext, search: DayFilter, count: int) -> 
     return translate.html("schedule.found_free", count=count, times=times_in_words(*search.free))
 
 
-def _link(request: Request, context: ScheduleContext, day: date) -> str:
-    """Return the URL of the grid for another date, with the same filters."""
-    filters = [(name, value) for name, value in request.query_params.multi_items() if name in PARAMETERS and value]
+def _link(request: Request, context: ScheduleContext, day: date, **changes: str) -> str:
+    """Return the URL of the grid for a date, with the same filters except for `changes`."""
+    kept = set(PARAMETERS) - changes.keys()
+    filters = [(name, value) for name, value in request.query_params.multi_items() if name in kept and value]
+    filters += changes.items()
     url = context.url(context.builder.audience.day_path, day)
     return f"{url}&{urlencode(filters, safe=':')}" if filters else url

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 from urllib.parse import urlencode
 
+from markupsafe import Markup
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
@@ -22,6 +23,7 @@ from ops.web.rooms.actions.commands import corrections_of, operator_of
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.day import day_page
 from ops.web.rooms.views.downloads import EXPORTS, file_of
+from ops.web.rooms.views.links import booking_url
 from ops.web.rooms.views.room_map import (
     MapBuilding,
     RoomCell,
@@ -35,16 +37,19 @@ from ops.web.rooms.views.room_map import (
 )
 from ops.web.rooms.views.schedule_context import requested_term
 from ops.web.rooms.views.time_input import times_typed
+from ops.web.rooms.views.week_grid import request_url
 from ops.web.server import download, long_page, page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, meetings, slots
+from projections.rooms.domain.periods import Times
 from projections.rooms.queries.explanations import reason_of
 from projections.rooms.queries.overview import nearest_day
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.request_schedules import Booking, revisions_of
 from projections.rooms.queries.requests import RequestLifecycle
+from projections.rooms.queries.room_status import FREE, SHARED
 
 _MAP_PARAMETERS: Final = ("aula", "cuando", "estado")
 """The query parameters that only the map has. Links from earlier releases select it with them."""
@@ -124,6 +129,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             address=f"{address_of(room_map, map_builder)}{when_query}",
             search_query=_search_query(room_map, map_builder, search),
             detail=detail,
+            book_url=_book_url(room_map, detail.cell, search) if detail else "",
             has_times=map_builder.extent(room_map.term) is not None,
             grid_day=nearest_day(room_map.calendar, time_zone.today()),
             is_sample=map_builder.has_sample_rooms(room_map.term) and operator_of(person_of(request)) is not None,
@@ -137,6 +143,15 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         room_map, translate, search = map_for_request(request, map_builder), texts_in(request), _search(request)
         matching_rooms = _matching_rooms(room_map, map_buildings(room_map, translate, search))
         headings, rows = _table(follower, room_map, map_builder.bookings(room_map), translate, search)
+        links = {
+            cell.room.id: Markup('<a href="{}">{}</a>').format(url, translate("schedule.book"))
+            for cell in room_map.cells
+            if cell.state == FREE and (url := _book_url(room_map, cell, search))
+        }
+        if links:
+            room_column = _COLUMNS.index("rooms.room")
+            headings = [*headings, translate("schedule.booking")]
+            rows = [[*row, links.get(str(row[room_column]), "")] for row in rows]
         return page(
             request,
             "rooms/table.html",
@@ -157,6 +172,21 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
     return [
         Route("/aulas", rooms), Route("/aulas/tabla", table), *(Route(f"/aulas.{kind}", exported) for kind in EXPORTS),
     ]  # fmt: skip
+
+
+def _book_url(room_map: RoomMap, cell: RoomCell, search: RoomFilter) -> str:
+    """Return the URL of the form that books a room for the searched times, or "" if it is not free then."""
+    is_partly_free = cell.state == SHARED and not room_map.hours
+    if room_map.is_over or not (cell.state == FREE or is_partly_free):
+        return ""
+    term, room, hours = room_map.term, cell.room, room_map.hours
+    occurrences = DatedTimes(Times.of(hours), hours, room_map.calendar).occurrences() if hours else []
+    if len(occurrences) == 1:
+        day, start, end = occurrences[0]
+        return booking_url(term=term, room=room.id, day=day, start=start, end=end, people=search.seats)
+    if is_partly_free and room_map.calendar is not None:
+        return booking_url(term=term, room=room.id, people=search.seats)
+    return request_url(term, room, search.when if hours else "")
 
 
 def _matching_rooms(room_map: RoomMap, buildings: Sequence[MapBuilding]) -> RoomMap:

@@ -10,14 +10,13 @@ from urllib.parse import urlencode
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
-from starlette.responses import Response
+from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms import principals
 from ops.terminal import time_zone
 from ops.text.dates import date_in_words
-from ops.text.meeting_times import times_in_words
 from ops.text.today import term_in_words
 from ops.text.translations import Translations
 from ops.web.authentication import SignedInUser
@@ -25,13 +24,12 @@ from ops.web.rooms.actions.commands import operator_of
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.overviews import OverviewCache
 from ops.web.rooms.pages.pending_decisions import PAGE_ROWS, decision_groups, own_faculties
-from ops.web.rooms.views.links import booking_url
+from ops.web.rooms.views.links import free_rooms_url
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
-from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
-from projections.rooms.queries.availability import DayAvailability, HourlyRooms
+from projections.rooms.queries.availability import DayAvailability
 from projections.rooms.queries.overview import Overview, current_term, nearest_day
 
 PATH: Final = "/hoy"
@@ -41,7 +39,7 @@ _STATE: Final = ("periodo", "fecha", "ver", "pagina", "edificios")
 
 
 def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
-    """Return the routes of the start page and of the list of rooms behind each number of its grid."""
+    """Return the routes of the start page."""
     history, cache = follower.history, OverviewCache(follower.history, config)
 
     def select_day(request: Request, now: datetime) -> tuple[Overview, DayAvailability]:
@@ -72,6 +70,7 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
             "rooms/today.html",
             overview=overview,
             grid=day,
+            free_rooms_url=free_rooms_url,
             term_line=term_in_words(overview, translate),
             in_words=partial(_date_title, translate),
             hour=now.hour if is_running else None,
@@ -92,19 +91,13 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
         )
 
     async def free(request: Request) -> Response:
-        translate, params = texts_in(request), request.query_params
+        """Redirect the list of free rooms of earlier releases to the day grid."""
+        params = request.query_params
         overview, day = select_day(request, time_zone.now())
-        hour, name = _number(params.get("hora", "")), params.get("edificio") or None
-        row = next((candidate for candidate in (day.total, *day.buildings) if candidate.building == name), None)
-        if row is None or hour is None or hour not in row.free:
+        hour = _number(params.get("hora", ""))
+        if hour is None or hour not in day.total.free:
             raise HTTPException(404)
-        may_book = _may_book(config, person_of(request), overview) and day.day >= overview.today
-        book_url = partial(booking_url, term=overview.term, day=day.day, start=60 * hour, end=60 * hour + 60)
-        return page(
-            request, "rooms/free_rooms.html", overview=overview, building=name, link=partial(_link, request),
-            date=_date_title(translate, day.day), hours=times_in_words(60 * hour, 60 * hour + 60),
-            rooms=_free_until(row, hour), day=day.day, book_url=book_url if may_book else None,
-        )  # fmt: skip
+        return RedirectResponse(free_rooms_url(overview.term, day.day, hour, params.get("edificio")), 303)
 
     return [Route(PATH, start), Route(f"{PATH}/libres", free)]
 
@@ -147,12 +140,3 @@ def _neighbor(overview: Overview, day: date, days: int) -> date | None:
         return None
     other = day + timedelta(days)
     return other if other == nearest_day(overview.calendar, other) else None
-
-
-def _free_until(row: HourlyRooms, hour: int) -> list[tuple[Room, int | None]]:
-    """Return the rooms that are free at an hour, each with the next hour in which it is not, if there is one."""
-    free_later = {other: {room.id for room in rooms} for other, rooms in row.free.items() if other > hour}
-    return [
-        (room, next((other for other in free_later if room.id not in free_later[other]), None))
-        for room in row.free[hour]
-    ]

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 from starlette.datastructures import QueryParams
 
-from es.name_validation import plain
 from ops.text.translations import Translations
 from ops.web.rooms.views.schedule_blocks import BOOKING_MINUTES
 from projections.rooms.domain.catalog import Room
@@ -17,7 +16,7 @@ from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.room_search import has_feature
 from projections.rooms.queries.timetable import DAY_MINUTES
 
-PARAMETERS: Final = ("q", "edificio", "puestos", "necesita", "desde", "hasta")
+PARAMETERS: Final = ("q", "aula", "edificio", "puestos", "necesita", "desde", "hasta")
 _TIME: Final = re.compile(r"([0-9]{1,2})(?:[:.]([0-5][0-9])(?::00)?)?")
 
 
@@ -41,14 +40,12 @@ class DayFilter(NamedTuple):
             return False
         return all(has_feature(feature, room.id, room.building, room.labels) for feature in self.features)
 
-    def matches(self, text: str) -> bool:
-        return plain(self.text) in plain(text)
-
     def is_free(self, room_day: RoomDay) -> bool:
-        if self.free is None:
-            return True
-        first, last = self.free
-        return not any(start < last and first < end for start, end in room_day.busy_times())
+        return self.free is None or is_free_during(room_day.busy_times(), *self.free)
+
+
+def is_free_during(busy_times: Iterable[tuple[int, int]], first: int, last: int) -> bool:
+    return not any(start < last and first < end for start, end in busy_times)
 
 
 def day_filter(params: QueryParams, translate: Translations) -> DayFilter:

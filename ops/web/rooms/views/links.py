@@ -39,6 +39,12 @@ def meeting_url(request_number: int, day: date, start: int, room: str = "") -> s
     return url_with(MEETING_PATH, fields)
 
 
+def free_rooms_url(term: str, day: date, hour: int, building: str | None = None) -> str:
+    """Return the URL of the day grid with the rooms that are free for a whole hour."""
+    fields = {"periodo": term, "fecha": day.isoformat(), "desde": clock_time(60 * hour), "edificio": building or ""}
+    return url_with("/aulas", fields)
+
+
 def url_with(path: str, fields: dict[str, str]) -> str:
     """Return a URL whose query has the fields that are not empty."""
     query = urlencode({name: value for name, value in fields.items() if value}, safe=":")

@@ -11,14 +11,16 @@ from datetime import date, datetime
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from es.name_validation import plain
 from ops.text.dates import date_in_words
-from ops.text.meeting_times import times_in_words
+from ops.text.meeting_times import times_in_words, weeks_in_words
 from ops.text.requests import translated_reason
 from ops.text.translations import Translations
 from ops.web.rooms.views.links import booking_url, meeting_url, url_with
 from ops.web.rooms.views.week_grid import weekly_request_url
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.meeting_times import SLOT_MINUTES
+from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.queries.dated_schedule import (
     CANCELLED,
     MOVED,
@@ -36,7 +38,7 @@ BOOKING_MINUTES: Final = 60
 SLOT_MINUTES_MIN: Final = 30
 """Shorter free times, such as the breaks between classes, get no link."""
 
-SYMBOLS: Final = {"single": "◆", "problem": "⚠", "held": "◔", "changed": "↪"}
+SYMBOLS: Final = {"single": "◆", "problem": "⚠", "held": "◔"}
 """The marks that distinguish kinds of blocks without relying on color."""
 
 
@@ -61,6 +63,7 @@ class Block(NamedTuple):
 
     kind     `weekly`, `single`, `held`, `problem`, `changed` (no longer here), `closed`, `free` or `wanted`
     note     what a viewer must not miss: a problem, or where the meeting went
+    brief    a shorter note, for narrow blocks
     details  further lines, as far as they fit
     lane     the block's column among `lanes` overlapping ones
     """
@@ -72,9 +75,11 @@ class Block(NamedTuple):
     label: str = ""
     url: str = ""
     note: str = ""
+    brief: str = ""
     details: Sequence[str] = ()
     lane: int = 0
     lanes: int = 1
+    is_match: bool = False
 
     @property
     def symbol(self) -> str:
@@ -92,7 +97,10 @@ def position_classes(start: int, end: int) -> str:
 
 @dataclass(frozen=True, slots=True)
 class BlockBuilder:
-    """Build the blocks of one page. `people` and `features` are passed on to the booking form."""
+    """Build the blocks of one page.
+
+    `people` and `features` are passed on to the booking form. Meetings that contain the text `sought` are marked.
+    """
 
     schedule: DatedSchedule
     audience: Audience
@@ -101,16 +109,18 @@ class BlockBuilder:
     is_open: bool
     people: int = 0
     features: str = ""
+    sought: str = ""
 
     def visible(self, meetings: Iterable[ScheduledMeeting]) -> list[ScheduledMeeting]:
         return [meeting for meeting in meetings if not (meeting.is_held and self.audience.is_public)]
 
-    def searchable_text(self, meeting: ScheduledMeeting) -> str:
+    def is_sought(self, meeting: ScheduledMeeting) -> bool:
+        """Return whether the searched text occurs in what the audience may know about a meeting."""
         requirements = meeting.requirements
         texts = [meeting.name, *requirements.also, requirements.title]
         if not self.audience.is_public:
             texts += [meeting.faculty, *(text for _, text in requirements.details)]
-        return " ".join(texts)
+        return plain(self.sought) in plain(" ".join(texts))
 
     def room_blocks(
         self, room: Room, day: date, room_day: RoomDay, hours: range, wanted: tuple[int, int] | None = None
@@ -129,6 +139,25 @@ class BlockBuilder:
                 blocks += self._free_slots(room, day, start, end)
         return sorted(blocks, key=lambda block: (block.start, block.kind == "free"))
 
+    def request_blocks(self, meetings: Iterable[ScheduledMeeting]) -> list[Block]:
+        """Return one day of a course or instructor. A meeting that only changed rooms appears once, at its new room."""
+        current, former_rooms = [], {}
+        for meeting in self.visible(meetings):
+            when = Occurrence(meeting.day, meeting.start, meeting.end)
+            if meeting.change is not None and meeting.change.to == when and meeting.room is not None:
+                former_rooms.update({(meeting.request, when, room): meeting.room.id for room in meeting.change.rooms})
+            else:
+                current.append((meeting, when))
+        blocks = []
+        for meeting, when in current:
+            block, room = self.meeting(meeting), meeting.room.id if meeting.room else ""
+            former_room = former_rooms.get((meeting.request, when, room))
+            if former_room and not block.note:
+                note = self.translate("placements.moved", to=room, room=former_room)
+                block = block._replace(note=note, details=[detail for detail in block.details if detail != room])
+            blocks.append(block)
+        return blocks
+
     def meeting(self, meeting: ScheduledMeeting, row_room: Room | None = None, rivals: Sequence[str] = ()) -> Block:
         """Describe a meeting. Its room is named unless that is `row_room`, under which it is listed."""
         requirements, translate = meeting.requirements, self.translate
@@ -136,6 +165,8 @@ class BlockBuilder:
         if meeting.is_single and title:
             label, title = title, "" if label.startswith(title) else label
         details = [meeting.room.id if meeting.room and meeting.room != row_room else "", title, *requirements.also]
+        if self.schedule.calendar is None and (weeks := requirements.weeks):
+            details.insert(0, translate("week.some", count=weeks.bit_count(), weeks=weeks_in_words(weeks)))
         if not self.audience.is_public:
             details.append(dict(requirements.details).get("instructor", ""))
             if seats := requirements.seats_on(meeting.day):
@@ -149,7 +180,9 @@ class BlockBuilder:
             label=label,
             url=self._meeting_url(meeting),
             note=note,
+            brief=self._destination(meeting),
             details=[detail for detail in details if detail],
+            is_match=bool(self.sought) and self.is_sought(meeting),
         )
 
     def can_book(self, day: date) -> bool:
@@ -183,7 +216,9 @@ class BlockBuilder:
     def _change_in_words(self, meeting: ScheduledMeeting, change: MeetingChange) -> str:
         translate, rooms = self.translate, ", ".join(change.rooms)
         if change.kind == MOVED:
-            return translate("schedule.moved", place=rooms) if rooms else translate("schedule.no_room")
+            if rooms:
+                return translate("schedule.moved", place=rooms)
+            return f"{SYMBOLS['problem']} {translate('schedule.no_room')}"
         if change.to is None:
             return translate("schedule.cancelled" if change.kind == CANCELLED else "schedule.rescheduled")
         parts = [] if change.to.day == meeting.day else [date_in_words(change.to.day, translate)]
@@ -191,6 +226,19 @@ class BlockBuilder:
         if rooms and meeting.room is not None and rooms != meeting.room.id:
             parts.append(rooms)
         return translate("schedule.moved_in_time", when=", ".join(parts))
+
+    def _destination(self, meeting: ScheduledMeeting) -> str:
+        """Say in a few characters where a meeting went: its new room, time, or date and time."""
+        change = meeting.change
+        if change is None or change.to is None:
+            return ""
+        if change.kind == MOVED:
+            return ", ".join(change.rooms)
+        day, start, _ = change.to
+        time = f"{start // 60}:{start % 60:02}"
+        if day == meeting.day:
+            return time
+        return f"{self.translate.table('short_days')[DAYS[day.weekday()]]} {day.day}, {time}"
 
     def _meeting_url(self, meeting: ScheduledMeeting) -> str:
         if self.audience.is_public:

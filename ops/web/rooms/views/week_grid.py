@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
-from urllib.parse import urlencode
 
 from ops.text.dates import dates_in_words
 from ops.text.meeting_times import times_in_words, weeks_in_words
 from ops.text.translations import Translations
+from ops.web.rooms.views.links import url_with
 from projections.rooms.domain.catalog import LAB, Room
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, SLOTS_A_DAY
@@ -74,11 +74,14 @@ class GridColumn(NamedTuple):
         return len(self.blocks) == 1 and self.blocks[0].is_free
 
 
-def weekly_request_url(term: str, room: Room, weekday: int, start: int, end: int, translate: Translations) -> str:
-    """Return the URL of the request form (`pages.new_request`) for a room at a weekly time."""
+def request_url(term: str, room: Room, times: str) -> str:
+    """Return the URL of the request form (`pages.new_request`) for a room, with the meeting times as one types them."""
     kind = "laboratorios" if room.kind == LAB else "salones"
-    times = f"{translate.table('short_days')[DAYS[weekday]]} {times_in_words(start, end)}"
-    return f"/pedir?{urlencode({'periodo': term, kind: 1, 'necesita': room.id, 'cuando': times})}"
+    return url_with("/pedir", {"periodo": term, kind: "1", "necesita": room.id, "cuando": times})
+
+
+def weekly_request_url(term: str, room: Room, weekday: int, start: int, end: int, translate: Translations) -> str:
+    return request_url(term, room, f"{translate.table('short_days')[DAYS[weekday]]} {times_in_words(start, end)}")
 
 
 def duration_classes(minutes: int) -> str:
