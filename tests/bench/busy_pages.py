@@ -153,8 +153,8 @@ def _cluster(original: Path, checkout: Path, events: int) -> Iterator[tuple[Path
     config = next_config(directory)
     with _aulario(checkout, "up", "--dir", directory, "--profile", "slow") as process:
         try:
-            until(lambda: _events_read(config) > events or process.poll() is not None, WITHIN_S)
-            if _events_read(config) <= events:
+            until(lambda: events_read(config) > events or process.poll() is not None, WITHIN_S)
+            if events_read(config) <= events:
                 raise click.ClickException(f"the cluster of {checkout} did not start")
             yield directory, config
         finally:
@@ -200,7 +200,7 @@ def _open_pages(directory: Path, config: ClusterConfig, site: _Site, sections: i
         while True:
             yield from [("/hoy", "log/") if site.has_today else ("/solicitudes", "request/")] * 3
             yield from [("/solicitudes", "request/")] * 2
-            yield "/aulas", ""  # the map applies updates without a refetch
+            yield "/aulas?vista=mapa", ""  # the map applies updates without a refetch
             yield "/registro", "log/"
             yield from ((f"/aulas/semana?aula={next(rooms)}", f"campus/{config.term}") for _ in range(2))
             yield f"/solicitudes/{(number := next(requests))}", f"request/{number}"
@@ -235,7 +235,7 @@ def _during_import(
             # The import's own page would tell, but older releases render every row for it.
             while time.monotonic() < deadline_s:
                 time.sleep(0.5)
-                earlier, read = read, _events_read(config) or read
+                earlier, read = read, events_read(config) or read
                 if read == earlier and read - before >= EVENTS_PER_SECTION_MIN * (file.count("\n") - 1):
                     break
             used_s = processor_s(pid) - used_s
@@ -244,7 +244,7 @@ def _during_import(
         return figures, read - before, used_s
 
 
-def _events_read(config: ClusterConfig) -> int:
+def events_read(config: ClusterConfig) -> int:
     """Return the number of log events that the web server has read, or 0 if it does not answer promptly."""
     return int((fetch_status(page_url(config)) or {}).get("read", {}).get("rooms", 0))
 

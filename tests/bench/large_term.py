@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from random import Random
 from typing import Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig, FacultyConfig
-from projections.rooms.commands import Reserve
+from projections.rooms.commands import Reserve, SetTermDates
 from projections.rooms.domain.meeting_times import hours_of
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.events import OPERATOR_ACTOR
 from tests.bench.fill import write_logs
 
 SECTIONS_PER_ROOM: Final = 15
@@ -56,8 +57,14 @@ def sections_csv(config: ClusterConfig, numbers: Iterable[int], prefix: str = ""
     return "Faculty,Course,Section,Enrollment,Days,Time\n" + "".join(rows)
 
 
-def fill_term(config: ClusterConfig, sections: int) -> int:
-    """Request rooms for the first sections in the empty logs of a new cluster. Return the number of events."""
+def fill_term(config: ClusterConfig, sections: int, dates: tuple[str, str] | None = None) -> int:
+    """Request rooms for the first sections in the empty logs of a new cluster. Return the number of events.
+
+    `dates` are the term's first and last day.
+    """
+
+    def set_dates(numbers: Sequence[int]) -> list[SetTermDates]:
+        return [SetTermDates("dates", config.term, OPERATOR_ACTOR, *dates)] if dates and 0 in numbers else []
 
     def request(number: int) -> Reserve:
         section, course = _section(config, number), number // SECTIONS_PER_COURSE
@@ -69,7 +76,7 @@ def fill_term(config: ClusterConfig, sections: int) -> int:
             1_000 + course // len(config.faculties), section.course, config.term, 1, 0, fit=requirements,
         )  # fmt: skip
 
-    return write_logs(config, sections, request)
+    return write_logs(config, sections, request, set_dates)
 
 
 def _section(config: ClusterConfig, number: int) -> Section:

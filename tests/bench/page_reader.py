@@ -69,7 +69,7 @@ def signed_in(link: str) -> tuple[str, str]:
     answer = connection.getresponse()
     answer.read()
     cookie = (answer.headers["Set-Cookie"] or "").partition(";")[0]
-    connection.request("GET", "/aulas", headers={"Cookie": cookie})
+    connection.request("GET", "/aulas?vista=mapa", headers={"Cookie": cookie})
     match = re.search(r'data-place="([^"]+)"', connection.getresponse().read().decode())
     connection.close()
     assert match is not None, "every page has a position"

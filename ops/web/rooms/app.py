@@ -69,8 +69,8 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
         folder=Path(__file__).parent,
         routes=[
             *today.routes(config, follower, map_builder),
-            *rooms.routes(follower, map_builder),
-            *week.routes(follower, map_builder),
+            *rooms.routes(config, follower, map_builder),
+            *week.routes(config, follower, map_builder),
             *calendars.routes(directory, follower, map_builder),
             *utilization.routes(follower, map_builder),
             *requests.routes(follower, map_builder),

@@ -16,7 +16,6 @@ from ops.rooms.services.timetable import closure_notes
 from ops.text.dates import date_in_words, range_in_words
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.rooms.views.schedule_blocks import (
-    SIGNED_IN,
     SYMBOLS,
     Audience,
     Block,
@@ -59,7 +58,7 @@ def week_page(
     request: Request,
     history: RequestHistory,
     map_builder: RoomMapBuilder,
-    audience: Audience = SIGNED_IN,
+    audience: Audience,
     corrections_for: Callable[[str, str], Sequence[str]] = lambda _term, _room: (),
 ) -> Response:
     """Render the week that the query string selects, or the search page if it selects none.

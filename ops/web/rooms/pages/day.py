@@ -14,13 +14,14 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from es.name_validation import plain
+from nodes.config.cluster import ClusterConfig
 from ops.text.dates import date_in_words
 from ops.text.meeting_times import times_in_words
+from ops.web.rooms.actions.imports import own_faculties
 from ops.web.rooms.views.day_filter import PARAMETERS, DayFilter, day_filter, is_free_during
 from ops.web.rooms.views.links import clock_time
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.rooms.views.schedule_blocks import (
-    SIGNED_IN,
     SLOT_MINUTES_MIN,
     SYMBOLS,
     Audience,
@@ -31,6 +32,7 @@ from ops.web.rooms.views.schedule_blocks import (
 )
 from ops.web.rooms.views.schedule_context import ScheduleContext, schedule_context
 from ops.web.server import page, texts_in
+from ops.web.sessions import person_of
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.name_matching import name_sort_key
 from projections.rooms.history.store import RequestHistory
@@ -57,11 +59,15 @@ class OtherTime(NamedTuple):
     url: str
 
 
+def signed_in_audience(request: Request, config: ClusterConfig) -> Audience:
+    return Audience("/aulas", "/aulas/semana", may_book=bool(own_faculties(config, person_of(request))))
+
+
 def day_page(
     request: Request,
     history: RequestHistory,
     map_builder: RoomMapBuilder,
-    audience: Audience = SIGNED_IN,
+    audience: Audience,
     weekday: int | None = None,
 ) -> Response:
     """Render the day grid for the date and filters in the query string."""

@@ -13,6 +13,7 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from es.name_validation import plain
+from nodes.config.cluster import ClusterConfig
 from ops.terminal import time_zone
 from ops.text.dates import limits_in_words, meetings_in_words, weekly_hours
 from ops.text.meeting_times import duration_in_words, hours_in_words, unbroken
@@ -21,7 +22,7 @@ from ops.text.requests import in_words, move_with_reason, translated_reason
 from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import corrections_of, operator_of
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.pages.day import day_page
+from ops.web.rooms.pages.day import day_page, signed_in_audience
 from ops.web.rooms.views.downloads import EXPORTS, file_of
 from ops.web.rooms.views.links import booking_url
 from ops.web.rooms.views.room_map import (
@@ -91,17 +92,16 @@ class RoomDetail(NamedTuple):
         return duration_in_words(self.minutes)
 
 
-def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the routes of the room map, its table view and its downloads."""
 
     async def rooms(request: Request) -> Response:
         params = request.query_params
-        if "fecha" in params:
-            return day_page(request, follower.history, map_builder)
-        is_map = params.get("vista") == "mapa" or any(name in params for name in _MAP_PARAMETERS)
-        if is_map or map_builder.extent(requested_term(request, follower.history, map_builder)) is None:
-            return map_page(request)
-        return day_page(request, follower.history, map_builder)
+        if "fecha" not in params:
+            is_map = params.get("vista") == "mapa" or any(name in params for name in _MAP_PARAMETERS)
+            if is_map or map_builder.extent(requested_term(request, follower.history, map_builder)) is None:
+                return map_page(request)
+        return day_page(request, follower.history, map_builder, signed_in_audience(request, config))
 
     def map_page(request: Request) -> Response:
         room_map, translate = map_for_request(request, map_builder), texts_in(request)
@@ -111,6 +111,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         closed = PlacementQuery(follower.history, room_map.term).closures() if detail and room_map.has_begun else ()
         buildings = map_buildings(room_map, translate, search)
         matching_rooms = _matching_rooms(room_map, buildings)
+        may_book = signed_in_audience(request, config).may_book
         when_query = f"{urlencode({'cuando': search.when})}&" if search.when else ""
         return page(
             request,
@@ -129,7 +130,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             address=f"{address_of(room_map, map_builder)}{when_query}",
             search_query=_search_query(room_map, map_builder, search),
             detail=detail,
-            book_url=_book_url(room_map, detail.cell, search) if detail else "",
+            book_url=_book_url(room_map, detail.cell, search) if detail and may_book else "",
             has_times=map_builder.extent(room_map.term) is not None,
             grid_day=nearest_day(room_map.calendar, time_zone.today()),
             is_sample=map_builder.has_sample_rooms(room_map.term) and operator_of(person_of(request)) is not None,
@@ -148,7 +149,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             for cell in room_map.cells
             if cell.state == FREE and (url := _book_url(room_map, cell, search))
         }
-        if links:
+        if links and signed_in_audience(request, config).may_book:
             room_column = _COLUMNS.index("rooms.room")
             headings = [*headings, translate("schedule.booking")]
             rows = [[*row, links.get(str(row[room_column]), "")] for row in rows]

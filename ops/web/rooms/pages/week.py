@@ -17,6 +17,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
+from nodes.config.cluster import ClusterConfig
 from ops.rooms.services.export_rows import COLUMNS
 from ops.rooms.services.placement_fields import used_columns
 from ops.rooms.services.timetable import (
@@ -35,7 +36,7 @@ from ops.text.translations import day as day_of
 from ops.web.rooms.actions.commands import corrections_of, operator_of
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.dated_week import BUILDING, PROGRAM, ROOM, week_page
-from ops.web.rooms.pages.day import day_page
+from ops.web.rooms.pages.day import day_page, signed_in_audience
 from ops.web.rooms.views.downloads import EXPORTS, file_of
 from ops.web.rooms.views.room_map import RoomCell, RoomMap, RoomMapBuilder, map_for_request
 from ops.web.rooms.views.schedule_context import requested_day, requested_term
@@ -94,7 +95,7 @@ class WeekTimetable(NamedTuple):
         return duration_in_words(self.minutes)
 
 
-def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
     """Return the route of the timetable page."""
     history = follower.history
 
@@ -106,7 +107,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
         return () if cell is None or room_map.is_over else corrections_of(person_of(request), cell, room_map.closures())
 
     async def week(request: Request) -> Response:
-        params = request.query_params
+        params, audience = request.query_params, signed_in_audience(request, config)
         kind = next((name for name in ABOUT if params.get(name)), None)
         is_typical = "hojas" in params or params.get("vista") == "tipica"
         term = requested_term(request, history, map_builder, requested_day(request))
@@ -114,10 +115,10 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             if not any(room.building == params[kind] for room in map_builder.catalog(term).offered):
                 raise HTTPException(404, texts_in(request)("week.none_such", name=params[kind]))
             weekday = DAYS.index(params["dia"]) if params.get("dia") in DAYS else None
-            return day_page(request, history, map_builder, weekday=weekday)
+            return day_page(request, history, map_builder, audience, weekday)
         if kind is not None and (is_typical or map_builder.calendar(term) is None):
             return typical_week(request, map_builder.plan(term), kind)
-        return week_page(request, history, map_builder, corrections_for=partial(corrections_for, request))
+        return week_page(request, history, map_builder, audience, partial(corrections_for, request))
 
     def typical_week(request: Request, room_map: RoomMap, kind: str) -> Response:
         translate, params = texts_in(request), request.query_params

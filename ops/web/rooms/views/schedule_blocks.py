@@ -53,9 +53,7 @@ class Audience(NamedTuple):
     week_path: str
     is_public: bool = False
     layout: str = "base.html"
-
-
-SIGNED_IN: Final = Audience("/aulas", "/aulas/semana")
+    may_book: bool = False
 
 
 class Block(NamedTuple):
@@ -187,7 +185,7 @@ class BlockBuilder:
 
     def can_book(self, day: date) -> bool:
         is_past = self.schedule.calendar is not None and day < self.now.date()
-        return self.is_open and not self.audience.is_public and self.schedule.covers(day) and not is_past
+        return self.is_open and self.audience.may_book and self.schedule.covers(day) and not is_past
 
     def book_url(self, room: Room, day: date, start: int, end: int) -> str:
         term = self.schedule.term

@@ -78,8 +78,5 @@ def test_start_page_links_three_weeks_of_the_term_to_the_day_grid(site, set_cloc
     assert links(site, "/hoy", "date")[-1].endswith("2027-04-09")
 
 
-def test_free_room_links_to_the_booking_form_unless_the_date_is_past(site):
-    assert links(site, "/hoy/libres?fecha=2027-03-15&hora=8", "book") == [
-        f"/pedir/aula?periodo=spring&aula={room}&fecha=2027-03-15&desde=08:00&hasta=09:00" for room in ("A2", "A3")
-    ]
-    assert links(site, "/hoy/libres?fecha=2027-03-08&hora=8", "book") == []
+def test_number_of_free_rooms_links_to_the_day_grid(site):
+    assert links(site, "/hoy?fecha=2027-03-15", "free")[0] == "/aulas?periodo=spring&fecha=2027-03-15&desde=08:00"

@@ -1,0 +1,91 @@
+"""`python -m tests.bench.day_grid`: the web server's processor time for the day grid and the dated week."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from datetime import date, timedelta
+from pathlib import Path
+from statistics import median
+from tempfile import TemporaryDirectory
+from typing import Final
+from urllib.parse import urlencode
+
+import click
+
+from es.log.lmdb_log import LmdbLog
+from ops.config.directory import config_path, next_config
+from ops.lab.consistency_check import until
+from ops.lab.report.resource_usage import processor_s
+from ops.lab.scratch_directory import free_base_port
+from ops.web.command import new_link
+from tests.bench.busy_pages import WITHIN_S, Browser, events_read
+from tests.bench.large_term import fill_term, room_id, rooms_csv
+from tests.process.running_cluster import aulario
+
+TERM_DATES: Final = "2026-08-31", "2026-12-11"
+MONDAY: Final = "2026-10-19"
+"""The first day of week 8."""
+
+
+@click.command()
+@click.option("--sections", default=30_000, type=click.IntRange(150, 30_000), show_default=True)
+@click.option(
+    "--dir", "directory", type=click.Path(exists=True, path_type=Path), help="Measure this stopped cluster instead."
+)
+@click.option("--monday", type=click.DateTime(["%Y-%m-%d"]), default=MONDAY, help="The week to show.")
+@click.option("--room", default=room_id(3), show_default=True, help="The room whose week is shown.")
+def day_grid(sections: int, directory: Path | None, monday: date, room: str) -> None:
+    """Print the median and maximum of each page over five weekdays. The first request after a start is included."""
+    days = [f"{monday + timedelta(offset):%Y-%m-%d}" for offset in range(5)]
+    pages = {
+        "day grid": "/aulas?",
+        "last page of the grid": "/aulas?pagina=999&",
+        "40 seats, free at 14:00": "/aulas?puestos=40&desde=14:00&",
+        "any room, free at 14:00": "/aulas?desde=14:00&",
+        "search for text": "/aulas?q=on+12&",
+        "week of a room": f"/aulas/semana?{urlencode({'aula': room})}&",
+    }
+    with TemporaryDirectory(prefix="aulario-bench-") as root:
+        directory = directory or _create(Path(root) / "cluster", sections)
+        with _web_server(directory, now=days[0]) as (pid, browser):
+            for name, path in pages.items():
+                costs_s = []
+                for day in days:
+                    before_s = processor_s(pid)
+                    browser.get(f"{path}fecha={day}")
+                    costs_s.append(processor_s(pid) - before_s)
+                size_kb = len(browser.text.encode()) // 1_000
+                click.echo(f"{name:<26} median {median(costs_s):.2f} s, maximum {max(costs_s):.2f} s, {size_kb} kB")
+
+
+def _create(directory: Path, sections: int) -> Path:
+    aulario("init", "--dir", directory, "--base-port", free_base_port()).check_returncode()
+    (directory / "rooms.csv").write_text(rooms := rooms_csv(sections))
+    config_path(directory).write_text(f'catalog = "rooms.csv"\n{config_path(directory).read_text()}')
+    fill_term(next_config(directory), sections, TERM_DATES)
+    click.echo(f"{len(rooms.splitlines()) - 1} rooms, {sections} sections")
+    return directory
+
+
+@contextmanager
+def _web_server(directory: Path, now: str) -> Iterator[tuple[int, Browser]]:
+    """Run only the web server, and wait until it has read the log."""
+    config = next_config(directory)
+    with closing(LmdbLog.open(config.servers[0].data, readonly=True)) as log:
+        last_seq = log.commit_seq()
+    command = [sys.executable, "-m", "aulario", "web", "--dir", str(directory)]
+    with subprocess.Popen(command, env=os.environ | {"AULARIO_NOW": now}, stdout=subprocess.DEVNULL) as process:
+        try:
+            until(lambda: events_read(config) >= last_seq or process.poll() is not None, WITHIN_S)
+            with closing(Browser(new_link(directory, config))) as browser:
+                yield process.pid, browser
+        finally:
+            process.terminate()
+
+
+if __name__ == "__main__":
+    day_grid()
