@@ -84,12 +84,13 @@ def _read_labels(value: Any) -> tuple[str, ...]:
     return tuple(value)
 
 
+_are_strings: Final = frozenset([str]).issuperset
 _cached_hours_of: Final = lru_cache(maxsize=4_096)(hours_of)
 """A term's requests repeat few patterns of hours, and each is decoded several times."""
 
 
 def _read_hours(value: Any) -> Hours:
-    if type(value) is not list or not all(type(text) is str for text in value):
+    if type(value) is not list or not _are_strings(map(type, value)):
         raise ValueError(HOURS_RULE)
     return _cached_hours_of(tuple(value))
 

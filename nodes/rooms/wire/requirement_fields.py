@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import partial
+from itertools import chain
 from typing import Any, Final
 
 from es.name_validation import is_name
@@ -109,11 +110,15 @@ def _named_texts(count_max: int, bytes_max: int) -> FieldType:
             raise ValueError(rule)
         pairs = []
         for name, text in value.items():
-            pieces = text if type(text) is list else [text]
-            if type(name) is not str or not is_name(name) or not all(map(is_text, pieces)):
+            if type(name) is not str or not is_name(name):
                 raise ValueError(rule)
-            pairs.append((name, "".join(pieces)))
-        if sum(len(f"{name}{text}".encode()) for name, text in pairs) > bytes_max:
+            if type(text) is str and len(text) <= TEXT_CHARS_MAX:
+                pairs.append((name, text))
+            elif type(text) is list and all(map(is_text, text)):
+                pairs.append((name, "".join(text)))
+            else:
+                raise ValueError(rule)
+        if len("".join(chain.from_iterable(pairs)).encode()) > bytes_max:
             raise ValueError(f"must have at most {bytes_max} bytes in all")
         return tuple(sorted(pairs))
 
@@ -136,7 +141,14 @@ def _read_further_name(value: Any) -> str:
 
 _DAYS_MAX: Final = WEEKS_MAX * len(DAYS)
 
-DATE: Final = FieldType(lambda value: str(parse_date(value)), words="date")
+
+
+def _read_date(value: Any) -> Any:
+    parse_date(value)
+    return value
+
+
+DATE: Final = FieldType(_read_date, words="date")
 DATED_SPANS: Final = _list_type(
     _text_format(_parse_dated_span, "2026-10-14 08:00-09:50, in five-minute steps"),
     dated_span_text,
@@ -186,16 +198,16 @@ _PRIMARY_FIELDS: Final = (
 _STATED_DATES: Final = ("desde", "hasta", "fechas")
 _WEEKLY: Final = "semanal"
 
-FIT: Final = declare(Requirements, None, *_BASIC_FIELDS, added=_ADDED_FIELDS)
+FIT: Final = declare(Requirements, None, *_BASIC_FIELDS, *_ADDED_FIELDS)
 """The requirements that a sender sets."""
 
-_RESOLVED: Final = declare(Requirements, None, *_BASIC_FIELDS, added=(*_ADDED_FIELDS, *_PRIMARY_FIELDS))
+_RESOLVED: Final = declare(Requirements, None, *_BASIC_FIELDS, *_ADDED_FIELDS, *_PRIMARY_FIELDS)
 
 
 def _read_requirements(schema: MessageSchema, fields: Mapping[str, Any]) -> Requirements | None:
     if schema.names.isdisjoint(fields):
         return None
-    requirements: Requirements = read(schema, {name: fields[name] for name in schema.names.intersection(fields)})
+    requirements: Requirements = read(schema, fields, None)
     if requirements.weeks and not requirements.hours:
         raise FieldError("semanas", "can only be given together with hours (horario)")
     return None if requirements == ANY else requirements
@@ -223,7 +235,8 @@ def _read_requested(fields: Mapping[str, Any]) -> Requirements | None:
 
 def _write_requested(requirements: Requirements) -> dict[str, Any]:
     fields = write(FIT, requirements)
-    if requirements.is_extended and (dates := {name: fields.pop(name) for name in _STATED_DATES if name in fields}):
+    if not fields.keys().isdisjoint(_STATED_DATES):
+        dates = {name: fields.pop(name) for name in _STATED_DATES if name in fields}
         fields["horario"] = {_WEEKLY: fields["horario"], **dates} if requirements.hours else dates
     return fields
 

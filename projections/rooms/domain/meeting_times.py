@@ -100,7 +100,8 @@ def weeks_of(texts: Iterable[str]) -> Weeks:
 
 def are_weeks(weeks: Weeks) -> bool:
     """Return whether the weeks are within WEEKS_MAX and form at most WEEK_TEXTS_MAX ranges."""
-    return 0 <= weeks < 1 << WEEKS_MAX and len(runs(weeks)) <= WEEK_TEXTS_MAX
+    first_weeks_of_ranges = weeks & ~(weeks << 1)
+    return 0 <= weeks < 1 << WEEKS_MAX and first_weeks_of_ranges.bit_count() <= WEEK_TEXTS_MAX
 
 
 def meetings(hours: Hours) -> Iterator[tuple[int, int]]:
@@ -201,7 +202,12 @@ def sorted_hours(found: Iterable[tuple[int, int]]) -> Hours:
 
 def hour_texts(hours: Hours) -> list[str]:
     """Format each meeting for messages and exports: `MO 08:00-09:50`."""
-    return [_format_meeting(*divmod(start, SLOTS_A_DAY), end) for start, end in meetings(hours)]
+    return list(_hour_texts(tuple(hours)))
+
+
+@lru_cache(maxsize=4_096)  # a term has few distinct times, and every message about a request repeats its own
+def _hour_texts(hours: Hours) -> tuple[str, ...]:
+    return tuple(_format_meeting(*divmod(start, SLOTS_A_DAY), end) for start, end in meetings(hours))
 
 
 def _format_meeting(day: int, start: int, end: int) -> str:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from functools import wraps
+from functools import partial, wraps
 from itertools import accumulate, chain
 from typing import Any, TypeVar
 
 T = TypeVar("T", bound=tuple[Any, ...])
+
+_new_tuple = tuple.__new__
 
 
 def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[type[T]], type[T]]:
@@ -31,41 +33,61 @@ def added_fields(*names: str, later: Sequence[Sequence[str]] = ()) -> Callable[[
             for size in (*released_lengths, len(fields))
         }
 
+        positions = {name: position for position, name in enumerate(fields)}
+        required_count = len(fields) - len(tuple_type._field_defaults)
+        optional_defaults = tuple(tuple_type._field_defaults.values())
+
         def shortest(cls: Any, values: tuple[Any, ...]) -> Any:
             for end, omitted in omissible[len(values)]:
                 if values[end:] == omitted:
-                    return tuple.__new__(cls, values[:end])
-            return tuple.__new__(cls, values)
+                    return _new_tuple(cls, values[:end])
+            return _new_tuple(cls, values)
 
         @wraps(create)
         def _new(cls: Any, *values: Any, **keywords: Any) -> Any:
-            if len(values) == length and not keywords:
-                return tuple.__new__(cls, values)
-            is_complete = len(values) in omissible and not keywords
-            return shortest(cls, values if is_complete else create(cls, *values, **keywords))
+            count = len(values)
+            if keywords or not required_count <= count <= len(fields):
+                return shortest(cls, create(cls, *values, **keywords))
+            if count <= length:
+                return _new_tuple(cls, values + optional_defaults[count - required_count : length - required_count])
+            return shortest(cls, values if count in omissible else values + defaults[count - length :])
 
         def _make(cls: Any, values: Iterable[Any]) -> Any:
             values = tuple(values)
             if len(values) == length:
-                return tuple.__new__(cls, values)
+                return _new_tuple(cls, values)
             return shortest(cls, values) if len(values) in omissible else make(values)
 
         def _asdict(self: Any) -> dict[str, Any]:
             return dict(zip(fields, all_fields(self), strict=True))
 
         def _replace(self: Any, /, **changes: Any) -> Any:
-            return type(self)(**_asdict(self) | changes)
+            values = [*self, *defaults[len(self) - length :]]
+            for name, value in changes.items():
+                if name not in positions:
+                    raise TypeError(f"{tuple_type.__name__} has no field {name!r}")
+                values[positions[name]] = value
+            return shortest(type(self), tuple(values))
 
         def _repr(self: Any) -> str:
             return f"{tuple_type.__name__}({', '.join(map('{}={!r}'.format, fields, self))})"
 
         tuple_type.__new__, tuple_type._make, tuple_type.__repr__ = _new, classmethod(_make), _repr
         tuple_type._asdict, tuple_type._replace, tuple_type.__replace__ = _asdict, _replace, _replace
+        tuple_type._build = partial(shortest, tuple_type)
         for index, (name, default) in enumerate(zip(added_fields, defaults, strict=True), start=length):
             setattr(tuple_type, name, _optional_field(index, default))
         return tuple_type
 
     return decorate
+
+
+def builder(tuple_type: type[T]) -> Callable[[tuple[Any, ...]], T]:
+    """Return a function that builds a named tuple from a plain tuple of all its fields, faster than calling the class.
+
+    It does not check their number.
+    """
+    return getattr(tuple_type, "_build", None) or partial(_new_tuple, tuple_type)
 
 
 def all_fields(record: Any) -> tuple[Any, ...]:
