@@ -74,7 +74,8 @@ class FairQueue(Generic[M]):
 
     `limits` apply to each sender. A turn (event loop iteration) processes up to `turn_max` requests. A sender with more
     than `heavy_bytes` queued is heavy. While other senders are active, all heavy senders together get at most
-    `heavy_max` requests per turn.
+    `heavy_max` requests per turn. A message for which `is_void` is true is passed to `discard`, which may dispose of
+    one of its requests at a time, and returns whether none remain.
     """
 
     def __init__(
@@ -86,10 +87,12 @@ class FairQueue(Generic[M]):
         turn_max: int,
         heavy_bytes: int,
         heavy_max: int,
+        discard: Callable[[M, ClockReading], bool] = lambda _message, _now: True,
     ) -> None:
         self._limits = limits
         self._process = carry_out
         self._should_discard = is_void
+        self._discard = discard
         self._turn_max = turn_max
         self._heavy_bytes = heavy_bytes
         self._heavy_max = heavy_max
@@ -193,8 +196,9 @@ class FairQueue(Generic[M]):
         processed = 0
         while sender.queue and processed < max(requests_max, 1):
             message, size_bytes = sender.queue[0]
-            requests, is_finished = 0, self._should_discard(message, now)
-            if not is_finished:
+            if self._should_discard(message, now):
+                requests, is_finished = 1, self._discard(message, now)
+            else:
                 in_flight_left = self._limits.in_flight_max - sender.in_flight
                 allowed_count = min(requests_max - processed, in_flight_left, sender.rate.available(now.boot_us))
                 if allowed_count <= 0:

@@ -6,23 +6,23 @@ which they were sent. `SendQueue` decides which requests may be in flight togeth
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Final, NamedTuple
 
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import FacultyConfig
-from nodes.process.loop import Loop, drain
-from nodes.rooms import principals, wire
+from nodes.process.loop import Loop
+from nodes.rooms import principals
 from nodes.rooms.clients.concurrent_requests import ASKS_MAX, SLACK_US, RequestToSend
+from nodes.rooms.clients.faculty_connection import FacultyConnection
 from nodes.rooms.clients.send_queue import SendQueue
 from nodes.rooms.wire.messages import NOT_RETRIED
 from nodes.rooms.wire.older_releases import too_old_refusal
-from nodes.rooms.wire.schema import UNKNOWN, Res
+from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from nodes.transport import sockets
-from nodes.transport.encoding import Encoding
-from nodes.transport.sockets import Context, Socket, SocketSecurity
+from nodes.transport.sockets import Context, SocketSecurity
 from projections.rooms.commands import UNAVAILABLE
 
 SILENT_US: Final = 2_000_000
@@ -93,7 +93,7 @@ class _OrderedPipeline:
         self._tries: Counter[int] = Counter()
         self._in_doubt: set[int] = set()
         self._should_continue = True
-        self._sockets: dict[int, Socket] = {}
+        self._connections: dict[int, FacultyConnection] = {}
         self._connected_us = 0
 
     @property
@@ -108,23 +108,24 @@ class _OrderedPipeline:
 
     def on_turn(self, now: ClockReading) -> None:
         """Expire overdue requests, resend those that may be lost, and send as many new ones as allowed."""
-        for transaction_id, (position, started_us) in list(self._in_flight.items()):
-            if now.boot_us >= started_us + self._answer_us:
-                self._handle_result(self._requests[position].faculty.id, Res(transaction_id, UNKNOWN))
+        while self._in_flight and now.boot_us >= self._oldest.started_us + self._answer_us:
+            overdue = self._requests[self._oldest.position]
+            self._handle_result(overdue.faculty.id, Res(_transaction_id_of(overdue), UNKNOWN))
         if self._in_flight and now.boot_us >= self.deadline():
             self._disconnect()
             self._connected_us = now.boot_us
-            for position, _ in self._in_flight.values():
-                self._in_doubt.add(position)
-                self._send(self._requests[position])
+            positions: Sequence[int] = [position for position, _ in self._in_flight.values()]
+            self._in_doubt.update(positions)
+            self._send(positions)
         if not self._in_flight:
             self._queue.retry(self._to_retry)
             self._to_retry.clear()
         if self._should_continue and not self._to_retry:
-            for position in self._queue.take():
+            positions = self._queue.take()
+            for position in positions:
                 self._tries[position] += 1
                 self._in_flight[_transaction_id_of(self._requests[position])] = _SentRequest(position, now.boot_us)
-                self._send(self._requests[position])
+            self._send(positions)
         if not self._in_flight:
             self.loop.stop()
 
@@ -133,28 +134,30 @@ class _OrderedPipeline:
         self._disconnect()
         self.loop.close()
 
-    def _send(self, request_to_send: RequestToSend) -> None:
-        faculty = request_to_send.faculty
-        socket = self._sockets.get(faculty.id)
-        if socket is None:
-            security = self._security_of(faculty.id)
-            peer = principals.faculty(faculty.id)
-            socket = sockets.request_line(self._context, faculty.endpoint, peer, security)
-            self._sockets[faculty.id] = socket
-            self.loop.register(socket, partial(self._on_ready, faculty.id, socket))
-        sockets.send_parts(socket, b"", wire.encode(request_to_send.request, Encoding.MSGPACK))
+    def _send(self, positions: Iterable[int]) -> None:
+        by_connection = defaultdict[FacultyConnection, list[ProgramRequest]](list)
+        for position in positions:
+            faculty, request = self._requests[position]
+            by_connection[self._connections.get(faculty.id) or self._connect(faculty)].append(request)
+        for connection, requests in by_connection.items():
+            connection.send(requests)
+
+    def _connect(self, faculty: FacultyConfig) -> FacultyConnection:
+        peer, security = principals.faculty(faculty.id), self._security_of(faculty.id)
+        connection = FacultyConnection(sockets.request_line(self._context, faculty.endpoint, peer, security))
+        self._connections[faculty.id] = connection
+        self.loop.register(connection.socket, partial(self._on_ready, faculty.id, connection))
+        return connection
 
     def _disconnect(self) -> None:
-        for socket in self._sockets.values():
-            self.loop.unregister(socket)
-            socket.close()
-        self._sockets.clear()
+        for connection in self._connections.values():
+            self.loop.unregister(connection.socket)
+            connection.socket.close()
+        self._connections.clear()
 
-    def _on_ready(self, faculty_id: int, socket: Socket, _: ClockReading) -> None:
-        for frames in drain(socket):
-            for message in wire.decode_answers(frames[-1]).messages:
-                if isinstance(message, Res):
-                    self._handle_result(faculty_id, message)
+    def _on_ready(self, faculty_id: int, connection: FacultyConnection, _: ClockReading) -> None:
+        for response in connection.receive():
+            self._handle_result(faculty_id, response)
 
     def _handle_result(self, faculty_id: int, response: Res) -> None:
         sent_request = self._in_flight.pop(response.transaction_id, None)

@@ -25,6 +25,7 @@ from nodes.rooms.faculty import program_registry
 from nodes.rooms.faculty.core import BACKOFF_MAX, FacultyCore, FacultySettings
 from nodes.rooms.faculty.effects import (
     AbandonTransaction,
+    AcknowledgeEmptyArray,
     AnswerProgram,
     Effect,
     RecordLatency,
@@ -44,6 +45,7 @@ from nodes.rooms.principals import program_id_of
 from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
+from nodes.transport.encoding import SMALL_BYTES, join, whole
 from nodes.transport.listener import PEER_FULL, PEER_GONE, Listener, PeerSession
 from nodes.transport.reconnect_watchdog import Reconnector
 from nodes.transport.rejection_log import IDENTITY
@@ -126,6 +128,8 @@ class FacultyShell:
         )
         self._timings = LatencyFileWriter(faculty.data)
         self._latency_samples: list[MeasuredResult] = []
+        self._array_replies: dict[ReplyRoute[PeerSession], list[bytes]] = {}
+        """The replies of this loop iteration to requests that came in arrays."""
         self._unreachable_servers = UnreachableServers(config.servers)
         self._make_uplink = make_uplink
         self.calls = Reconnector(loop, context)
@@ -202,6 +206,8 @@ class FacultyShell:
         if now.boot_us >= self._core_due_us:
             self._execute(self.core.tick(now))
         self._uplink.flush()
+        if self._array_replies:
+            self._send_replies()
         if self._latency_samples:
             self._flush_timings()
         if now.boot_us >= self._next_maintenance_us:
@@ -260,6 +266,7 @@ class FacultyShell:
         if self._is_listening:
             self._is_listening = False
             self._execute(self.core.end(self.loop.clock()))
+            self._send_replies()
             self._listener.close()
 
     def _disconnect_servers(self) -> None:
@@ -297,8 +304,9 @@ class FacultyShell:
             session, payload = message.session, message.content(1)
             principal = None if session.peer is None else session.peer.principal
             authorized_program_id = None if principal is None else program_id_of(principal)
+            allows_arrays = session.socket_type != "REQ"  # a REQ socket would receive only the first replies
             if effects := self._program_queues.on_payload(
-                session, principal or session, authorized_program_id, payload, now
+                session, principal or session, authorized_program_id, payload, now, allows_arrays
             ):
                 self._execute(effects)
         if self._program_queues.refused != refused_before:
@@ -318,14 +326,18 @@ class FacultyShell:
     def _execute(self, effects: list[Effect]) -> None:
         for effect in effects:
             match effect:
-                case SubmitToServer(transaction_id, server, message):
-                    self._uplink.submit(transaction_id, server, message)
+                # The frequent effects come first, and are not destructured by the pattern, which is slow.
                 case RecordLatency():
                     self._record_timing(effect)
+                case SubmitToServer():
+                    self._uplink.submit(*effect)
+                case AnswerProgram():
+                    assert isinstance(effect.route, ReplyRoute)
+                    self._answer(effect.route, wire.encode(effect.res, effect.route.encoding))
+                case AcknowledgeEmptyArray(ReplyRoute() as route):
+                    self._send(route.session, whole([], route.encoding))
                 case RecordOutage(phase, duration_us):
                     self.metrics.observe_outage(phase, duration_us)
-                case AnswerProgram(ReplyRoute() as route, response):
-                    self._answer(route, wire.encode(response, route.encoding))
                 case AbandonTransaction(transaction_id):
                     self._uplink.abandon(transaction_id)
                 case ServerChanged(previous, current, epoch):
@@ -338,8 +350,9 @@ class FacultyShell:
     def _record_timing(self, latency: RecordLatency) -> None:
         leg, duration_us, transaction_id, program_id, ended_us, status, code = latency
         self.metrics.observe(leg, duration_us)
-        transaction_key = self._faculty.id, program_id, transaction_id
-        self._latency_samples.append((leg, self._pattern, status, *transaction_key, ended_us, duration_us, code))
+        self._latency_samples.append(
+            (leg, self._pattern, status, self._faculty.id, program_id, transaction_id, ended_us, duration_us, code)
+        )
 
     def _flush_timings(self) -> None:
         """Write the samples of this loop iteration as one block."""
@@ -348,7 +361,23 @@ class FacultyShell:
 
     def _answer(self, route: ReplyRoute[Any], payload: bytes) -> None:
         self._program_queues.on_answered(route)
-        if self._listener.send(route.session, b"", payload) in (PEER_GONE, PEER_FULL):
+        if route.is_array:
+            self._array_replies.setdefault(route, []).append(payload)
+        else:
+            self._send(route.session, payload)
+
+    def _send_replies(self) -> None:
+        """Send the collected replies in arrays.
+
+        These are kept small, because the socket limits only the number of payloads that wait for a slow reader.
+        """
+        array_replies, self._array_replies = self._array_replies, {}
+        for route, replies in array_replies.items():
+            for payload in join(replies, route.encoding, lone_as_array=True, bytes_max=SMALL_BYTES):
+                self._send(route.session, payload)
+
+    def _send(self, session: PeerSession, payload: bytes) -> None:
+        if self._listener.send(session, b"", payload) in (PEER_GONE, PEER_FULL):
             self.metrics.ignored["program_gone"] += 1
 
 

@@ -1,13 +1,14 @@
 """Fair queuing in front of a faculty's core: one queue per program, so that a flood delays only its sender.
 
 A server keeps all of a faculty's requests in one queue. The faculty therefore forwards few at a time and queues the
-rest here. A request's timeout starts only in the core, so one that waited here for WAIT_US_MAX gets BUSY. This module
-does no I/O.
+rest here. A request's timeout starts only in the core, so one that waited here for WAIT_US_MAX gets BUSY. The
+requests of an array are admitted and limited one by one, like separate messages. This module does no I/O.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Iterator
+from dataclasses import dataclass
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 from es.replication.clock_reading import ClockReading
@@ -15,9 +16,9 @@ from nodes.config.cluster import RateLimits
 from nodes.replication.application_failures import OnFailure, reraise
 from nodes.rooms import wire
 from nodes.rooms.faculty.core import IN_FLIGHT_MAX, FacultyCore
-from nodes.rooms.faculty.effects import Effect, SavePrograms
-from nodes.rooms.wire.schema import DroppedMessage
-from nodes.transport.encoding import SMALL_BYTES, Encoding, Payload
+from nodes.rooms.faculty.effects import AcknowledgeEmptyArray, Effect, SavePrograms
+from nodes.rooms.wire.schema import DroppedMessage, Malformed, ProgramRequest
+from nodes.transport.encoding import SMALL_BYTES, Encoding, Payload, starts_array
 from nodes.transport.fair_queue import FairQueue, ProcessingProgress
 
 BACKLOG_FULL: Final = "backlog_full"
@@ -41,19 +42,28 @@ S = TypeVar("S", bound=Hashable)
 
 
 class ReplyRoute(NamedTuple, Generic[S]):
-    """A program's return address: its connection, encoding and identity."""
+    """A program's return address: its connection, encoding and identity, and whether it expects arrays."""
 
     session: S
     encoding: Encoding
     identity: Hashable = None
+    is_array: bool = False
 
 
-class _QueuedRequest(NamedTuple, Generic[S]):
+@dataclass(slots=True)
+class _QueuedPayload(Generic[S]):
+    """A request or an array of requests. `route`, `requests` and `remaining` are set when it is decoded."""
+
     session: S
     identity: Hashable
     authorized_program_id: int | None
     payload: Payload
     received_us: int
+    is_array: bool
+    is_revoked: bool = False
+    route: ReplyRoute[S] | None = None
+    requests: Iterator[ProgramRequest | Malformed] | None = None
+    remaining: int = 0
 
 
 class ProgramQueues(Generic[S]):
@@ -78,25 +88,33 @@ class ProgramQueues(Generic[S]):
         self._core = core
         self._ignored_counts = ignored
         self.refused = 0
-        self.queues: FairQueue[_QueuedRequest[S]] = FairQueue(
-            limits, self._process_request, self._is_revoked_or_late,
+        self.queues: FairQueue[_QueuedPayload[S]] = FairQueue(
+            limits, self._process_payload, self._is_revoked_or_late, discard=self._discard,
             turn_max=TURN_REQUESTS_MAX, heavy_bytes=HEAVY_BYTES, heavy_max=HEAVY_REQUESTS_MAX[pattern],
         )  # fmt: skip
         self._refuse_if_revoked = refuse_if_revoked
         self._effects: list[Effect] = []
 
     def on_payload(
-        self, session: S, identity: Hashable, authorized_program_id: int | None, payload: Payload, now: ClockReading
+        self,
+        session: S,
+        identity: Hashable,
+        authorized_program_id: int | None,
+        payload: Payload,
+        now: ClockReading,
+        allows_arrays: bool = True,
     ) -> list[Effect]:
         """Queue a program's message for `admit`.
 
         `authorized_program_id` is the id of the only program that the sender may act as, or None for any.
         """
-        queued_request = _QueuedRequest(session, identity, authorized_program_id, payload, now.boot_us)
-        for refused_request in self.queues.add(identity, queued_request, len(payload), now.boot_us):
+        is_array = allows_arrays and starts_array(payload)
+        queued = _QueuedPayload(session, identity, authorized_program_id, payload, now.boot_us, is_array)
+        for refused in self.queues.add(identity, queued, len(payload), now.boot_us):
             self.refused += 1
-            if self.queues.may_answer_refused(len(refused_request.payload)):
-                self._dispatch(self._core.on_excess, refused_request, now)
+            # Refusing each request of an array would multiply the work that a flood causes.
+            if not refused.is_array and self.queues.may_answer_refused(len(refused.payload)):
+                self._dispatch(self._core.on_excess, refused, 1, now)
             else:
                 self._ignored_counts[BACKLOG_FULL] += 1
         return self._take_effects()
@@ -114,38 +132,57 @@ class ProgramQueues(Generic[S]):
         """Record that a program's request was answered, so that another queued one can be forwarded."""
         self.queues.end(route.identity)
 
-    def _process_request(
-        self, queued_request: _QueuedRequest[S], requests_max: int, now: ClockReading
-    ) -> ProcessingProgress:
-        self._dispatch(self._core.on_request, queued_request, now)
-        return ProcessingProgress(1 + len(queued_request.payload) // SMALL_BYTES, is_finished=True)
+    def _process_payload(self, queued: _QueuedPayload[S], requests_max: int, now: ClockReading) -> ProcessingProgress:
+        parsing_cost = len(queued.payload) // SMALL_BYTES
+        count = self._dispatch(self._core.on_request, queued, requests_max, now)
+        return ProcessingProgress(max(count, 1) + parsing_cost, not queued.remaining)
 
-    def _is_revoked_or_late(self, queued_request: _QueuedRequest[S], now: ClockReading) -> bool:
-        if self._refuse_if_revoked(queued_request.session):
+    def _is_revoked_or_late(self, queued: _QueuedPayload[S], now: ClockReading) -> bool:
+        queued.is_revoked = self._refuse_if_revoked(queued.session)
+        return queued.is_revoked or now.boot_us - queued.received_us > WAIT_US_MAX
+
+    def _discard(self, queued: _QueuedPayload[S], now: ClockReading) -> bool:
+        """Drop the payload of a revoked key, or refuse the next request of a late one. Return whether none remain."""
+        if queued.is_revoked:
             return True
-        is_late = now.boot_us - queued_request.received_us > WAIT_US_MAX
-        if is_late:
-            self._dispatch(self._core.on_excess, queued_request, now)
-        return is_late
+        self._dispatch(self._core.on_excess, queued, 1, now)
+        return not queued.remaining
 
     def _dispatch(
-        self, handler: Callable[..., list[Effect]], queued_request: _QueuedRequest[S], now: ClockReading
-    ) -> None:
-        self.queues.begin(queued_request.identity)  # every request, valid or not, gets exactly one response
+        self, handler: Callable[..., list[Effect]], queued: _QueuedPayload[S], requests_max: int, now: ClockReading
+    ) -> int:
+        """Pass up to `requests_max` of a payload's requests to `handler`, and return their number."""
         try:
-            request, encoding = wire.decode_program_request(bytes(queued_request.payload))
-            if isinstance(request, DroppedMessage):
-                self._ignored_counts[request.why] += 1
-            self._effects += handler(
-                ReplyRoute(queued_request.session, encoding, queued_request.identity),
-                request,
-                now,
-                queued_request.authorized_program_id,
-            )
+            requests = queued.requests or self._decode(queued)
         except Exception as error:  # noqa: BLE001 - one program's message must not stop the process's faculties
             self._on_failure(error, now)
-            self.queues.end(queued_request.identity)
-            self._effects.append(SavePrograms(self._core.programs))  # the request may have registered its program
+            return 0
+        count = min(queued.remaining, requests_max)
+        queued.remaining -= count
+        for _ in range(count):
+            self.queues.begin(queued.identity)  # every request, valid or not, gets exactly one response
+            try:
+                request = next(requests)
+                if isinstance(request, DroppedMessage):
+                    self._ignored_counts[request.why] += 1
+                self._effects += handler(queued.route, request, now, queued.authorized_program_id)
+            except Exception as error:  # noqa: BLE001 - as above
+                self._on_failure(error, now)
+                self.queues.end(queued.identity)
+                self._effects.append(SavePrograms(self._core.programs))  # the request may have registered its program
+        return count
+
+    def _decode(self, queued: _QueuedPayload[S]) -> Iterator[ProgramRequest | Malformed]:
+        if queued.is_array:
+            queued.requests, queued.remaining, encoding, _ = wire.open_program_requests(bytes(queued.payload))
+        else:
+            request, encoding = wire.decode_program_request(bytes(queued.payload))
+            queued.requests, queued.remaining = iter((request,)), 1
+        queued.payload = b""
+        queued.route = ReplyRoute(queued.session, encoding, queued.identity, queued.is_array)
+        if not queued.remaining:
+            self._effects.append(AcknowledgeEmptyArray(queued.route))
+        return queued.requests
 
     def _take_effects(self) -> list[Effect]:
         effects, self._effects = self._effects, []

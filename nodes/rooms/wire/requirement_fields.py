@@ -142,7 +142,6 @@ def _read_further_name(value: Any) -> str:
 _DAYS_MAX: Final = WEEKS_MAX * len(DAYS)
 
 
-
 def _read_date(value: Any) -> Any:
     parse_date(value)
     return value

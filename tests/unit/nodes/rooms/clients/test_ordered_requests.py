@@ -28,7 +28,10 @@ Answer = Callable[[str, int], Res | None]
 
 
 class Faculty:
-    """Collects requests until none arrives for 50 ms, then answers them in reverse order."""
+    """Collects requests until none arrives for 50 ms, then answers them in reverse order.
+
+    Like an older faculty, it refuses arrays.
+    """
 
     def __init__(self, answer: Answer) -> None:
         self.context = sockets.context()
@@ -48,7 +51,9 @@ class Faculty:
             if self._router.poll(50):
                 route, _, payload = self._router.recv_multipart(zmq.NOBLOCK)
                 request, _ = wire.decode_program_request(payload)
-                assert isinstance(request, ProgramRequest)
+                if not isinstance(request, ProgramRequest):
+                    self._router.send_multipart((route, b"", wire.encode(request.as_res(), Encoding.MSGPACK)))
+                    continue
                 assert request.transaction_id is not None
                 counts[request.transaction_id] += 1
                 self.received_ids.append(request.transaction_id)

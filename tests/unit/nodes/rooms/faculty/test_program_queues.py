@@ -24,7 +24,7 @@ from nodes.rooms.faculty.program_queues import (
 )
 from nodes.rooms.faculty.program_registry import ProgramRegistry
 from nodes.rooms.wire.schema import ProgramRequest, Res
-from nodes.transport.encoding import Encoding
+from nodes.transport.encoding import Encoding, whole
 from nodes.transport.fair_queue import QUEUE_MESSAGES_MAX, REFUSALS_MAX
 
 ENDPOINTS = {"a": "tcp://127.0.0.1:5555"}
@@ -179,3 +179,68 @@ def test_unexpected_exception_drops_one_request_and_frees_its_in_flight_slot(mon
     programs.ask("ana", "good")
     programs.run_turns()
     assert (programs.submitted, errors) == (["good"], [ZeroDivisionError])
+
+
+def array_of(*transaction_ids: str, encoding: Encoding = Encoding.MSGPACK) -> bytes:
+    requests = [ProgramRequest("Sistemas", 1, 0, None, transaction_id) for transaction_id in transaction_ids]
+    return whole([wire.encode(request, encoding) for request in requests], encoding, lone_as_array=True)
+
+
+@pytest.mark.parametrize("encoding", Encoding)
+def test_arrays_and_single_requests_are_admitted_in_order(programs: Programs, encoding: Encoding) -> None:
+    transaction_ids = [f"t{number}" for number in range(30)]
+    programs.enqueue("ana", array_of(*transaction_ids[:19], encoding=encoding))
+    programs.ask("ana", transaction_ids[19])
+    programs.enqueue("ana", array_of(*transaction_ids[20:], encoding=encoding))
+    programs.run_turns()
+    assert programs.submitted == transaction_ids
+    assert programs.backlogs.queues.bytes == 0
+
+
+def test_array_does_not_delay_another_program(programs: Programs) -> None:
+    programs.enqueue("flooder", array_of(*map(str, range(100))))
+    programs.turn()
+    assert len(programs.submitted) == TURN_REQUESTS_MAX
+    programs.ask("polite", "p")
+    programs.turn()
+    assert "p" in programs.submitted
+
+
+def test_rest_of_a_late_array_is_refused_a_few_requests_at_a_time() -> None:
+    programs = Programs(RateLimits(in_flight_max=2))
+    programs.enqueue("ana", array_of(*map(str, range(100))))
+    programs.run_turns()
+    assert (programs.submitted, programs.answers) == (["0", "1"], [])
+    programs.now = ClockReading(WAIT_US_MAX + 1, 0)
+    programs.turn()
+    assert 0 < len(programs.answers) <= TURN_REQUESTS_MAX
+    programs.run_turns()
+    assert [(res.transaction_id, res.code) for _, res in programs.answers] == [(f"{n}", "BUSY") for n in range(2, 100)]
+
+
+def test_rest_of_an_array_is_dropped_when_its_key_is_revoked(programs: Programs) -> None:
+    programs.enqueue("ana", array_of(*map(str, range(100))))
+    programs.turn()
+    programs.revoked.add(b"ana")
+    programs.run_turns()
+    assert (len(programs.submitted), programs.answers, programs.backlogs.queues.bytes) == (TURN_REQUESTS_MAX, [], 0)
+
+
+def test_invalid_request_in_an_array_does_not_affect_the_others(programs: Programs) -> None:
+    programs.enqueue("ana", array_of("t1", " padded", "t3"))
+    programs.run_turns()
+    assert programs.submitted == ["t1", "t3"]
+    assert [res.code for _, res in programs.answers] == ["BAD_FIELD"]
+
+
+def test_array_of_too_many_requests_is_refused_as_a_whole(programs: Programs) -> None:
+    programs.enqueue("ana", array_of(*map(str, range(101))))
+    programs.run_turns()
+    assert not programs.submitted
+    assert [res.reason for _, res in programs.answers] == ["message: too many messages"]
+
+
+def test_array_beyond_a_full_queue_is_dropped(programs: Programs) -> None:
+    for _ in range(QUEUE_MESSAGES_MAX + 1):
+        programs.enqueue("flooder", array_of("t1", "t2"))
+    assert (programs.answers, programs.ignored[BACKLOG_FULL], programs.backlogs.refused) == ([], 1, 1)

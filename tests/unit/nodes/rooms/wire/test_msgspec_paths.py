@@ -1,10 +1,13 @@
 """msgspec accepts only what the Python decoders accept, with the same result."""
 
+from random import Random
+
 import msgpack
 import msgspec
 import pytest
 
 from nodes.rooms.wire import schema
+from nodes.rooms.wire.fields import FieldError, read_each_field
 from nodes.transport.encoding import MapWithDuplicateKeys, UnreadablePayload, parse
 from projections.rooms.domain.limits import ROOMS_MAX
 
@@ -30,6 +33,53 @@ def test_msgspec_annotation_agrees_with_the_python_reader(form):
         assert repr(converted) == repr(form.read(value))
         accepted_count += 1
     assert accepted_count
+
+
+REQUIREMENTS = {
+    "puestos": 30, "requiere": ["projector"], "prefiere": ["B1"], "horario": ["MO 08:00-09:50"], "grupo": "G1",
+    "semanas": ["1-7"], "tambien": ["Física"], "detalles": {"title": "Cálculo"}, "serie": True, "hoy": "2026-10-14",
+    "inicio": "2026-08-31", "origen": {"key": ["a", "b"]},
+}  # fmt: skip
+CANDIDATES = [
+    None, True, 0, 7, 500, 5_000, -1, 1.0, "", "t", "ACCEPT", "ACCEPTED", "2026-10-14", "é" * 201, "\ud800" * 201,
+    b"a", [], ["A1"], [1], ["A1\tlab\tB\t20"], ["2026-10-14 08:00-09:50"], {}, {"hoy": "2026-10-14"},
+    {"epoch": 1, "seq": 2, "hash": "ab", "copias": 2}, *REQUIREMENTS.values(),
+]  # fmt: skip
+
+
+def outcome_of(read, *arguments):
+    try:
+        message = read(*arguments)
+    except FieldError as error:
+        return error.args
+    except (msgspec.ValidationError, ValueError, KeyError):
+        return None
+    return repr(message)
+
+
+@pytest.mark.parametrize(
+    "shape", [*schema.SHAPES.values(), schema.RES_WITH_ROOMS, schema.FIT], ids=lambda shape: shape.kind.__name__
+)
+def test_generated_reader_agrees_with_the_field_by_field_reader(shape):
+    random, accepted_count = Random(1), 0
+    valid_values = {}
+    for name, _, _, read, _ in shape.read_steps:
+        if isinstance(name, str):
+            valid_values[name] = [value for value in CANDIDATES if isinstance(outcome_of(read, value), str)]
+        elif "aulas" in name:
+            valid_values["aulas"] = [["A1\tlab\tB\t20"]]
+        else:
+            valid_values |= {key: [value] for key, value in REQUIREMENTS.items() if key in name}
+    for _ in range(300):
+        fields = {name: random.choice(values) for name, values in valid_values.items() if values}
+        for name in random.sample(sorted(fields), random.randrange(3)):
+            del fields[name]
+        if random.random() < 0.5:
+            fields[random.choice(sorted(shape.names))] = random.choice(CANDIDATES)
+        if (outcome := outcome_of(shape.reader, fields)) is not None:
+            assert outcome == outcome_of(read_each_field, shape, fields), fields
+            accepted_count += isinstance(outcome, str)
+    assert accepted_count > 10
 
 
 def test_duplicate_keys_are_found_at_every_level():
