@@ -44,6 +44,7 @@ from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Span, hou
 from projections.rooms.domain.requirements import (
     ANY,
     FURTHER_NAMES_MAX,
+    NO_WEEKS,
     DatedSpan,
     NamedTexts,
     Requirements,
@@ -78,6 +79,8 @@ def _parse_dated_span(text: str) -> DatedSpan:
 def _parse_span(text: str) -> Span:
     meeting, week_ranges = text.rsplit(" ", 1)
     start, end = hours_of([meeting])
+    if week_ranges == NO_WEEKS:
+        return start, end, 0
     weeks = 0
     for week_range in week_ranges.split(","):  # a schedule may have more ranges than `weeks_of` allows at once
         weeks |= weeks_of([week_range])

@@ -34,7 +34,11 @@ def malformed_dates(request: Requirements) -> str | None:
             return f"has the invalid date {text[:20]!r}"
     if not all(0 <= start < end <= DAY * SLOT_MINUTES for _, start, end in request.dates):
         return "lists a date with invalid times"
-    if not all(0 <= start < end <= WEEK and 0 < weeks <= ALL_WEEKS for start, end, weeks in request.schedule):
+    # A booking whose meetings were all cancelled is a series with a single meeting in no week.
+    least_weeks = 0 if len(request.schedule) == 1 and request.skips_breaks else 1
+    if not all(
+        0 <= start < end <= WEEK and least_weeks <= weeks <= ALL_WEEKS for start, end, weeks in request.schedule
+    ):
         return "has an invalid meeting in its schedule"
     return None
 

@@ -236,6 +236,8 @@ def _is_schedule(schedule: Sequence[Span]) -> bool:
     times = [(start, end) for start, end, _ in schedule]
     if len(times) > SCHEDULE_MAX or times != sorted(set(times)) or not all(map(are_hours, times)):
         return False
+    if len(schedule) == 1 and schedule[0][2] == 0:  # every meeting was cancelled
+        return True
     return all(0 < weeks <= ALL_WEEKS for _, _, weeks in schedule) and overlapping_meeting(schedule) is None
 
 

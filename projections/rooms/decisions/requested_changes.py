@@ -141,7 +141,8 @@ def _date_scope(term: Term, command: CorrectPlacements) -> DateScope:
         raise CorrectionRefused(commands.BAD_FIELD, str(error)) from None
     if command.at is None:
         return scope
-    if not all(amendment.cancels or amendment.dates for amendment in command.amendments):
+    # The exact form of a previewed amendment states its result instead of `cancels` or `dates`.
+    if not command.exact and not all(amendment.cancels or amendment.dates for amendment in command.amendments):
         raise CorrectionRefused(
             commands.BAD_FIELD, "amendments (necesita) are limited by days (desde, hasta), not by cuando"
         )
@@ -331,6 +332,8 @@ class RequestedChanges:
 
 
 def _check_values(requirements: Requirements) -> None:
+    if requirements.is_cancelled and not requirements.skips_breaks:
+        raise CorrectionRefused(commands.BAD_FIELD, "a schedule (calendario) without weeks must be a series (serie)")
     if requirements.weeks and not requirements.hours:
         raise CorrectionRefused(commands.BAD_FIELD, "weeks (semanas) need hours (horario)")
     if (field_name := bad_requirements_field(requirements)) is not None:

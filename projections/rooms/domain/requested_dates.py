@@ -242,6 +242,13 @@ def with_schedule(requirements: Requirements, spans: Iterable[Span], is_series: 
     return requirements._replace(schedule=schedule, skips_breaks=is_series)
 
 
+def without_meetings(requirements: Requirements) -> Requirements:
+    """Return the requirements of a booking whose meetings were all cancelled: a schedule that has no weeks."""
+    start, end = requirements.hours[:2]
+    # An empty schedule would mean every week. `skips_breaks` tells the times apart from those with `weeks` of 0.
+    return requirements._replace(schedule=((start, end, 0),), skips_breaks=True, dates=())
+
+
 def overlapping_meeting(schedule: Sequence[Span]) -> Span | None:
     """Return a meeting of a sorted schedule that overlaps an earlier one, with the weeks in which it does."""
     for (_, earlier_end, earlier_weeks), (start, end, weeks) in combinations(schedule, 2):

@@ -25,6 +25,9 @@ FURTHER_NAMES_MAX: Final = 16
 WHOLE_TERM: Final = "1900-01-01"
 """A value of `since` that precedes every term, and so includes the days that are over."""
 
+NO_WEEKS: Final = "-"
+"""The weeks of a cancelled booking's schedule in messages and exports."""
+
 NamedTexts: TypeAlias = tuple[tuple[str, str], ...]
 """Pairs of a name and a text, sorted by name."""
 
@@ -142,6 +145,11 @@ class Requirements(NamedTuple):
         return self.hours
 
     @property
+    def is_cancelled(self) -> bool:
+        """Whether all meetings were cancelled (see `requested_dates.without_meetings`)."""
+        return len(self.schedule) == 1 and not self.schedule[0][2]
+
+    @property
     def when(self) -> str:
         """The meeting times as a message suffix, such as ` at MO 08:00-09:50`; empty for all week."""
         if self.dates and not self.skips_breaks:
@@ -185,9 +193,9 @@ def section_name(program: str, group: str | None) -> str:
 
 
 def span_text(span: Span) -> str:
-    """Format one meeting of a schedule with its weeks: `MO 08:00-10:00 1-7,9`."""
+    """Format one meeting of a schedule with its weeks: `MO 08:00-10:00 1-7,9`, or `-` for no weeks."""
     start, end, weeks = span
-    return f"{hour_texts((start, end))[0]} {','.join(week_texts(weeks))}"
+    return f"{hour_texts((start, end))[0]} {','.join(week_texts(weeks)) or NO_WEEKS}"
 
 
 def dated_span_text(meeting: DatedSpan) -> str:

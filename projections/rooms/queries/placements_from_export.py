@@ -20,7 +20,7 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import Placement, Placements
-from projections.rooms.domain.requirements import DatedSpan, Requirements
+from projections.rooms.domain.requirements import NO_WEEKS, DatedSpan, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.events import Amended, Corrected, PlacementMoved
 from projections.rooms.queries.allocations import Allocation
@@ -131,7 +131,7 @@ def _frozen(value: Any) -> Any:
 def _span(text: str) -> Span:
     meeting, _, weeks = text.rpartition(" ")
     start, end = hours_of([meeting])
-    return start, end, sum(weeks_of([run]) for run in weeks.split(","))
+    return start, end, sum(weeks_of([run]) for run in weeks.split(",") if run != NO_WEEKS)
 
 
 def _dated_span(text: str) -> DatedSpan:
