@@ -39,6 +39,11 @@ def date_in_words(day: date, translate: Translations, *, weekday: bool = False) 
     return translate("dates.weekday", weekday=translate(f"days.{DAYS[day.weekday()]}"), date=text) if weekday else text
 
 
+def meeting_in_words(meeting: Occurrence, translate: Translations) -> str:
+    """Format a meeting: `Tuesday, October 13, 10:00–11:30`."""
+    return f"{date_in_words(meeting.day, translate, weekday=True)}, {times_in_words(meeting.start, meeting.end)}"
+
+
 def range_in_words(first: date, last: date, translate: Translations) -> str:
     """Format an inclusive range: `October 12`, `October 12 to 23` or `October 12 to November 3`."""
     if first == last:
@@ -115,7 +120,7 @@ def _schedule_in_words(
     """Describe meetings that each have their own weeks: the weekly ones with their dates, and then single meetings."""
     times, weekly_spans, single_spans = dated_times.times, list[Span](), list[Span]()
     if not times:
-        return translate("dates.never")
+        return translate("dates.never" if Times.of(dated_times.hours) else "dates.cancelled")
     if without_weeks(dated_times.hours) == WHOLE_DAYS:
         return dates_in_words(DatedTimes(times, (), calendar), translate)
     for span in spans_of(dated_times.hours):

@@ -29,6 +29,14 @@ def effects_in_words(effect: BookingEffect, translate: Translations) -> Iterator
         yield translate("effects.too_small", rooms=shortened(effect.over_capacity))
 
 
+def sentences_of(effect: BookingEffect, translate: Translations) -> list[str]:
+    """Return `effects_in_words` as sentences."""
+    phrases = list(effects_in_words(effect, translate))
+    phrases = [phrase for phrase in phrases if phrase != translate("effects.stays")] or phrases
+    room_names = tuple(move.to for move in effect.moved if move.to)  # their spelling must not change
+    return [f"{phrase if phrase.startswith(room_names) else phrase[0].upper() + phrase[1:]}." for phrase in phrases]
+
+
 def schedule_changes_in_words(effect: BookingEffect, translate: Translations) -> Iterator[str]:
     """Yield the phrases for changed values, and for the meetings that are removed or added."""
     yield from enrollment_in_words(effect.old_requirements, effect.requirements, translate)

@@ -38,10 +38,14 @@ _WORST_FIRST: Final = ("silent", "reading", "live")
 
 
 class NavigationEntry(NamedTuple):
-    """A navigation link: its path and the translation key of its label."""
+    """A navigation link: its path and the translation key of its label.
+
+    `link` is the page below `path` that the entry opens, if that is not `path` itself.
+    """
 
     path: str
     text: str
+    link: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,10 +190,12 @@ def _static(path: str, folder: Path) -> Mount:
 
 def _templates(parts: Sequence[WebApp]) -> Environment:
     app_loader = PrefixLoader({part.name: FileSystemLoader(part.folder / "templates") for part in parts})
-    return Environment(
+    environment = Environment(
         loader=ChoiceLoader([FileSystemLoader(HERE / "templates"), app_loader]),
         autoescape=True, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True,
     )  # fmt: skip
+    environment.filters["upper_first"] = lambda text: text[:1].upper() + text[1:]
+    return environment
 
 
 @asynccontextmanager

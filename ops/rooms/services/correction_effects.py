@@ -22,6 +22,7 @@ from projections.rooms.commands import (
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.catalog import LAB, Room, positions_in
 from projections.rooms.domain.effects import BookingEffect, effect_between, sort_effects
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import NAME, RoomsMachine
@@ -99,16 +100,21 @@ def as_previewed(command: CorrectPlacements, preview: DryRun) -> CorrectPlacemen
     if command.exact:
         return command
     amended = {amendment[:2] for amendment in command.amendments}
-    amendments = tuple(_exact_amendment(effect) for effect in preview.effects if effect.key in amended)
+    amendments = tuple(
+        exact_amendment(effect.key, effect.old_requirements, effect.requirements)
+        for effect in preview.effects
+        if effect.key in amended
+    )
     return command._replace(
         changes=preview.answer.changes, amendments=amendments, allow_unplaced=False, exact=bool(amendments)
     )
 
 
-def _exact_amendment(effect: BookingEffect) -> Amendment:
-    old_values, values = effect.old_requirements._asdict(), effect.requirements._asdict()
+def exact_amendment(key: SectionKey, old: Requirements, new: Requirements) -> Amendment:
+    """Return the amendment from `old` to `new` for an `exact` correction."""
+    old_values, values = old._asdict(), new._asdict()
     changed_values = {name: value for name, value in values.items() if value != old_values[name]}
-    return Amendment(*effect.key, **changed_values or {"seats": effect.requirements.seats})
+    return Amendment(*key, **changed_values or {"seats": new.seats})
 
 
 def with_alternative(command: CorrectPlacements, effect: BookingEffect, room: str) -> CorrectPlacements:

@@ -20,6 +20,7 @@ from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
 from ops.web.rooms.live.overviews import announce_hours
 from ops.web.rooms.pages import (
+    booking,
     calendars,
     correction_preview,
     corrections,
@@ -28,6 +29,8 @@ from ops.web.rooms.pages import (
     file_downloads,
     imports,
     log,
+    meeting,
+    meeting_changes,
     new_request,
     request_actions,
     requests,
@@ -40,6 +43,7 @@ from ops.web.rooms.pages import (
     utilization,
     week,
 )
+from ops.web.rooms.views.links import BOOKING_PATH
 from ops.web.rooms.views.room_map import RoomMapBuilder, publish
 from ops.web.server import NavigationEntry, WebApp
 
@@ -75,6 +79,9 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
             *utilization.routes(follower, map_builder),
             *requests.routes(follower, map_builder),
             *new_request.routes(config, follower, map_builder, commands),
+            *booking.routes(config, follower, map_builder, commands),
+            *meeting.routes(follower),
+            *meeting_changes.routes(follower, map_builder, previews),
             *imports.routes(config, directory, follower, map_builder, uploads),
             *edit_meeting_times.routes(follower, previews),
             *corrections.routes(follower, map_builder, commands, previews),
@@ -92,7 +99,7 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
             NavigationEntry(today.PATH, "today.title"),
             NavigationEntry("/aulas", "rooms.title"),
             NavigationEntry("/solicitudes", "request.title"),
-            NavigationEntry("/pedir", "ask.title"),
+            NavigationEntry("/pedir", "ask.title", link=BOOKING_PATH),
             NavigationEntry("/periodos", "terms.title"),
             NavigationEntry("/registro", "log.title"),
             NavigationEntry("/sistema", "system.title"),

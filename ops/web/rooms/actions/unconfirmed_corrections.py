@@ -34,16 +34,25 @@ PATH: Final = "/aulas/corregir"
 AMEND, FIND_ROOM, UNDO = "modificar", "buscar", "deshacer"
 """Further kinds of correction, which do not start from the room map."""
 
+CANCEL_MEETING, MOVE_MEETING, RESCHEDULE_MEETING, UNDO_MEETING = "cancelar", "trasladar", "reprogramar", "revertir"
+"""The kinds of correction that start from a meeting's panel."""
+
 NO_PREVIEW: Final = "NO_PREVIEW"
 """A code used only by the pages, for a preview that failed because no local log is readable."""
 
 
 class CorrectionOrigin(NamedTuple):
-    """Where a correction was entered: its kind, the rooms, section or event for its title, and the page's URL."""
+    """Where a correction was entered: its kind, the rooms, section or event for its title, and the page's URL.
+
+    `panel_url` is set if it started from a meeting's panel, and leads to that meeting after the change.
+    `previous_panel_url` leads to it before the change, and so after an undo.
+    """
 
     kind: str
     subject: str
     url: str
+    panel_url: str = ""
+    previous_panel_url: str = ""
 
 
 @dataclass(slots=True)

@@ -8,10 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
+from urllib.parse import urlsplit
 from uuid import uuid4
 
 from markupsafe import Markup
-from starlette.datastructures import FormData
+from starlette.datastructures import FormData, QueryParams
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
@@ -28,7 +29,7 @@ from ops.rooms.services.server_requests import ignored_day_note
 from ops.terminal.time_zone import today
 from ops.text.corrections import closures_in_words, needs_in_words, rooms_of_section, scope_of, state_in_words
 from ops.text.dates import date_in_words, dates_in_words
-from ops.text.effects import schedule_changes_in_words
+from ops.text.effects import schedule_changes_in_words, sentences_of
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import with_dates
 from ops.text.room_ranges import shortened
@@ -42,11 +43,14 @@ from ops.web.rooms.actions.unconfirmed_corrections import (
     FIND_ROOM,
     PATH,
     UNDO,
+    UNDO_MEETING,
     CorrectionOrigin,
     CorrectionPreviews,
     PendingCorrection,
 )
 from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.views.date_fields import date_or_none
+from ops.web.rooms.views.links import MEETING_PATH, day_url, undo_url
 from ops.web.rooms.views.localization import event_in_words, in_words, refused_at
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
@@ -56,6 +60,7 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.events import Corrected
+from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.undo import UndoRefused, inverse_of
 
@@ -88,6 +93,9 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
 
     async def show(request: Request) -> Response:
         pending_correction, translate = pending_of(request), texts_in(request)
+        may_undo = undo_actor(person_of(request), follower.history, pending_correction.result_seq or 0) is not None
+        if pending_correction.origin.panel_url:
+            return _meeting_preview(request, pending_correction, previews, may_undo=may_undo)
         command, calendar, rows = (
             pending_correction.command,
             pending_correction.calendar,
@@ -110,7 +118,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
             summary=list(_summary(pending_correction, rows, translate)),
             has_effect=_has_effect(pending_correction),
             conflicts=previews.conflict_rows(request),
-            may_undo=undo_actor(person_of(request), follower.history, pending_correction.result_seq or 0) is not None,
+            may_undo=may_undo,
         )
 
     async def confirm(request: Request) -> Response:
@@ -118,6 +126,8 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
         reason, person = composed(str(form.get("motivo", "")).strip()), person_of(request)
         if pending_correction.result_seq is not None:
             return RedirectResponse(url, 303)
+        if pending_correction.origin.panel_url:
+            reason = reason or pending_correction.command.reason
         if name_fault(reason):
             return RedirectResponse(f"{url}?mal=motivo", 303)
         pending_correction.command = pending_correction.command._replace(reason=reason)
@@ -170,6 +180,10 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
             raise HTTPException(403)
         origin = CorrectionOrigin(UNDO, f"{seq} ({event.body['reason']})", f"/registro?evento={seq}")
         reason = translate("preview.reasons.undo", seq=str(seq))
+        if (panel_url := request.query_params.get("volver", "")).startswith(f"{MEETING_PATH}?"):
+            names = ", ".join(effect.name for effect in effects_of_event(follower.history, seq))
+            origin = CorrectionOrigin(UNDO_MEETING, names or origin.subject, panel_url, panel_url, panel_url)
+            reason = translate(f"preview.reasons.{UNDO_MEETING}")
         try:
             command = inverse_of(follower.history, seq, str(uuid4()), str(actor), reason)
         except UndoRefused as refusal:
@@ -203,6 +217,29 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
         Route("/registro/{seq:int}/deshacer", undo),
         Route("/solicitudes/{number:int}/aula", find_room),
     ]
+
+
+def _meeting_preview(
+    request: Request, pending_correction: PendingCorrection, previews: CorrectionPreviews, *, may_undo: bool
+) -> Response:
+    """Show a correction that started from a meeting's panel. It concerns one booking, so sentences replace tables."""
+    origin, effects, translate = pending_correction.origin, pending_correction.sections, texts_in(request)
+    removed = {meeting for effect in effects for _, when in effect.removed for meeting in when.occurrences()}
+    day = date_or_none(QueryParams(urlsplit(origin.panel_url).query).get("fecha", ""))
+    seq = pending_correction.result_seq
+    return page(
+        request,
+        "rooms/meeting_preview.html",
+        pending=pending_correction,
+        kind=origin.kind,
+        title=translate(f"preview.titles.{origin.kind}", subject=origin.subject),
+        sentences=[sentence for effect in effects for sentence in sentences_of(effect, translate)],
+        is_over_capacity=any(effect.over_capacity for effect in effects),
+        removed_count=len(removed),
+        conflicts=previews.conflict_rows(request),
+        undo_url=undo_url(seq, origin.previous_panel_url) if seq and may_undo else "",
+        day_url=day_url(pending_correction.command.term, day),
+    )
 
 
 def _impossible(request: Request, origin: CorrectionOrigin, problem: str, conflict: int | None = None) -> Response:

@@ -25,13 +25,14 @@ from ops.rooms.services.submit import lacks_hours
 from ops.text.dates import requested_in_words
 from ops.text.placements import closures_in_words
 from ops.text.translations import Translations
-from ops.web.authentication import UserSessions
+from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CommandSender, wait_for_number
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages import requests
 from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.localization import in_words
+from ops.web.rooms.views.room_choice import suitable_rooms
 from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder, summary
 from ops.web.rooms.views.time_input import TimeInput, times_typed
 from ops.web.server import page, texts_in
@@ -43,6 +44,8 @@ from projections.rooms.domain.meeting_times import Hours, Weeks, hour_texts, wee
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import NamedTexts, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.room_status import FREE
 
 PATH: Final = "/pedir"
 WAITING: Final = f"{PATH}/espera"
@@ -91,11 +94,7 @@ def routes(
         terms = [
             name for name in map_builder.terms() if name not in history.terms or history.terms[name].closed_seq is None
         ]
-        faculties = {
-            faculty.id: faculty.name
-            for faculty in config.faculties
-            if person and person.may_be(principals.program(faculty.id))
-        }
+        faculties = bookable_faculties(person, config, history)
         translate, time_input = texts_in(request), when_in(values, texts_in(request))
         times = (
             time_input.times if time_input.problem else _booked_times(values, time_input, map_builder.calendar(term))
@@ -107,12 +106,12 @@ def routes(
             "rooms/ask.html",
             values=values,
             details=_details(values),
-            faculties=ordered_faculties(faculties, history),
+            faculties=faculties,
             term=term,
             terms=terms,
             elsewhere=_address(PATH, values | {"periodo": terms[-1], "id": ""}) if terms else None,
             programs=sorted({name for (faculty_id, _), name in history.programs.items() if faculty_id in faculties}),
-            summary=summary(room_map, translate),
+            summary=summary(_suitable_only(room_map, map_builder, values, faculties), translate),
             when=time_input,
             understood=_understood(time_input),
             is_limited=bool(weeks_in(times)),
@@ -180,7 +179,7 @@ def routes(
         return _redirect(WAITING, values) if number is None else RedirectResponse(f"{requests.PATH}/{number}", 303)
 
     async def waiting(request: Request) -> Response:
-        return page(request, "rooms/waiting.html", values=_values(request.query_params))
+        return page(request, "rooms/waiting.html", values=_values(request.query_params), action=PATH)
 
     return [
         Route(PATH, form),
@@ -188,6 +187,35 @@ def routes(
         Route(f"{PATH}/antes", hold_for_review, methods=["POST"]),
         Route(WAITING, waiting),
     ]
+
+
+def bookable_faculties(person: SignedInUser | None, config: ClusterConfig, history: RequestHistory) -> dict[int, str]:
+    """Return the names of the faculties for which the user may request rooms, by id."""
+    names = {
+        faculty.id: faculty.name
+        for faculty in config.faculties
+        if person is not None and person.may_be(principals.program(faculty.id))
+    }
+    return ordered_faculties(names, history)
+
+
+def _suitable_only(
+    room_map: RoomMap, map_builder: RoomMapBuilder, values: Mapping[str, str], faculties: Mapping[int, str]
+) -> RoomMap:
+    """Reduce a map to the rooms that the form's request could get, given its faculty, seats and features."""
+    seats = int(values["puestos"] or 0) if _is_count(values["puestos"], SEATS_MAX) else SEATS_MAX + 1
+    requirements = Requirements(seats=seats, needs=tuple(labels_in(values["necesita"])))
+    faculty_id = next((key for key in faculties if str(key) == values["facultad"]), next(iter(faculties), 0))
+    catalog, cells = map_builder.catalog(room_map.term), {cell.room.id: cell for cell in room_map.cells}
+    rooms = suitable_rooms(catalog, catalog.open_to(faculty_id), requirements)
+    counted = {room.id: cells[room.id] for room in rooms if room.id in cells}
+    # A joined room counts only where its parts do not suit by themselves, so that no space is counted twice.
+    used_parts = set(counted)
+    for room in rooms:
+        if room.parts and used_parts.isdisjoint(room.parts) and all(cells[part].state == FREE for part in room.parts):
+            counted[room.id] = cells[room.parts[0]]._replace(room=room)
+            used_parts.update(room.parts)
+    return room_map._replace(cells=list(counted.values()))
 
 
 def _address(path: str, values: Mapping[str, str | None]) -> str:

@@ -224,15 +224,20 @@ def _row(history: RequestHistory, lifecycle: RequestLifecycle, translate: Transl
         if schedule.unplaced is not None:
             problem = with_dates(translate("placements.no_room"), schedule.unplaced, translate)
     is_dismissed = history.row_of(lifecycle.number) in history.dismissed
+    result = RELEASED if _is_cancelled(lifecycle) else lifecycle.result
     return RequestListRow(
         lifecycle,
         asked=rooms_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs),
-        result=translate("request.dismissed" if is_dismissed else f"request.results.{lifecycle.result}"),
+        result=translate("request.dismissed" if is_dismissed else f"request.results.{result}"),
         when=meetings_in_words(schedule.when, translate),
         rooms=rooms,
         problem=problem,
         needs_decision=lifecycle.result == DENIED and not is_dismissed,
     )
+
+
+def _is_cancelled(lifecycle: RequestLifecycle) -> bool:
+    return lifecycle.result == CONFIRMED and (lifecycle.fit or ANY).is_cancelled
 
 
 def _meetings(
@@ -259,6 +264,8 @@ def _rooms(
 
 def _headline(lifecycle: RequestLifecycle, schedule: Schedule, translate: Translations) -> str:
     values = {"program": lifecycle.called, "count": len(lifecycle.rooms)}
+    if _is_cancelled(lifecycle):
+        return translate("meeting.cancelled_headline", **values)
     lost_its_rooms = lifecycle.result == CONFIRMED and schedule.unplaced is not None and not lifecycle.rooms
     if lost_its_rooms or (lifecycle.result == DENIED and lifecycle.asked_classrooms + lifecycle.asked_labs == 1):
         return translate("placements.headline_no_room", **values)

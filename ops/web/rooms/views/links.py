@@ -45,6 +45,15 @@ def free_rooms_url(term: str, day: date, hour: int, building: str | None = None)
     return url_with("/aulas", fields)
 
 
+def day_url(term: str, day: date | None) -> str:
+    return url_with("/aulas", {"periodo": term, "fecha": str(day or "")})
+
+
+def undo_url(seq: int, panel_url: str = "") -> str:
+    """Return the URL that previews the undo of a correction, and leads back to a meeting's panel if one is given."""
+    return url_with(f"/registro/{seq}/deshacer", {"volver": panel_url})
+
+
 def url_with(path: str, fields: dict[str, str]) -> str:
     """Return a URL whose query has the fields that are not empty."""
     query = urlencode({name: value for name, value in fields.items() if value}, safe=":")

@@ -34,6 +34,7 @@ from projections.rooms.domain.catalog import CLASSROOM, LAB, Catalog, Room
 from projections.rooms.domain.limits import ROOMS_MAX
 from projections.rooms.domain.meeting_times import Hours, weeks_in
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.queries.availability import Availability
 from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.request_schedules import Booking, bookings_of, limited_closures, schedule_of
@@ -125,6 +126,7 @@ class RoomMapBuilder:
         # The last argument of each is the newest event, after which the result may differ.
         self._plan = lru_cache(_CACHED_MAX)(self._build)
         self._extent = lru_cache(_CACHED_MAX)(lambda term, _newest: opening_of(follower.history, term))
+        self._availability = lru_cache(_CACHED_MAX)(lambda term, _newest: Availability.of(follower.history, term))
 
     @property
     def default_term(self) -> str:
@@ -188,6 +190,12 @@ class RoomMapBuilder:
     def extent(self, term: str) -> TimetableExtent | None:
         """Return the extent of a grid that fits all of a term's meetings (see `opening_of`)."""
         return self._extent(term, self._follower.history.seq)
+
+    def availability(self, term: str) -> Availability:
+        """Return when a term's rooms are free. Those of a term that has not been opened always are."""
+        if term not in self._follower.history.terms:
+            return Availability(self._catalog, self.calendar(term))
+        return self._availability(term, self._follower.history.seq)
 
     def _build(self, term: str, seq: int | None, hours: Hours, today: date | None, _newest: int) -> RoomMap:
         if term in self._follower.history.terms:

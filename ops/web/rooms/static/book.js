@@ -1,0 +1,68 @@
+// The booking form. Without this script, a button updates the free rooms; with it, every change does.
+
+import { fetched } from "/static/live.js";
+
+const DELAY_MS = 250;
+const WITHOUT_EFFECT = ["titulo", "contacto", "aula"];
+
+const form = document.getElementById("booking");
+const { desde: start, hasta: end } = form.elements;
+let previousStart = start.valueAsNumber;
+let timer = 0;
+
+const address = () => `/pedir/aula?${new URLSearchParams([...new FormData(form)].filter(([, value]) => value))}`;
+
+/** Update the heading, the errors and, unless the user is choosing among them, the rooms. */
+async function refresh({ keepsRooms }) {
+  const requested = address();
+  history.replaceState(null, "", requested);
+  const answer = await fetched(requested).catch(() => null);
+  if (!answer?.ok) return;
+  const fresh = new DOMParser().parseFromString(await answer.text(), "text/html");
+  if (address() !== requested) return refresh({ keepsRooms }); // the form changed during the fetch
+  document.title = fresh.title;
+  document.getElementById("heading").replaceWith(fresh.getElementById("heading"));
+  if (keepsRooms) return;
+  showErrors(fresh);
+  const rooms = document.getElementById("rooms");
+  const hadFocus = rooms.contains(document.activeElement);
+  form.elements.periodo.value = fresh.forms.booking.elements.periodo.value;
+  rooms.replaceWith(fresh.getElementById("rooms"));
+  if (hadFocus) (form.querySelector("#rooms :checked") ?? form.querySelector("#rooms input"))?.focus();
+  const status = form.querySelector("#rooms .note") ?? document.getElementById("count");
+  document.getElementById("announcement").textContent = status?.textContent ?? "";
+}
+
+function showErrors(fresh) {
+  for (const input of form.querySelectorAll(".field input")) {
+    const freshInput = fresh.getElementById(input.id);
+    input.parentElement.className = freshInput.parentElement.className;
+    for (const name of ["aria-invalid", "aria-describedby"]) {
+      if (freshInput.hasAttribute(name)) input.setAttribute(name, freshInput.getAttribute(name));
+      else input.removeAttribute(name);
+    }
+    document.getElementById(`${input.id}-error`)?.remove();
+    const error = fresh.getElementById(`${input.id}-error`);
+    if (error) input.after(error);
+  }
+}
+
+/** Move the end along with the start, so that the duration stays. */
+function keepDuration() {
+  const shift = start.valueAsNumber - previousStart;
+  if (shift && end.value) end.valueAsNumber += shift;
+  if (start.value) previousStart = start.valueAsNumber;
+}
+
+document.getElementById("refresh").hidden = true;
+form.addEventListener("input", ({ target }) => {
+  if (target === start) keepDuration();
+  if (target.name === "aula") {
+    form.querySelector("#rooms .note")?.remove();
+    form.querySelector("#rooms .unavailable")?.remove();
+    refresh({ keepsRooms: true });
+  }
+  if (WITHOUT_EFFECT.includes(target.name)) return;
+  clearTimeout(timer);
+  timer = setTimeout(() => refresh({ keepsRooms: false }), DELAY_MS);
+});

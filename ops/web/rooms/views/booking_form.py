@@ -1,0 +1,175 @@
+"""Read the booking form, and find the rooms that are free for what it describes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from datetime import date, timedelta
+from typing import Final
+
+from es.name_validation import composed, name_fault
+from nodes.imports.cells import labels_in
+from nodes.rooms.wire.schema import ProgramRequest
+from ops.rooms.services.new_requests import valid_details, with_days
+from ops.terminal.time_zone import today
+from ops.text.dates import date_in_words, meeting_in_words
+from ops.text.meeting_times import listed
+from ops.text.translations import Translations
+from ops.web.rooms.views.date_fields import InvalidField, date_in_term, time_range
+from ops.web.rooms.views.room_choice import free_until, room_problems, suitable_rooms
+from projections.rooms.domain.catalog import LAB, SEATS_MAX, Room
+from projections.rooms.domain.limits import LABELS_ASKED_MAX
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, sorted_hours
+from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import Occurrence, requested_times
+from projections.rooms.queries.availability import Availability
+
+FIELDS: Final = (
+    "titulo", "fecha", "desde", "hasta", "personas", "repetir", "ultimo", "necesita", "facultad", "contacto", "aula",
+    "periodo", "id",
+)  # fmt: skip
+
+WEEKLY, BIWEEKLY, WORKDAYS = "semanal", "quincenal", "laborables"
+REPETITIONS: Final = WEEKLY, BIWEEKLY, WORKDAYS
+"""The values of the field `repetir`, which is empty for a single meeting."""
+
+_SATURDAY: Final = 5
+
+
+class BookingForm:
+    """The booking that the form's values describe, in a term with dates.
+
+    - `errors`: a message for each invalid field, and under `aula` if the chosen room cannot be booked
+    - `meetings`, `free_rooms`: empty until the dates, times, people and features are valid
+    """
+
+    def __init__(
+        self, values: Mapping[str, str], faculty_id: int, availability: Availability, translate: Translations
+    ) -> None:
+        assert availability.calendar is not None
+        self._values, self._translate = values, translate
+        self._availability, self.calendar = availability, availability.calendar
+        self.errors: dict[str, str] = {}
+        self.room = self._chosen_room()
+        self.meetings: Sequence[Occurrence] = ()
+        self.free_rooms: Sequence[Room] = ()
+        self._requirements = Requirements()
+        self._skipped_days: list[date] = []
+        self._check_texts()
+        try:
+            self._requirements = self._read_times()._replace(seats=self._read_people(), needs=self._read_features())
+        except InvalidField as error:
+            self.errors[error.name] = error.message
+            return
+        hours = resolve_dates(self._requirements, self.calendar).times
+        catalog, times = availability.catalog, requested_times(self.calendar, hours)
+        self.meetings = self.calendar.occurrences(times)
+        free = availability.free_during(times) & catalog.open_to(faculty_id)
+        self.free_rooms = suitable_rooms(catalog, free, self._requirements)
+        if self.room is not None and self.room not in self.free_rooms:
+            problems = room_problems(availability, self.room, times, self._requirements, faculty_id, translate)
+            self.errors["aula"] = " ".join(problems)
+
+    def request(self, term: str) -> ProgramRequest:
+        """Return the request for the chosen room. The form must have no errors."""
+        assert self.room is not None
+        title = composed(self._values["titulo"])
+        details = valid_details([("title", title), ("contact", self._values["contacto"])])
+        # Requiring the room makes the servers deny the request, instead of choosing another room, if it was just taken.
+        # `planned` decides if a building or a feature has the same name as the room.
+        requirements = self._requirements._replace(
+            needs=(*self._requirements.needs, self.room.id), details=tuple(pair for pair in details if pair[1])
+        )
+        labs = int(self.room.kind == LAB)
+        return ProgramRequest(
+            title, 1 - labs, labs, term, transaction_id=self._values["id"], fit=requirements, planned=self.room.id
+        )
+
+    def when_in_words(self) -> str:
+        if len(self.meetings) == 1:
+            return meeting_in_words(self.meetings[0], self._translate)
+        days = [date_in_words(meeting.day, self._translate) for meeting in self.meetings]
+        return self._translate("book.series", count=len(days), first=days[0], last=days[-1])
+
+    def notes(self) -> list[str]:
+        """Return what the user may have overlooked about the dates."""
+        translate, notes = self._translate, list[str]()
+        if not self.meetings:
+            return notes
+        first_day = self.meetings[0].day
+        if first_day < today():
+            notes.append(translate("book.past", day=date_in_words(first_day, translate)))
+        if term_break := self.calendar.break_on(first_day):
+            notes.append(translate("book.in_break", day=date_in_words(first_day, translate), name=term_break.name))
+        if self._skipped_days:
+            days = [date_in_words(day, translate) for day in self._skipped_days]
+            notes.append(translate("book.skips", dates=listed(days, translate)))
+        return notes
+
+    def free_until(self) -> int | None:
+        """Return when the chosen room is next in use on the day of a single meeting, in minutes since midnight."""
+        if self.room is None or len(self.meetings) != 1 or "aula" in self.errors:
+            return None
+        return free_until(self._availability, self.room, self.meetings[0])
+
+    def _chosen_room(self) -> Room | None:
+        name, rooms = self._values["aula"], self._availability.catalog.offered
+        matches = [room for room in rooms if room.id == name]
+        matches = matches or [room for room in rooms if spelling(room.id) == spelling(name)]
+        if name and len(matches) == 1:
+            return matches[0]
+        self.errors["aula"] = self._translate("book.wrong.no_such_room" if name else "book.wrong.no_room", room=name)
+        return None
+
+    def _check_texts(self) -> None:
+        title, contact = self._values["titulo"], self._values["contacto"]
+        if name_fault(composed(title)):
+            self.errors["titulo"] = self._translate("book.wrong.title")
+            return
+        try:
+            valid_details([("title", title), ("contact", contact)])
+        except ValueError:
+            self.errors["contacto"] = self._translate("book.wrong.contact")
+
+    def _read_people(self) -> int:
+        text = self._values["personas"] or "0"
+        if not (text.isascii() and text.isdecimal() and len(text) < 9 and int(text) <= SEATS_MAX):
+            raise InvalidField("personas", self._translate("amend.bad_enrollment", most=SEATS_MAX))
+        return int(text)
+
+    def _read_features(self) -> tuple[str, ...]:
+        features = tuple(labels_in(self._values["necesita"]))
+        most = LABELS_ASKED_MAX - 1  # the room itself is one more
+        if len(features) > most:
+            raise InvalidField("necesita", self._translate("book.wrong.features", most=most))
+        return features
+
+    def _read_times(self) -> Requirements:
+        values, calendar, translate = self._values, self.calendar, self._translate
+        first = date_in_term("fecha", values["fecha"], calendar, translate)
+        start, end = time_range(values["desde"], values["hasta"], translate)
+        repetition = values["repetir"]
+        if not repetition:
+            return with_days(Requirements(dates=((str(first), start, end),)), calendar)
+        if repetition not in REPETITIONS:
+            raise InvalidField("repetir", translate("book.wrong.repetition"))
+        last = date_in_term("ultimo", values["ultimo"], calendar, translate) if values["ultimo"] else calendar.last
+        if last < first:
+            raise InvalidField("ultimo", translate("single_date.reversed", first=first, last=last))
+        days = _repeated_days(first, last, repetition)
+        self._skipped_days = [day for day in days if calendar.break_on(day)]
+        class_days = [day for day in days if not calendar.break_on(day)]
+        if not class_days:
+            raise InvalidField("fecha", translate("book.wrong.no_meeting"))
+        if repetition == BIWEEKLY or len(class_days) == 1:
+            return with_days(Requirements(dates=tuple((str(day), start, end) for day in class_days)), calendar)
+        midnights = {day.weekday() * SLOTS_A_DAY for day in days}
+        hours = sorted_hours((slot + start // SLOT_MINUTES, slot + end // SLOT_MINUTES) for slot in midnights)
+        return with_days(Requirements(hours=hours), calendar, first, last)
+
+
+def _repeated_days(first: date, last: date, repetition: str) -> list[date]:
+    step = {WORKDAYS: 1, WEEKLY: 7, BIWEEKLY: 14}[repetition]
+    days = [first + timedelta(offset) for offset in range(0, (last - first).days + 1, step)]
+    return [day for day in days if day.weekday() < _SATURDAY] if repetition == WORKDAYS else days

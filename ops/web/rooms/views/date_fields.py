@@ -1,0 +1,61 @@
+"""Parse the date and time pickers of a form."""
+
+from __future__ import annotations
+
+import re
+from datetime import date
+from typing import Final
+
+from ops.text.translations import Translations
+from projections.rooms.domain.meeting_times import SLOT_MINUTES
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date
+
+DAY_MINUTES: Final = 24 * 60
+_TIME: Final = re.compile(r"([01]?\d|2[0-4]):([0-5]\d)(?::00)?", re.ASCII)
+
+
+class InvalidField(Exception):
+    """Raised for an invalid form field, with its name and a translated message."""
+
+    def __init__(self, name: str, message: str) -> None:
+        super().__init__(name, message)
+        self.name, self.message = name, message
+
+
+def date_or_none(text: str) -> date | None:
+    try:
+        return parse_date(text)
+    except InvalidDates:
+        return None
+
+
+def minutes_or_none(text: str) -> int | None:
+    """Parse a time such as `14:30` to minutes since midnight."""
+    match = _TIME.fullmatch(text)
+    if match is None:
+        return None
+    minutes = int(match[1]) * 60 + int(match[2])
+    return minutes if minutes <= DAY_MINUTES else None
+
+
+def date_in_term(name: str, text: str, calendar: TermCalendar, translate: Translations) -> date:
+    """Parse the date in the field `name`. Raises InvalidField."""
+    day = date_or_none(text)
+    if day is None:
+        raise InvalidField(name, translate("book.wrong.date"))
+    if day not in calendar:
+        raise InvalidField(name, translate("single_date.outside", day=day, first=calendar.first, last=calendar.last))
+    return day
+
+
+def time_range(start_text: str, end_text: str, translate: Translations) -> tuple[int, int]:
+    """Parse the fields `desde` and `hasta` to minutes since midnight. Raises InvalidField."""
+    start, end = minutes_or_none(start_text), minutes_or_none(end_text)
+    if start is None or start % SLOT_MINUTES:
+        raise InvalidField("desde", translate("book.wrong.time"))
+    if end is None or end % SLOT_MINUTES:
+        raise InvalidField("hasta", translate("book.wrong.time"))
+    end = end or DAY_MINUTES  # a time picker has no 24:00
+    if end <= start:
+        raise InvalidField("hasta", translate("book.wrong.reversed"))
+    return start, end

@@ -1,0 +1,75 @@
+"""List the free rooms that a form offers, and explain why a room that the user chose is not among them."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterator
+from typing import Final
+
+from ops.text.dates import date_in_words
+from ops.text.meeting_times import listed
+from ops.text.translations import Translations
+from projections.rooms.domain.catalog import LAB, Catalog, Room, positions_in
+from projections.rooms.domain.meeting_times import SLOT_MINUTES
+from projections.rooms.domain.name_matching import name_sort_key
+from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requested_dates import span_on
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import Occurrence
+from projections.rooms.policies.best_fit import available
+from projections.rooms.queries.availability import Availability
+from projections.rooms.queries.room_search import has_feature
+
+_DATES_SHOWN: Final = 4
+_DAY_MINUTES: Final = 24 * 60
+
+
+def suitable_rooms(catalog: Catalog, free: int, requirements: Requirements) -> list[Room]:
+    """Return the rooms in the bitmask `free` that have the required seats and features: smallest first, labs last."""
+    rooms = [catalog.rooms[position] for position in positions_in(available(catalog, free, requirements))]
+    return sorted(rooms, key=lambda room: (room.kind == LAB, room.seats, name_sort_key(room.id)))
+
+
+def room_problems(
+    availability: Availability,
+    room: Room,
+    times: Times,
+    requirements: Requirements,
+    faculty_id: int,
+    translate: Translations,
+) -> Iterator[str]:
+    """Yield a sentence for each reason why a faculty cannot book a room at these times."""
+    catalog, calendar = availability.catalog, availability.calendar
+    assert calendar is not None, "rooms are booked by date only in a term with dates"
+    parts = catalog.bits[catalog.ids.index(room.id)]
+    if parts & ~availability.free_during(times):
+        days = [
+            date_in_words(meeting.day, translate)
+            for meeting in calendar.occurrences(times)
+            if parts & ~availability.free_during(Times((span_on(*meeting, calendar),)))
+        ]
+        if len(days) > _DATES_SHOWN + 1:
+            days[_DATES_SHOWN:] = [translate("book.more_dates", count=len(days) - _DATES_SHOWN)]
+        yield translate("book.problems.taken", room=room.id, dates=listed(days, translate))
+    if room.seats < requirements.seats:
+        yield translate("book.problems.too_small", room=room.id, count=room.seats)
+    lacking = [need for need in requirements.needs if not has_feature(need, room.id, room.building, room.labels)]
+    if lacking:
+        yield translate("book.problems.lacks", room=room.id, features=listed(lacking, translate))
+    if parts & ~catalog.open_to(faculty_id):
+        yield translate("book.problems.kept", room=room.id, faculties=listed(catalog.keepers(parts), translate))
+
+
+def free_until(availability: Availability, room: Room, meeting: Occurrence) -> int | None:
+    """Return when a room is next in use after a meeting, in minutes since midnight; None if not on that day."""
+    catalog, calendar = availability.catalog, availability.calendar
+    assert calendar is not None, "rooms are booked by date only in a term with dates"
+    parts = catalog.bits[catalog.ids.index(room.id)]
+    starts = range(meeting.end, _DAY_MINUTES, SLOT_MINUTES)
+
+    def is_used_by(start: int) -> bool:
+        span = span_on(meeting.day, meeting.start, start + SLOT_MINUTES, calendar)
+        return bool(parts & ~availability.free_during(Times((span,))))
+
+    index = bisect_left(starts, True, key=is_used_by)
+    return starts[index] if index < len(starts) else None

@@ -1,0 +1,143 @@
+"""Cancel, move and reschedule meetings as a meeting's panel does: preview, apply and undo."""
+
+from __future__ import annotations
+
+from datetime import date
+
+import pytest
+
+from es.replication.fold import Fold
+from ops.rooms.services.correction_effects import as_previewed, dry_run
+from ops.rooms.services.meeting_changes import MeetingSelection
+from projections.rooms.commands import CorrectPlacements, TermChangeResult
+from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.term_calendar import Occurrence
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.effects import current_booking
+from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, TERM, TODAY, Campus, on
+
+SERIES = {"hours": hours_of(["MO 08:00-10:00", "WE 08:00-10:00"]), "first": "2027-03-15", "last": "2027-03-31"}
+TWICE_A_DAY = {"hours": hours_of(["MO 08:00-10:00", "MO 14:00-15:00"]), "first": "2027-03-15", "last": "2027-03-29"}
+LISTED = {"hours": (), "dates": (("2027-03-15", 480, 600), ("2027-03-18", 840, 900), ("2027-03-23", 480, 600))}
+ONCE = {"weeks": weeks_of(["4"])}
+
+
+def at(text, minutes=60):
+    """Return the meeting that starts at `MM-DD HH`."""
+    day, hour = text.split()
+    return Occurrence(date.fromisoformat(f"2027-{day}"), int(hour) * 60, int(hour) * 60 + minutes)
+
+
+def course(campus):
+    return current_booking(RequestHistory.of(campus.batches), 1, "course")[1]
+
+
+def select(campus, start, *, later=False):
+    booking = course(campus)
+    [meeting] = [other for other in booking.dated(booking.meetings).occurrences() if other[:2] == at(start)[:2]]
+    rooms = [text.split()[-1] for text in campus.meetings("course") if text.startswith(start)]
+    return MeetingSelection(booking, booking.calendar, meeting, "".join(rooms), later)
+
+
+def base(campus):
+    return CorrectPlacements(f"panel{len(campus.batches)}", TERM, OPERATOR, "test")
+
+
+def apply_and_undo(campus, command):
+    """Return the meetings after a previewed command, as `MM-DD HH room`, and check that undo restores the booking."""
+    before = course(campus)
+    scratch = Fold([campus.machine.fresh()])
+    for batch in campus.batches:
+        scratch.apply(batch)
+    preview = dry_run(scratch, command, date.fromisoformat(TODAY))
+    assert preview.refusal is None
+    assert isinstance(campus.do(as_previewed(command, preview)), TermChangeResult)
+    meetings = [text.replace(":00", "") for text in campus.meetings("course")]
+    assert isinstance(campus.undo(), TermChangeResult)
+    assert (course(campus).requirements, course(campus).placements) == (before.requirements, before.placements)
+    return meetings
+
+
+def booked(fields):
+    campus = Campus()
+    campus.book("course", seats=15, **fields)
+    return campus
+
+
+@pytest.mark.parametrize(
+    ("fields", "start", "later", "remaining"),
+    [
+        (SERIES, "03-17 08", False, ["03-15 08", "03-29 08", "03-31 08"]),
+        (SERIES, "03-17 08", True, ["03-15 08"]),
+        (SERIES, "03-15 08", True, []),
+        ({}, "02-22 08", True, []),
+        (ONCE, "03-15 08", False, []),
+        (LISTED, "03-18 14", False, ["03-15 08", "03-23 08"]),
+        (LISTED, "03-15 08", True, []),
+        (TWICE_A_DAY, "03-15 14", False, ["03-15 08", "03-29 08", "03-29 14"]),
+        (TWICE_A_DAY, "03-15 14", True, ["03-15 08"]),
+    ],
+)
+def test_cancel_removes_the_selected_meetings(fields, start, later, remaining):
+    campus = booked(fields)
+    command = select(campus, start, later=later).cancel(base(campus))
+    assert apply_and_undo(campus, command) == [f"{meeting} A1" for meeting in remaining]
+
+
+def test_cancelling_every_meeting_frees_the_room_and_undo_restores_exceptions():
+    campus = booked(SERIES)
+    campus.move("course", "A1", "A3", on("2027-03-17"))
+    campus.amend("course", on("2027-03-29"), dates=(("2027-03-30", 600, 660),))
+    assert apply_and_undo(campus, select(campus, "03-15 08", later=True).cancel(base(campus))) == []
+    campus.do(select(campus, "03-15 08", later=True).cancel(base(campus)))
+    campus.book("other", seats=15, **ONCE)
+    assert campus.meetings("other") == ["03-15 08:00 A1"]
+
+
+@pytest.mark.parametrize(
+    ("fields", "start", "later", "rooms"),
+    [
+        (SERIES, "03-17 08", False, "A1 A2 A1 A1"),
+        (SERIES, "03-17 08", True, "A1 A2 A2 A2"),
+        (ONCE, "03-15 08", False, "A2"),
+        (TWICE_A_DAY, "03-15 08", False, "A2 A1 A1 A1"),
+        (TWICE_A_DAY, "03-15 14", True, "A1 A2 A2 A2"),
+    ],
+)
+def test_move_changes_the_room_of_the_selected_meetings(fields, start, later, rooms):
+    campus = booked(fields)
+    meetings = apply_and_undo(campus, select(campus, start, later=later).move(base(campus), "A2"))
+    assert [meeting.split()[-1] for meeting in meetings] == rooms.split()
+
+
+def test_move_gives_a_room_to_a_meeting_without_one():
+    campus = booked(SERIES)
+    campus.move("course", "A1", "", on("2027-03-17"))
+    assert "03-17 08 A2" in apply_and_undo(campus, select(campus, "03-17 08").move(base(campus), "A2"))
+
+
+NEW_TIMES = [
+    (SERIES, "03-17 08", False, "03-18 11", (), ["03-15 08", "03-18 11", "03-29 08", "03-31 08"]),
+    (SERIES, "03-17 08", True, "03-17 11", (0, 2), ["03-15 08", "03-17 11", "03-29 11", "03-31 11"]),
+    (SERIES, "03-17 08", True, "03-17 11", (1,), ["03-15 08", "03-30 11"]),
+    (ONCE, "03-15 08", False, "03-16 11", (), ["03-16 11"]),
+    (LISTED, "03-15 08", True, "03-15 11", (), ["03-15 11", "03-18 14", "03-23 11"]),
+    (TWICE_A_DAY, "03-15 14", False, "03-15 11", (), ["03-15 08", "03-15 11", "03-29 08", "03-29 14"]),
+    (TWICE_A_DAY, "03-15 14", True, "03-15 11", (0,), ["03-15 08", "03-15 11", "03-29 08", "03-29 11"]),
+]
+
+
+@pytest.mark.parametrize(("fields", "start", "later", "new", "weekdays", "expected"), NEW_TIMES)
+@pytest.mark.parametrize("room", ["A1", "A3"])
+def test_new_time_applies_to_the_selected_meetings_in_the_chosen_room(
+    fields, start, later, new, weekdays, expected, room
+):
+    campus = booked(fields)
+    selection = select(campus, start, later=later)
+    amendment = selection.new_time(at(new), weekdays)
+    if room == "A1":
+        command = selection.amend(base(campus), amendment)
+    else:
+        command = selection.reschedule_into(base(campus), selection.result_of(amendment), room)
+    rooms = [room if meeting.endswith(" 11") else "A1" for meeting in expected]
+    assert apply_and_undo(campus, command) == [" ".join(pair) for pair in zip(expected, rooms, strict=True)]

@@ -1,0 +1,185 @@
+"""What the booking form and a meeting's panel show. `tests/web/test_booking.py` submits them."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from ops.text.translations import texts_of
+from ops.web.rooms.views.booking_form import FIELDS, BookingForm
+from projections.rooms.commands import CloseTerm, OpenTerm, Release
+from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.availability import Availability
+from tests.unit.ops.rooms.test_meeting_changes import base, select
+from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401 - an automatic fixture
+from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, TERM, TODAY, Campus, on
+
+FORM = "/pedir/aula?id=1&fecha=2027-03-15&desde=09:00&hasta=11:00"
+
+
+@pytest.fixture
+def campus():
+    """Return a campus on which `course` has room A1 on Mondays from 8 to 10."""
+    campus = Campus()
+    campus.book("course", seats=15, details=(("instructor", "Noether <i>"), ("title", "Rings")))
+    return campus
+
+
+@pytest.fixture
+def site(campus, tmp_path):
+    return Site(campus, tmp_path)
+
+
+def panel(campus, day="2027-03-15", step=""):
+    history = RequestHistory.of(campus.batches)
+    [row] = history.rows_with("course")
+    return f"/reunion{step}?solicitud={history.decided[row]}&fecha={day}&hora=08:00"
+
+
+def offered(html):
+    return re.findall(r'type="radio" name="(?:aula|destino)" value="([^"]+)"', html)
+
+
+@pytest.mark.parametrize(
+    ("query", "rooms"),
+    [
+        ("", ["A2", "A3"]),
+        ("&desde=10:00", ["A1", "A2", "A3"]),
+        ("&personas=41", ["A3"]),
+        ("&personas=61", []),
+        ("&necesita=piano", []),
+        ("&repetir=semanal", ["A3"]),
+        ("&repetir=semanal&ultimo=2027-03-29", ["A2", "A3"]),
+        ("&repetir=quincenal", ["A2", "A3"]),
+        ("&fecha=2027-03-16&repetir=laborables&ultimo=2027-03-29", ["A2", "A3"]),
+    ],
+)
+def test_form_lists_and_counts_the_rooms_that_are_free_for_everything_entered(campus, site, query, rooms):
+    campus.correct(closes=("A2",), **on("2027-04-05"))
+    assert offered(site.get(FORM + query)) == rooms
+    assert ("No", "One", "2", "3")[len(rooms)] + " suitable room" in site.text(FORM + query)
+
+
+@pytest.mark.parametrize(
+    ("repetition", "days"),
+    [
+        ("", ["03-09"]),
+        ("semanal", ["03-09", "03-16", "03-30"]),
+        ("quincenal", ["03-09"]),
+        ("laborables", [f"03-{day:02}" for day in (9, 10, 11, 12, 15, 16, 17, 18, 19, 29, 30)]),
+    ],
+)
+def test_form_books_the_chosen_room_on_the_dates_that_it_shows(campus, repetition, days):
+    values = dict.fromkeys(FIELDS, "") | {"titulo": "Defense", "contacto": "Ana", "aula": "a3", "personas": "5"}
+    values |= {"fecha": "2027-03-09", "desde": "23:00", "hasta": "00:00", "repetir": repetition, "ultimo": "2027-03-30"}
+    form = BookingForm(values, 1, Availability.of(RequestHistory.of(campus.batches), TERM), texts_of("en"))
+    assert not form.errors
+    request = form.request(TERM)
+    campus.reserve("event", request.classrooms, request.labs, term=TERM, fit=request.fit, accept=True)
+    assert campus.meetings("event") == [f"{day} 23:00 A3" for day in days]
+    assert [f"{meeting.day:%m-%d}" for meeting in form.meetings] == days
+    assert dict(request.fit.details) == {"title": "Defense", "contact": "Ana"}
+
+
+@pytest.mark.parametrize(
+    ("query", "message"),
+    [
+        ("&aula=A1&repetir=semanal", "A1 is not free at this time on March 15, March 29 and April 5."),
+        ("&aula=A2&personas=50&necesita=piano", "A2 has only 40 seats. A2 does not have piano."),
+        ("&aula=A2&desde=06:00&hasta=07:00&fecha=2027-03-22", "March 22 is in the break “Spring break”."),
+        ("&aula=A1&desde=06:00&hasta=07:00", "20 seats · free until 8:00"),
+        ("&aula=Z9", "This term has no room Z9."),
+        ("&fecha=2027-03-09", "March 9 is in the past."),
+        ("&fecha=2027-05-01", "2027-05-01 is not within the term, 2027-02-22 to 2027-04-09."),
+        ("&fecha=15/3", "Enter a date such as"),
+        ("&hasta=08:00", "The end must be after the start."),
+        ("&desde=09:07", "in steps of five minutes"),
+        ("&personas=many", "Enter a whole number"),
+        ("&repetir=semanal&ultimo=2027-03-01", "is before the first day"),
+        ("&revisar=1", "Choose a room. Nothing was booked."),
+    ],
+)
+def test_form_explains_its_input(site, query, message):
+    assert message in site.text(FORM + query)
+
+
+@pytest.mark.parametrize(
+    ("query", "count"),
+    [
+        ("", "are 2 classrooms"),
+        ("&puestos=50", "is one classroom"),
+        ("&puestos=61", "No room is free"),
+        ("&necesita=A1", "No room is free"),
+    ],
+)
+def test_general_form_counts_only_rooms_that_the_request_could_get(site, query, count):
+    assert count in site.text(f"/pedir?id=1&cuando=Mon 8-10{query}")
+
+
+def test_general_form_counts_a_joined_room_if_its_parts_are_too_small(campus, site):
+    rooms = [Room(name, "classroom", "J", 30) for name in ("J1", "J2")]
+    campus.do(OpenTerm("open", "fall", (*rooms, Room("J12", "classroom", "J", 60, parts=("J1", "J2"))), OPERATOR))
+    assert "is one classroom" in site.text("/pedir?id=1&periodo=fall&puestos=50")
+    assert "are 2 classrooms" in site.text("/pedir?id=1&periodo=fall&puestos=30")
+
+
+def test_panel_shows_the_meeting_and_its_history(campus, site):
+    campus.move("course", "A1", "A2", on("2027-03-15"))
+    campus.amend("course", on("2027-03-29"), cancels=True)
+    text = site.text(panel(campus))
+    assert "Sistemas course in A2 Rings" in text
+    assert "When Monday, March 15, 8:00–10:00 Room A2, 40 seats People 15" in text
+    assert "(5 meetings) Instructor Noether <i>" in text
+    assert re.search(r"No longer meets March 29.+Undo A2 instead of A1, March 15\..+Booked in A1\.", text)
+    assert "was cancelled or moved" in site.text(panel(campus, "2027-03-29"))
+    assert "This and all later" not in site.text(panel(campus, "2027-04-05"))
+
+
+@pytest.mark.parametrize("ending", [Release("course", 1, OPERATOR, "ended", since=TODAY), CloseTerm(TERM, OPERATOR)])
+def test_panel_of_an_ended_booking_shows_past_meetings_and_offers_no_change(campus, site, ending):
+    campus.do(ending)
+    text = site.text(panel(campus, "2027-03-08"))
+    assert "Monday, March 8, 8:00–10:00 Room A1" in text
+    assert "Cancel meeting" not in text
+    site.get(panel(campus, "2027-03-08", "/cancelar"), 403)
+
+
+def test_move_offers_the_rooms_that_are_free_for_the_selected_meetings(campus, site):
+    campus.correct(closes=("A2",), **on("2027-04-05"))
+    assert offered(site.get(panel(campus, step="/mover"))) == ["A2", "A3"]
+    assert offered(site.get(panel(campus, step="/mover") + "&alcance=siguientes")) == ["A3"]
+
+
+def test_new_time_asks_for_a_room_if_the_own_room_is_taken(campus, site):
+    campus.book("other", hours=hours_of(["MO 10:00-11:00"]), seats=15)
+    html = site.get(panel(campus, step="/horario") + "&vista=1&desde=09:00&hasta=11:00")
+    assert "A1 is not free at the new time" in html
+    assert offered(html) == ["A2", "A3"]
+
+
+@pytest.mark.parametrize(
+    ("query", "message"),
+    [
+        ("", "This is the current time."),
+        ("&dia=2027-03-23", "is in the break"),
+        ("&dia=2027-03-29&desde=09:00", "overlaps another meeting"),
+        ("&alcance=siguientes&desde=09:00", "Choose at least one day."),
+    ],
+)
+def test_invalid_new_time_is_explained(campus, site, query, message):
+    assert message in site.get(f"{panel(campus, step='/horario')}&vista=1{query}", 400)
+
+
+def test_booking_without_meetings_is_shown_as_cancelled_and_needs_no_decision(campus, site):
+    url = panel(campus)
+    campus.do(select(campus, "02-22 08", later=True).cancel(base(campus)))
+    assert "This booking was cancelled." in site.text(url)
+    assert "course" not in site.text("/hoy")
+    assert site.classes("A1", "2027-03-15") == []
+    number = re.search(r"solicitud=(\d+)", url)[1]
+    for path in ("/solicitudes", f"/solicitudes/{number}"):
+        assert "ancelled" in site.text(path)
+        assert "no room" not in site.text(path)
