@@ -31,7 +31,6 @@ from ops.web.server import download, page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.queries.effects import effects_of_event
-from projections.rooms.queries.event_filter import EventFilter
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.request_schedules import (
     Revision,
@@ -166,7 +165,7 @@ def _list_row(event: LogEvent, filters: LogFilters, follower: LogFollower, trans
     updates = list(closure_updates(history, event.body["term"], event.seq))
     updates = [update for update in updates if update.room == filters.room] or updates
     changes = list(closure_updates_in_words(updates, translate, with_whole_term=True))
-    numbers = list((filters.subject or EventFilter(history)).revised_requests(event.seq))
+    numbers = list(filters.subject.revised_requests(event.seq))
     for number in numbers[:REQUESTS_NAMED]:
         revisions = [revision for revision in revisions_of(history, number) if revision.seq == event.seq]
         changes += _revisions_in_words(revisions, follower, translate)

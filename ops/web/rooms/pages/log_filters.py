@@ -35,9 +35,8 @@ class LogFilters:
         if self.day is not None and not self._is_in_a_term(self.day):
             self.errors["fecha"] = translate("log.no_term_on", date=str(self.day))
         faculty_id = next((known for known in history.faculties if str(known) == self.values["facultad"]), None)
-        self.subject: EventFilter | None = None
-        if (self.room, self.day, faculty_id) != (None, None, None):
-            self.subject = EventFilter(history, room=self.room, day=self.day, faculty_id=faculty_id)
+        self._has_subject = (self.room, self.day, faculty_id) != (None, None, None)
+        self.subject = EventFilter(history, room=self.room, day=self.day, faculty_id=faculty_id)
 
     def events(self, before: int | None, limit: int) -> Sequence[LogEvent]:
         """Return the matching events that precede event `before`, newest first."""
@@ -49,7 +48,7 @@ class LogFilters:
             after=seqs.start - 1,
             before=seqs.stop if before is None else min(before, seqs.stop),
             limit=limit,
-            matches=self._matches if self.subject else None,
+            matches=self._matches if self._has_subject else None,
         )
 
     def address(self, path: str) -> str:
@@ -58,7 +57,6 @@ class LogFilters:
         return f"{path}?{query}&" if query else f"{path}?"
 
     def _matches(self, seq: int) -> bool:
-        assert self.subject is not None
         if (self.room or self.day) and not self.values["tipo"]:
             # In the history of a room or a day, the answer to a proposal stands for both events.
             row = self._history.row_of(seq)

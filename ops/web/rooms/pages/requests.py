@@ -158,6 +158,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             meets=meetings_in_words(schedule.when, translate),
             headline=_headline(lifecycle, upcoming_schedule, translate),
             requirements=requirements,
+            lacks_room=upcoming_schedule.unplaced is not None,
             problems=list(_problems(history, lifecycle, upcoming_schedule, translate)),
             steps=list(steps(history, lifecycle, translate, for_registrar=True)),
             **_meetings(lifecycle, schedule, "sesiones" in request.query_params, translate),

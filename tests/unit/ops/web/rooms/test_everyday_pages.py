@@ -67,6 +67,7 @@ def test_meeting_without_a_room_is_a_warning(site):
     moves = (PlacementChange(1, "algebra", "A1", None),)
     site.campus.correct(changes=moves, allow_unplaced=True, **on("2027-03-15"))
     assert '<div class="note warning" role="status"><p>No room: March 15.</p>' in site.get(site.request_url)
+    assert f'href="{site.request_url}/aula">Find a room' in site.get(site.request_url)
     assert '<span class="problem">no room, March 15</span>' in site.get("/solicitudes")
 
 
