@@ -144,12 +144,14 @@ def page(request: Request, template: str, status: int = 200, **values: Any) -> H
     texts = texts_in(request)
     path = request.url.path
     entries = [entry for part in site.parts for entry in part.navigation]
+    enclosing_entries = [entry for entry in entries if f"{path}/".startswith(f"{entry.path}/")]
+    current_entry = max(enclosing_entries, key=lambda entry: len(entry.path), default=None)
     common_values = {
         "translate": texts.html, "words": texts.table, "number": texts.number,
         "clock": clock, "day": day, "moment": moment, "zone": zone_name(),
         "person": person_of(request), "asked_for": request.query_params,
         "state": shown(site.freshness()), "place": site.hub.place,
-        "navigation": [(entry, f"{path}/".startswith(f"{entry.path}/")) for entry in entries],
+        "navigation": [(entry, entry == current_entry) for entry in entries],
         "language": texts.language, "languages": LANGUAGES, "here": sessions.local(request.url),
         "search": next((part.search for part in site.parts if part.search), None),
     }  # fmt: skip

@@ -21,8 +21,10 @@ from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import form_of
 from ops.web.invitations import INVITATIONS_MAX, LINK_DAYS, SESSION_DAYS
 from ops.web.rooms.actions.commands import operator_of
+from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.server import page, site_of, texts_in
 from ops.web.sessions import SIGN_IN, person_of
+from projections.rooms.history.store import RequestHistory
 
 PATH: Final = "/sistema/accesos"
 NAME_CHARS_MAX: Final = 80
@@ -36,7 +38,7 @@ class _NewLink(NamedTuple):
     code: str
 
 
-def routes(config: ClusterConfig) -> Sequence[BaseRoute]:
+def routes(config: ClusterConfig, history: RequestHistory) -> Sequence[BaseRoute]:
     """Return the routes of the page."""
 
     def role_in_words(owner: Principal, translate: Translations) -> str:
@@ -48,9 +50,9 @@ def routes(config: ClusterConfig) -> Sequence[BaseRoute]:
         people, translate = site_of(request).people, texts_in(request)
         local_keys = people.local_principals()
         faculties = {
-            str(faculty.id): faculty.name
-            for faculty in config.faculties
-            if {principals.faculty(faculty.id), principals.program(faculty.id)} <= set(local_keys)
+            str(faculty_id): name
+            for faculty_id, name in ordered_faculties(config.faculty_names(), history).items()
+            if {principals.faculty(faculty_id), principals.program(faculty_id)} <= set(local_keys)
         }
         rows = [
             (invitation, role_in_words(invitation.owner, translate), people.are_allowed(invitation.keys))

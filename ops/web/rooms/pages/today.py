@@ -14,15 +14,14 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms import principals
 from ops.terminal import time_zone
 from ops.text.dates import date_in_words
 from ops.text.today import term_in_words
 from ops.text.translations import Translations
-from ops.web.authentication import SignedInUser
 from ops.web.rooms.actions.commands import operator_of
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.overviews import OverviewCache
+from ops.web.rooms.pages.new_request import bookable_faculties
 from ops.web.rooms.pages.pending_decisions import PAGE_ROWS, decision_groups, own_faculties
 from ops.web.rooms.views.links import free_rooms_url
 from ops.web.rooms.views.room_map import RoomMapBuilder
@@ -85,7 +84,7 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
             buildings=day.buildings if params.get("edificios") else day.buildings[:BUILDINGS_SHOWN],
             weeks=_weeks_around(overview),
             date_name=partial(date_in_words, translate=translate, weekday=True),
-            may_book=_may_book(config, person, overview),
+            may_book=not overview.is_closed and bool(bookable_faculties(person, config, history)),
             is_operator=operator_of(person) is not None,
             is_sample=map_builder.has_sample_rooms(overview.term),
         )
@@ -100,12 +99,6 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
         return RedirectResponse(free_rooms_url(overview.term, day.day, hour, params.get("edificio")), 303)
 
     return [Route(PATH, start), Route(f"{PATH}/libres", free)]
-
-
-def _may_book(config: ClusterConfig, person: SignedInUser | None, overview: Overview) -> bool:
-    if person is None or overview.is_closed:
-        return False
-    return any(person.may_be(principals.program(faculty.id)) for faculty in config.faculties)
 
 
 def _weeks_around(overview: Overview) -> list[list[date]]:

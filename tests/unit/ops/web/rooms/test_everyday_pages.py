@@ -81,3 +81,8 @@ def test_start_page_links_three_weeks_of_the_term_to_the_day_grid(site, set_cloc
 
 def test_number_of_free_rooms_links_to_the_day_grid(site):
     assert links(site, "/hoy?fecha=2027-03-15", "free")[0] == "/aulas?periodo=spring&fecha=2027-03-15&desde=08:00"
+
+
+@pytest.mark.parametrize(("path", "label"), [("/pedir/lista", "Import"), ("/aulas/semana", "Rooms")])
+def test_navigation_marks_only_the_nearest_entry(site, path, label):
+    assert re.findall(r'aria-current="page">([^<]*)', site.get(path).partition("</header>")[0]) == [label]
