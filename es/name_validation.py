@@ -111,4 +111,6 @@ def composed(text: str) -> str:
 
 def plain(text: str) -> str:
     """Return `text` case-folded and without accents, for searching."""
+    if text.isascii():
+        return text.lower()
     return "".join(char for char in normalize("NFKD", without_joiners(text).casefold()) if not combining(char))

@@ -24,8 +24,8 @@ from ops.lab.scratch_directory import free_base_port
 from ops.web.command import new_link
 from tests.bench.busy_pages import WITHIN_S, Browser, events_read
 from tests.bench.large_term import fill_term, room_id, rooms_csv
-from tests.process.running_cluster import aulario
 
+AULARIO: Final = sys.executable, "-m", "aulario"
 TERM_DATES: Final = "2026-08-31", "2026-12-11"
 MONDAY: Final = "2026-10-19"
 """The first day of week 8."""
@@ -63,7 +63,8 @@ def day_grid(sections: int, directory: Path | None, monday: date, room: str) -> 
 
 
 def _create(directory: Path, sections: int) -> Path:
-    aulario("init", "--dir", directory, "--base-port", free_base_port()).check_returncode()
+    init = [*AULARIO, "init", "--dir", str(directory), "--base-port", str(free_base_port())]
+    subprocess.run(init, check=True, stdout=subprocess.DEVNULL)
     (directory / "rooms.csv").write_text(rooms := rooms_csv(sections))
     config_path(directory).write_text(f'catalog = "rooms.csv"\n{config_path(directory).read_text()}')
     fill_term(next_config(directory), sections, TERM_DATES)
@@ -77,7 +78,7 @@ def _web_server(directory: Path, now: str) -> Iterator[tuple[int, Browser]]:
     config = next_config(directory)
     with closing(LmdbLog.open(config.servers[0].data, readonly=True)) as log:
         last_seq = log.commit_seq()
-    command = [sys.executable, "-m", "aulario", "web", "--dir", str(directory)]
+    command = [*AULARIO, "web", "--dir", str(directory)]
     with subprocess.Popen(command, env=os.environ | {"AULARIO_NOW": now}, stdout=subprocess.DEVNULL) as process:
         try:
             until(lambda: events_read(config) >= last_seq or process.poll() is not None, WITHIN_S)

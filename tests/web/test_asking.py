@@ -87,7 +87,7 @@ def test_free_hour_links_to_a_prefilled_request_form(visit: Visitor) -> None:
     page = visit("/aulas/semana?de=b03-c01")
     expect(page.locator("h1")).to_have_text("B03-C01")
     page.locator(".day", has_text="Viernes").get_by_role("link", name="Libre todo el día").click()
-    expect(page.get_by_label("Horario")).to_have_value(re.compile(r"^Vi 8:00–\d+:00$"))
+    expect(page.get_by_label("Horario")).to_have_value("Vi 8:00–9:00")
     page.get_by_label("Programa").fill("Canto")
     page.get_by_role("button", name="Solicitar", exact=True).click()
     expect(page.locator(".given")).to_contain_text("C01")

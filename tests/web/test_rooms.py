@@ -159,7 +159,7 @@ def test_time_filter_updates_while_typing_and_printed_door_signs_show_times(site
     for when in ("Lu 8:00-8:50", "Ma 10:10-11:00", "Sa 21:00-21:50"):
         section = "--when", when, "--group", "Grupo 01", "--seats", 35, "--term", "2031-7", "--need", "B08-C01"
         site.run("request", "Introducción a la programación", 1, 0, "--faculty", 1, *section)
-    page = visit("/aulas?periodo=2031-7")
+    page = visit("/aulas?periodo=2031-7&vista=mapa")
     when = page.locator('[name="cuando"]')
     when.press_sequentially("Lu 9-10")
     expect(page.locator("#plan a.free")).to_have_count(440)

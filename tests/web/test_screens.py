@@ -20,7 +20,8 @@ from tests.web.site import Site, Visitor
 SCREENS: Final = {
     "today": "/hoy",
     "free": "/hoy/libres?hora=8&edificio=B02",
-    "rooms": "/aulas",
+    "rooms": "/aulas?vista=mapa",
+    "day": "/aulas?edificio=B02",
     "room": "/aulas?aula=B01-C01",
     "then": "/aulas?aula=B02-C01&cuando=Lu+8-10",
     "week": "/aulas/semana?aula=B02-C01",
@@ -38,7 +39,20 @@ SCREENS: Final = {
 }
 SIGNED_OUT: Final = {"sign-in": "/entrar"}
 QUICK: Final = {
-    "es": ("today", "rooms", "week", "table", "requests", "granted", "ask", "log", "system", "nothing", "sign-in"),
+    "es": (
+        "today",
+        "rooms",
+        "day",
+        "week",
+        "table",
+        "requests",
+        "granted",
+        "ask",
+        "log",
+        "system",
+        "nothing",
+        "sign-in",
+    ),
     "en": ("rooms", "ask"),
 }
 """The screens that `make test-system` checks in each language. `make prove` checks the others."""

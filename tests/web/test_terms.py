@@ -70,7 +70,7 @@ def test_term_dates_a_break_and_a_single_date_booking_can_be_entered_in_the_brow
     for day, taken in ((14, 1), (21, 0)):
         page.goto(f"/aulas?periodo=2031-2&cuando={day}+oct+11-12")
         expect(page.locator("#plan a.room.shared")).to_have_count(taken)
-    page.goto("/aulas/semana?periodo=2031-2&programa=Charla")
+    page.goto("/aulas/semana?periodo=2031-2&programa=Charla&vista=tipica")
     expect(page.locator(".footnotes li")).to_have_text(["1 14 de octubre"])
     visit.check_look(page, "week-dates")
     page.locator(".meets a").first.dispatch_event("click")

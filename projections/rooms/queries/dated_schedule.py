@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date, timedelta
-from functools import cached_property, lru_cache
-from itertools import pairwise
+from functools import cache, cached_property, lru_cache, partial
+from itertools import chain, pairwise
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, Room, positions_in
@@ -157,6 +157,7 @@ class _TermSchedule:
         self.name, self._history, self._term = name, history, history.terms[name]
         self._seq = self._term.last_seq or history.seq
         self.catalog, self._calendar = self._term.catalog_at(self._seq), self._term.calendar_at(self._seq)
+        self._requested_times = cache(partial(_requested_times_on, self._calendar))
 
     @cached_property
     def _joined_positions(self) -> list[int]:
@@ -181,10 +182,17 @@ class _TermSchedule:
         for position in positions:
             rows.update(mark // 2 for mark in term.given.get(position, ()))
             rows.update(mark // 2 for _, mark in term.marks(position))
+        history = self._history
         for row in rows:
-            for meeting in self.meetings_of(row, day):
-                if meeting.room is not None and meeting.room.id in rooms:
-                    yield meeting
+            if row in history.versions or self._has_ended(row):
+                meetings = self.meetings_of(row, day)
+                yield from (meeting for meeting in meetings if meeting.room and meeting.room.id in rooms)
+            elif times := self._requested_times(history.hours(row), day):
+                # The common case, and much faster: the request still has the rooms that it was given.
+                for position in chain(*history.chosen(row)):
+                    if position in positions:
+                        room = catalog.rooms[position]
+                        yield from (self._meeting(row, Occurrence(day, start, end), room) for start, end in times)
 
     def unplaced_meetings(self, day: date) -> Iterator[ScheduledMeeting]:
         for row in self._history.versions:
@@ -294,6 +302,10 @@ def _times_on(times: Times, hours: Hours, calendar: TermCalendar | None, day: da
     on_day = occupied(calendar, times, is_weekly(hours)) & Times(((midnight, midnight + SLOTS_A_DAY, weeks),))
     spans = (span for meeting in spans_of(hours or WHOLE_DAYS) for span in (on_day & Times((meeting,))).spans)
     return tuple(((start - midnight) * SLOT_MINUTES, (end - midnight) * SLOT_MINUTES) for start, end, _ in spans)
+
+
+def _requested_times_on(calendar: TermCalendar | None, hours: Hours, day: date) -> tuple[tuple[int, int], ...]:
+    return _times_on(Times.of(hours), hours, calendar, day)
 
 
 @lru_cache(maxsize=1_024)

@@ -39,7 +39,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.overview import nearest_day
 
-PAGE_ROOMS: Final = 150
+PAGE_ROOMS: Final = 120
 OTHER_TIMES_MAX: Final = 4
 NEARBY_DAYS: Final = 7
 """The page links to this many days before and after its own, so that last and next Tuesday are one click away."""
@@ -75,6 +75,7 @@ def day_page(
     search = day_filter(params, translate)
     context = schedule_context(request, history, map_builder, audience, weekday)
     builder = replace(context.builder, people=search.seats, features=", ".join(search.features), sought=search.text)
+    context = context._replace(builder=builder)
     schedule, day, offered = context.schedule, context.day, context.schedule.catalog.offered
 
     rooms = _matching_rooms(context, search) if schedule.covers(day) else []

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from datetime import date
+from functools import lru_cache
 from typing import Final
-from urllib.parse import urlencode
+from urllib.parse import quote_plus
 
 BOOKING_PATH: Final = "/pedir/aula"
 MEETING_PATH: Final = "/reunion"
@@ -56,10 +57,15 @@ def undo_url(seq: int, panel_url: str = "") -> str:
 
 def url_with(path: str, fields: dict[str, str]) -> str:
     """Return a URL whose query has the fields that are not empty."""
-    query = urlencode({name: value for name, value in fields.items() if value}, safe=":")
+    query = "&".join([f"{name}={_quoted(value)}" for name, value in fields.items() if value])
     return f"{path}?{query}" if query else path
 
 
 def clock_time(minutes: int) -> str:
     """Format a time as `<input type="time">` does: `09:30`. The end of the day is `00:00`."""
     return f"{minutes // 60 % 24:02}:{minutes % 60:02}"
+
+
+@lru_cache(maxsize=1_024)  # the thousands of links of a day grid repeat the same values
+def _quoted(value: str) -> str:
+    return quote_plus(value, safe=":")

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
+from functools import lru_cache
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -40,6 +41,8 @@ SLOT_MINUTES_MIN: Final = 30
 
 SYMBOLS: Final = {"single": "◆", "problem": "⚠", "held": "◔"}
 """The marks that distinguish kinds of blocks without relying on color."""
+
+_plain: Final = lru_cache(maxsize=4_096)(plain)  # faculties and titles repeat
 
 
 class Audience(NamedTuple):
@@ -80,8 +83,13 @@ class Block(NamedTuple):
     is_match: bool = False
 
     @property
-    def symbol(self) -> str:
-        return SYMBOLS.get(self.kind, "")
+    def classes(self) -> str:
+        """The CSS classes that style and place the block."""
+        position = position_classes(self.start, self.end)
+        if self.kind == "free":
+            return f"slot gap {position}" if self.label else f"slot {position}"
+        lane = f" lane-{self.lane} lanes-{self.lanes}" if self.lanes > 1 else ""
+        return f"entry is-{self.kind} {position}{lane}{' is-match' if self.is_match else ''}"
 
     @property
     def summary(self) -> str:
@@ -118,7 +126,7 @@ class BlockBuilder:
         texts = [meeting.name, *requirements.also, requirements.title]
         if not self.audience.is_public:
             texts += [meeting.faculty, *(text for _, text in requirements.details)]
-        return plain(self.sought) in plain(" ".join(texts))
+        return _plain(self.sought) in " ".join(map(_plain, texts))
 
     def room_blocks(
         self, room: Room, day: date, room_day: RoomDay, hours: range, wanted: tuple[int, int] | None = None
