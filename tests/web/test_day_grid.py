@@ -20,7 +20,7 @@ def term(site: Site, tmp_path_factory: pytest.TempPathFactory) -> None:
     rooms.write_text(
         "id,kind,building,seats,projector\nA1,classroom,A,30,yes\nA2,classroom,A,60,\nB1,classroom,B,90,\n"
     )
-    site.run("term", "open", TERM, "--rooms", rooms)
+    site.run("term", "open", TERM, "--rooms", rooms, "--yes")
     site.run("term", "dates", TERM, "2035-08-27", "2035-12-07")
     book(site, "Álgebra", "Tu 9:30-11", "A1")
     book(site, "Botánica", "Tu 10-12", "B1")
@@ -28,20 +28,7 @@ def term(site: Site, tmp_path_factory: pytest.TempPathFactory) -> None:
 
 
 def book(site: Site, course: str, when: str, room: str) -> None:
-    site.run(
-        "request",
-        course,
-        1,
-        0,
-        "--faculty",
-        1,
-        "--term",
-        TERM,
-        "--when",
-        when,
-        "--need" if room == "A1" else "--prefer",
-        room,
-    )
+    site.run("request", course, 1, 0, "--faculty", 1, "--term", TERM, "--when", when, "--prefer", room)
 
 
 def test_meeting_is_drawn_between_its_hours_and_listed_on_a_phone(visit: Visitor) -> None:
