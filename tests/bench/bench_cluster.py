@@ -79,7 +79,7 @@ def bench_cluster(
             timing=PROFILES["slow"], names=names, servers=servers, one_round_trip=one_round_trip,
         )  # fmt: skip
         config = replace(base_config, catalog=directory / "rooms.csv", security=security)
-        _write_catalog(directory / "rooms.csv")
+        write_catalog(directory / "rooms.csv")
         ensure_keys(config, (principals.faculty(1 + number) for number in range(clients)))
         ensure_keys(config, (principals.program(number, program) for number in numbers for program in programs or ()))
         with running_cluster(directory, config, surroundings, shared=True) as running:
@@ -103,7 +103,7 @@ def baseline_cluster(checkout: Path, security: str, clients: int, **options: obj
         yield config_file, root
 
 
-def _write_catalog(path: Path) -> None:
+def write_catalog(path: Path) -> None:
     with path.open("w", encoding="utf-8", newline="") as file:
         rows = csv.writer(file)
         rows.writerow(["id", "kind", "building", "seats"])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import platform
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -54,26 +55,36 @@ class Checkout(NamedTuple):
         return self.python("-m", "ops.cli", *arguments)
 
     @contextmanager
-    def cluster(self, pattern: str) -> Iterator[Path]:
+    def cluster(self, pattern: str, *options: str) -> Iterator[Path]:
         """Run `aulario up` in a new directory, and yield the directory once the cluster is ready."""
         with TemporaryDirectory(prefix="aulario-bench-") as root:
             command = [
                 sys.executable, "-m", "ops.cli", "up", "--dir", f"{root}/cluster", "--base-port", str(free_base_port()),
                 "--faculties", str(FACULTIES), "--pattern", pattern, "--profile", "slow", "--no-web", "-o", "json",
+                *options,
             ]  # fmt: skip
-            with subprocess.Popen(
-                command, cwd=self.root, env=self._environment, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
-            ) as process:
+            errors = Path(root, "stderr")
+            with (
+                errors.open("wb") as stderr,
+                subprocess.Popen(
+                    command, cwd=self.root, env=self._environment, stdout=subprocess.PIPE, stderr=stderr
+                ) as process,
+            ):
                 assert process.stdout is not None
                 try:
                     if not process.stdout.readline():
-                        raise click.ClickException(f"the cluster of {self.name} did not start")
+                        raise click.ClickException(f"the cluster of {self.name} did not start: {errors.read_text()}")
                     yield Path(root, "cluster")
                 finally:
                     process.terminate()
 
 
 THIS: Final = Checkout("this checkout", Path(__file__).resolve().parents[2])
+
+
+def python_build() -> str:
+    """Name the interpreter. Its path tells builds apart; Debian's does not record that it was built with PGO."""
+    return f"Python {platform.python_version()} ({Path(sys.executable).resolve()})"
 
 
 def alternating(against: Path | None, rounds: int) -> Iterator[Checkout]:

@@ -12,8 +12,6 @@ median latency relative to PostgreSQL. Each ratio is the median of the ratios wi
 from __future__ import annotations
 
 import json
-import platform
-import sysconfig
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from dataclasses import replace
@@ -31,6 +29,7 @@ from nodes.config.cluster import BOTH, DEFAULT_SECURITY, PATTERNS, SECURITY, SER
 from ops.config.directory import read_processes
 from ops.lab.report.resource_usage import children_of, processor_s
 from tests.bench.bench_cluster import PER_TERM, baseline_cluster, bench_cluster, run_client
+from tests.bench.checkouts import python_build
 from tests.bench.load import Settings
 from tests.bench.peers import POSTGRESQL, Run, running_peers
 
@@ -92,7 +91,7 @@ def bench(
     loads = [int(text) for text in in_flight.split(",")]
     faculties = FACULTIES if through == PROGRAMS else 0
     template = Settings("", "", "a", 0, 0, connections, PER_TERM, lone, through_faculties=bool(faculties))
-    click.echo(f"{_python_build()}; data in {gettempdir()}", err=True)
+    click.echo(f"{python_build()}; data in {gettempdir()}", err=True)
     systems: dict[System, Start] = {}
     for number, mode, pattern in product(servers, security, patterns):
         options: dict[str, Any] = {"servers": number, "faculties": faculties, "pattern": pattern}
@@ -130,12 +129,6 @@ def _our_cluster(template: Settings, security: str, **options: Any) -> Iterator[
 def _baseline(template: Settings, checkout: Path, security: str, **options: Any) -> Iterator[Run]:
     with baseline_cluster(checkout, security, template.connections, **options) as (config_file, root):
         yield _Load(replace(template, config_file=config_file, root=root))
-
-
-def _python_build() -> str:
-    has_pgo = "--enable-optimizations" in (sysconfig.get_config_var("CONFIG_ARGS") or "")
-    flag = "with" if has_pgo else "without"
-    return f"Python {platform.python_version()}, configured {flag} --enable-optimizations (PGO)"
 
 
 class _Load:

@@ -1,0 +1,95 @@
+"""Compare Aulario with PostgreSQL and with another checkout, in interleaved rounds. See docs/performance.md.
+
+\b
+Examples:
+  python -m tests.bench.comparison --against ../release --python /usr/bin/python3
+  python -m tests.bench.comparison --no-postgresql --workload sections --rounds 1
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+import sysconfig
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from functools import partial
+from itertools import islice
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import click
+
+from tests.bench.checkouts import THIS, Checkout, against_option
+from tests.bench.comparison import aulario_side
+from tests.bench.comparison.check import faults
+from tests.bench.comparison.report import AULARIO, BASELINE, Row, print_report, print_setup
+from tests.bench.comparison.workloads import SECTIONS, WORKLOADS, Measurement, Plan
+
+
+@click.command(help=__doc__)
+@against_option
+@click.option("--python", type=click.Path(exists=True, dir_okay=False),
+              help="Another build of this Python version, to run everything with.")  # fmt: skip
+@click.option("--workload", "workloads", type=click.Choice(WORKLOADS), multiple=True, default=WORKLOADS,
+              help="sections is the real job; counts asks for seven classrooms and two labs.")  # fmt: skip
+@click.option("--postgresql/--no-postgresql", default=True, show_default=True)
+@click.option("--rounds", type=click.IntRange(1), default=5, show_default=True)
+@click.option("--requests", type=click.IntRange(1), default=10_000, show_default=True, help="Measured in each turn.")
+@click.option("--warm-up", type=click.IntRange(1), default=1_000, show_default=True, help="Requests before those.")
+@click.option("--alone", type=click.IntRange(1), default=200, show_default=True, help="Requests sent one at a time.")
+@click.option("--in-flight", type=click.IntRange(1, 500), default=50, show_default=True)
+def main(
+    against: Path | None,
+    python: str | None,
+    workloads: Sequence[str],
+    postgresql: bool,
+    rounds: int,
+    requests: int,
+    warm_up: int,
+    alone: int,
+    in_flight: int,
+) -> None:
+    if python is not None and not os.path.samefile(python, sys.executable):
+        sys.exit(_run_with(python))
+    if requests % in_flight or warm_up % in_flight:
+        raise click.UsageError("--requests and --warm-up must be multiples of --in-flight")
+    # Otherwise every snapshot process of a fresh checkout would compile its modules again.
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
+    plan = Plan.of(warm_up, requests, alone, in_flight)
+    turns: dict[Row, Callable[[Plan], Measurement]] = {}
+    for workload in workloads:
+        turns[Row(workload, AULARIO)] = partial(aulario_side.measure, THIS, workload)
+        if against is not None:
+            turns[Row(workload, BASELINE)] = partial(aulario_side.measure, Checkout(str(against), against), workload)
+    print_setup(plan, rounds, against)
+    measurements: dict[Row, list[Measurement]] = defaultdict(list)
+    order = list(turns)
+    for number in range(1, rounds + 1):
+        for row in order:
+            measurement = turns[row](plan)
+            if row.workload == SECTIONS and (found := list(islice(faults(measurement.rooms, plan.alone.stop), 5))):
+                raise click.ClickException(f"{row.system} gave wrong answers: {'; '.join(found)}")
+            measurements[row].append(measurement)
+            rate = requests / measurement.seconds
+            click.echo(f"round {number}, {row.workload}, {row.system}: {rate:.0f} a second", err=True)
+        order.reverse()
+    print_report(measurements, plan)
+
+
+def _run_with(python: str) -> int:
+    """Run this command again with another interpreter and the present packages, and return its exit status."""
+    version = subprocess.check_output([python, "-c", "import sys; print(sys.implementation.cache_tag)"], text=True)
+    if version.strip() != sys.implementation.cache_tag:
+        raise click.UsageError(f"{python} is {version.strip()}, but the packages need {sys.implementation.cache_tag}")
+    with TemporaryDirectory(prefix="aulario-bench-") as environment:
+        subprocess.run([python, "-m", "venv", "--without-pip", environment], check=True)
+        [packages] = Path(environment).glob("lib/*/site-packages")
+        (packages / "packages.pth").write_text(f"{sysconfig.get_path('purelib')}\n{THIS.root}\n", encoding="utf-8")
+        command = [f"{environment}/bin/python", "-m", "tests.bench.comparison", *sys.argv[1:]]
+        return subprocess.run(command, check=False).returncode
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,168 @@
+"""Measure a checkout of Aulario: a new cluster from `aulario up`, loaded through its ten faculties."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections import Counter, deque
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Final, NamedTuple
+
+import click
+import zmq
+
+from nodes.config.cluster import ASYNC, ClusterConfig
+from nodes.process.loop import drain
+from nodes.rooms import principals, wire
+from nodes.rooms.clients.concurrent_requests import RequestToSend
+from nodes.rooms.wire.schema import ProgramRequest, Res
+from nodes.transport import sockets
+from nodes.transport.curve import security_of
+from nodes.transport.encoding import Encoding
+from ops.config.directory import config_in_force, read_processes
+from ops.lab.report.resource_usage import children_of
+from projections.rooms.commands import ACCEPTED, DENIED
+from projections.rooms.domain.meeting_times import DAYS, clock, hours_of
+from projections.rooms.domain.requirements import Requirements
+from tests.bench.bench_cluster import PER_TERM, write_catalog
+from tests.bench.checkouts import Checkout
+from tests.bench.comparison import workloads
+from tests.bench.comparison.processor_time import own_and_children_s, tree_s, used_since
+from tests.bench.comparison.workloads import CAPACITIES, SECTIONS, Measurement, Plan
+
+BUILDINGS: Final = 20
+QUIET_S: Final = 1.5
+"""The servers have caught up once they have had no snapshot or digest process for this long."""
+
+CAUGHT_UP_WITHIN_S: Final = 120.0
+
+
+class _Phase(NamedTuple):
+    results: list[Res]
+    latencies_ms: list[float]
+    seconds: float
+    client_s: float
+
+
+def measure(checkout: Checkout, workload: str, plan: Plan) -> Measurement:
+    """Run one turn. Raises ClickException if a request fails."""
+    with TemporaryDirectory(prefix="aulario-bench-") as scratch:
+        catalog = Path(scratch, "rooms.csv")
+        if workload == SECTIONS:
+            _write_rooms(catalog)
+        else:
+            write_catalog(catalog)
+        with checkout.cluster(ASYNC, "--rooms", str(catalog)) as directory:
+            config, pids = config_in_force(directory), read_processes(directory)
+            requests = [_request(config, workload, number) for number in range(plan.alone.stop)]
+            warm_up = _send(config, requests[: plan.warm_up.stop], plan.in_flight)
+            before = _processor_s(pids)
+            measured = _send(config, requests[plan.measured.start : plan.measured.stop], plan.in_flight)
+            _await_background_work(pids)
+            processor_s = {"client": measured.client_s, **used_since(before, _processor_s(pids))}
+            alone = _send(config, requests[plan.alone.start :], 1)
+    results = warm_up.results + measured.results + alone.results
+    rooms = _checked_rooms(workload, results)
+    return Measurement(
+        "single requests", measured.seconds, measured.latencies_ms, alone.latencies_ms, processor_s, rooms
+    )
+
+
+def _write_rooms(path: Path) -> None:
+    rows = (f"R{room},classroom,B{room % BUILDINGS},{seats}\n" for room, seats in enumerate(CAPACITIES))
+    path.write_text("id,kind,building,seats\n" + "".join(rows), encoding="utf-8")
+
+
+def _request(config: ClusterConfig, workload: str, number: int) -> RequestToSend:
+    faculty = config.faculties[number % len(config.faculties)]
+    transaction_id = f"{number:08x}-0000-4000-8000-{faculty.id:012x}"
+    if workload != SECTIONS:
+        counts, term_name = (workloads.CLASSROOMS_ASKED, workloads.LABS_ASKED), f"bench-{number // PER_TERM}"
+        return RequestToSend(faculty, ProgramRequest("Sistemas", *counts, term_name, transaction_id))
+    term, course, enrollment, pattern = workloads.section(number)
+    hours = hours_of(f"{DAYS[day]} {clock(pattern.start)}-{clock(pattern.end)}" for day in pattern.days)
+    requirements = Requirements(enrollment, hours=hours, group=f"{number // workloads.COURSES:02}")
+    request = ProgramRequest(f"Course {course}", 1, 0, f"bench-{term}", transaction_id, fit=requirements)
+    return RequestToSend(faculty, request)
+
+
+def _number_of(result: Res) -> int:
+    return int(result.transaction_id[:8], 16)
+
+
+def _checked_rooms(workload: str, results: Sequence[Res]) -> dict[int, int | None]:
+    """Return the room of each section. A failure is cheaper than a decision and would inflate the rate, so raise."""
+    expected = (ACCEPTED, DENIED) if workload == SECTIONS else (ACCEPTED,)
+    if failures := Counter((result.status, result.code) for result in results if result.status not in expected):
+        raise click.ClickException(f"some requests failed: {dict(failures)}")
+    if workload == SECTIONS:
+        return {_number_of(result): int(result.classrooms[0][1:]) if result.classrooms else None for result in results}
+    bookings = [
+        (_number_of(result) // PER_TERM, room) for result in results for room in result.classrooms + result.labs
+    ]
+    if len(set(bookings)) != len(results) * (workloads.CLASSROOMS_ASKED + workloads.LABS_ASKED):
+        raise click.ClickException("a room was booked twice in one term, or a request got too few rooms")
+    return {}
+
+
+def _send(config: ClusterConfig, requests: Sequence[RequestToSend], in_flight: int) -> _Phase:
+    context, poller, connections = sockets.context(), zmq.Poller(), {}
+    started_s, client_started_s = time.perf_counter(), time.process_time()
+    for faculty in config.faculties:
+        security = security_of(config, principals.program(faculty.id))
+        peer = principals.faculty(faculty.id)
+        connections[faculty.id] = sockets.request_line(context, faculty.endpoint, peer, security)
+        poller.register(connections[faculty.id], zmq.POLLIN)
+    waiting, sent_s, results, latencies_ms = deque(requests), dict[str | None, float](), list[Res](), []
+    try:
+        while waiting or sent_s:
+            while waiting and len(sent_s) < in_flight:
+                faculty, request = waiting.popleft()
+                sent_s[request.transaction_id] = time.perf_counter()
+                sockets.send_parts(connections[faculty.id], b"", wire.encode(request, Encoding.MSGPACK))
+            ready = poller.poll(30_000)
+            if not ready:
+                raise click.ClickException("no faculty replied within 30 s")
+            for socket, _ in ready:
+                for frames in drain(socket):
+                    for result in wire.decode_answers(frames[-1]).messages:
+                        assert isinstance(result, Res)
+                        latencies_ms.append((time.perf_counter() - sent_s.pop(result.transaction_id)) * 1_000)
+                        results.append(result)
+        return _Phase(results, latencies_ms, time.perf_counter() - started_s, time.process_time() - client_started_s)
+    finally:
+        context.destroy(linger=0)
+
+
+def _await_background_work(pids: Mapping[str, int]) -> None:
+    """Wait for the snapshots and digests that the load caused. The servers slow them down while they are busy."""
+    servers = [pid for name, pid in pids.items() if name.startswith("server-")]
+    started_s = busy_s = time.monotonic()
+    while (now_s := time.monotonic()) < busy_s + QUIET_S:
+        if now_s > started_s + CAUGHT_UP_WITHIN_S:
+            raise click.ClickException(f"the servers' child processes did not finish in {CAUGHT_UP_WITHIN_S:g} s")
+        for child in (child for server in servers for child in children_of(server)):
+            with suppress(OSError):  # the child has exited, or this user may not raise a priority
+                if b"worker" not in Path(f"/proc/{child}/cmdline").read_bytes():  # codec workers never exit
+                    busy_s = now_s
+                    # At idle priority the child would never finish on a busy machine.
+                    os.sched_setscheduler(child, os.SCHED_OTHER, os.sched_param(0))
+        time.sleep(0.1)
+
+
+def _processor_s(pids: Mapping[str, int]) -> dict[str, float]:
+    """Return the processor time of all processes of the cluster, by role."""
+    primary_s, primary_children_s = own_and_children_s(pids["server-a"])
+    backup_s, backup_children_s = own_and_children_s(pids["server-b"])
+    faculties = {pid for name, pid in pids.items() if name.startswith("facult")}
+    by_role = {
+        "faculties": sum(map(tree_s, faculties)),
+        "primary": primary_s,
+        "backup": backup_s,
+        "background": primary_children_s + backup_children_s,
+    }
+    supervisor = int(Path(f"/proc/{pids['server-a']}/stat").read_text().rpartition(")")[2].split()[1])
+    return by_role | {"other": tree_s(supervisor) - sum(by_role.values())}
