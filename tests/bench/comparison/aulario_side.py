@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections import Counter, deque
+from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -14,14 +14,13 @@ from typing import Final, NamedTuple
 import click
 import zmq
 
-from nodes.config.cluster import ASYNC, ClusterConfig
-from nodes.process.loop import drain
-from nodes.rooms import principals, wire
+from nodes.config.cluster import ASYNC, ClusterConfig, FacultyConfig
+from nodes.rooms import principals
 from nodes.rooms.clients.concurrent_requests import RequestToSend
+from nodes.rooms.clients.faculty_connection import FacultyConnection
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport import sockets
 from nodes.transport.curve import security_of
-from nodes.transport.encoding import Encoding
 from ops.config.directory import config_in_force, read_processes
 from ops.lab.report.resource_usage import children_of
 from projections.rooms.commands import ACCEPTED, DENIED
@@ -34,6 +33,7 @@ from tests.bench.comparison.processor_time import own_and_children_s, tree_s, us
 from tests.bench.comparison.workloads import CAPACITIES, SECTIONS, Measurement, Plan
 
 BUILDINGS: Final = 20
+REPLY_WITHIN_S: Final = 30
 QUIET_S: Final = 1.5
 """The servers have caught up once they have had no snapshot or digest process for this long."""
 
@@ -45,6 +45,7 @@ class _Phase(NamedTuple):
     latencies_ms: list[float]
     seconds: float
     client_s: float
+    mode: str
 
 
 def measure(checkout: Checkout, workload: str, plan: Plan) -> Measurement:
@@ -58,17 +59,15 @@ def measure(checkout: Checkout, workload: str, plan: Plan) -> Measurement:
         with checkout.cluster(ASYNC, "--rooms", str(catalog)) as directory:
             config, pids = config_in_force(directory), read_processes(directory)
             requests = [_request(config, workload, number) for number in range(plan.alone.stop)]
-            warm_up = _send(config, requests[: plan.warm_up.stop], plan.in_flight)
+            warm_up = _send(config, requests, plan.warm_up, plan.in_flight)
             before = _processor_s(pids)
-            measured = _send(config, requests[plan.measured.start : plan.measured.stop], plan.in_flight)
+            measured = _send(config, requests, plan.measured, plan.in_flight)
             _await_background_work(pids)
             processor_s = {"client": measured.client_s, **used_since(before, _processor_s(pids))}
-            alone = _send(config, requests[plan.alone.start :], 1)
+            alone = _send(config, requests, plan.alone, 1)
     results = warm_up.results + measured.results + alone.results
     rooms = _checked_rooms(workload, results)
-    return Measurement(
-        "single requests", measured.seconds, measured.latencies_ms, alone.latencies_ms, processor_s, rooms
-    )
+    return Measurement(measured.mode, measured.seconds, measured.latencies_ms, alone.latencies_ms, processor_s, rooms)
 
 
 def _write_rooms(path: Path) -> None:
@@ -108,33 +107,46 @@ def _checked_rooms(workload: str, results: Sequence[Res]) -> dict[int, int | Non
     return {}
 
 
-def _send(config: ClusterConfig, requests: Sequence[RequestToSend], in_flight: int) -> _Phase:
-    context, poller, connections = sockets.context(), zmq.Poller(), {}
+def _send(config: ClusterConfig, requests: Sequence[RequestToSend], numbers: range, in_flight: int) -> _Phase:
+    """Send the requests with these numbers. Like a pgbench client, each result releases request number + in_flight."""
+    context, poller = sockets.context(), zmq.Poller()
     started_s, client_started_s = time.perf_counter(), time.process_time()
-    for faculty in config.faculties:
-        security = security_of(config, principals.program(faculty.id))
-        peer = principals.faculty(faculty.id)
-        connections[faculty.id] = sockets.request_line(context, faculty.endpoint, peer, security)
-        poller.register(connections[faculty.id], zmq.POLLIN)
-    waiting, sent_s, results, latencies_ms = deque(requests), dict[str | None, float](), list[Res](), []
     try:
-        while waiting or sent_s:
-            while waiting and len(sent_s) < in_flight:
-                faculty, request = waiting.popleft()
-                sent_s[request.transaction_id] = time.perf_counter()
-                sockets.send_parts(connections[faculty.id], b"", wire.encode(request, Encoding.MSGPACK))
-            ready = poller.poll(30_000)
+        connections = {faculty.id: _connect(config, faculty, context) for faculty in config.faculties}
+        by_socket = {connection.socket: connection for connection in connections.values()}
+        for socket in by_socket:
+            poller.register(socket, zmq.POLLIN)
+        sent_s, results, latencies_ms = dict[int, float](), list[Res](), list[float]()
+        due = list(numbers[:in_flight])
+        while len(results) < len(numbers):
+            outgoing = defaultdict[int, list[ProgramRequest]](list)
+            for number in due:
+                faculty, request = requests[number]
+                outgoing[faculty.id].append(request)
+                sent_s[number] = time.perf_counter()
+            due.clear()
+            for faculty_id, batch in outgoing.items():
+                connections[faculty_id].send(batch)
+            ready = poller.poll(REPLY_WITHIN_S * 1_000)
             if not ready:
-                raise click.ClickException("no faculty replied within 30 s")
+                raise click.ClickException(f"no faculty replied within {REPLY_WITHIN_S} s")
             for socket, _ in ready:
-                for frames in drain(socket):
-                    for result in wire.decode_answers(frames[-1]).messages:
-                        assert isinstance(result, Res)
-                        latencies_ms.append((time.perf_counter() - sent_s.pop(result.transaction_id)) * 1_000)
-                        results.append(result)
-        return _Phase(results, latencies_ms, time.perf_counter() - started_s, time.process_time() - client_started_s)
+                for result in by_socket[socket].receive():
+                    number = _number_of(result)
+                    latencies_ms.append((time.perf_counter() - sent_s.pop(number)) * 1_000)
+                    results.append(result)
+                    if number + in_flight in numbers:
+                        due.append(number + in_flight)
+        seconds, client_s = time.perf_counter() - started_s, time.process_time() - client_started_s
     finally:
         context.destroy(linger=0)
+    uses_arrays = any(connection.uses_arrays for connection in connections.values())
+    return _Phase(results, latencies_ms, seconds, client_s, "arrays" if uses_arrays else "single requests")
+
+
+def _connect(config: ClusterConfig, faculty: FacultyConfig, context: sockets.Context) -> FacultyConnection:
+    security = security_of(config, principals.program(faculty.id))
+    return FacultyConnection(sockets.request_line(context, faculty.endpoint, principals.faculty(faculty.id), security))
 
 
 def _await_background_work(pids: Mapping[str, int]) -> None:
@@ -146,7 +158,7 @@ def _await_background_work(pids: Mapping[str, int]) -> None:
             raise click.ClickException(f"the servers' child processes did not finish in {CAUGHT_UP_WITHIN_S:g} s")
         for child in (child for server in servers for child in children_of(server)):
             with suppress(OSError):  # the child has exited, or this user may not raise a priority
-                if b"worker" not in Path(f"/proc/{child}/cmdline").read_bytes():  # codec workers never exit
+                if b"codec_worker" not in Path(f"/proc/{child}/cmdline").read_bytes():  # those never exit
                     busy_s = now_s
                     # At idle priority the child would never finish on a busy machine.
                     os.sched_setscheduler(child, os.SCHED_OTHER, os.sched_param(0))
