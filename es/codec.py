@@ -215,8 +215,10 @@ def _to_plain(value: Any, depth: int = 0) -> Any:
             raise ValueError(f"the body is nested more than {NESTING_MAX} levels deep")
         items = list(value)
         for index, item in enumerate(items):
-            if type(item) not in _SCALARS:
-                items[index] = _to_plain(item, depth + 1)
+            kind = type(item)
+            if kind in _SCALARS or (kind is tuple and depth + 1 < NESTING_MAX and _are_scalars(map(type, item))):
+                continue
+            items[index] = _to_plain(item, depth + 1)
         return tuple(items)
     if type(value) in _SCALARS:
         return value

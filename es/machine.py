@@ -15,7 +15,7 @@ the same arguments, so the state is a function of the log alone (I8).
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple, Protocol
 
@@ -133,6 +133,17 @@ class Machine(Protocol):
     def restore(self, plain: Any) -> None:
         """Load a state returned by `to_plain`. This is called only on an empty machine."""
         ...
+
+
+def pair_evolver(machine: Machine) -> Callable[[Any, Event, Event, int, int], bool] | None:
+    """Return a machine's optional method `evolve_pair(self, first, second, seq, ts_us)`, unbound, or None.
+
+    The kernel offers it two consecutive events of one request, the first of which is event `seq`. It either applies
+    both, with exactly the result of two calls of `evolve`, or returns False without changing anything.
+
+    The method is not inherited, because it would bypass a subclass's own `evolve`.
+    """
+    return type(machine).__dict__.get("evolve_pair")
 
 
 class UnknownEvent(EsError):

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from es.codec import BatchBuilder, BatchFull, BatchTooLarge, InvalidEvent, StoredEvent, new_tuple
 from es.exception_summary import summarize
-from es.machine import Accepted, Event, ReadResult, Refused
+from es.machine import Accepted, Event, ReadResult, Refused, pair_evolver
 from es.replication import events
 from es.replication.data_node import DataNode
 from es.replication.effects import BUSY, FAILED, ApplicationFailed, ClientAnswer, FailedStep
@@ -123,14 +123,26 @@ class ApplicationRunner:
             return False
         fold = self._node.fold
         machine = fold.machines[application]
-        for fields in added_events:
-            event = new_tuple(Event, fields)
-            fold.seq += 1
-            try:
-                machine.evolve(event, fold.seq, batch.ts_us)
-            except Exception as error:  # noqa: BLE001 - application code can raise anything
-                message = f"{event.type} version {event.version}: {summarize(error)}"
-                break
+        evolve_pair = pair_evolver(machine)
+        index, count = 0, len(added_events)
+        try:
+            while index < count:
+                event = new_tuple(Event, added_events[index])
+                next_event = new_tuple(Event, added_events[index + 1]) if index + 1 < count else None
+                if (
+                    evolve_pair is not None
+                    and next_event is not None
+                    and next_event.request_id == event.request_id
+                    and evolve_pair(machine, event, next_event, fold.seq + 1, batch.ts_us)
+                ):
+                    applied_count = 2
+                else:
+                    machine.evolve(event, fold.seq + 1, batch.ts_us)
+                    applied_count = 1
+                index += applied_count
+                fold.seq += applied_count
+        except Exception as error:  # noqa: BLE001 - application code can raise anything
+            message = f"{event.type} version {event.version}: {summarize(error)}"
         else:
             return True
         self._node.out.append(ApplicationFailed(application, "evolve", message))

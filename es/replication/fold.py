@@ -8,7 +8,7 @@ from typing import Any
 from es.codec import Batch, LogEntry, Plain, new_tuple
 from es.exception_summary import summarize
 from es.log.snapshot import SnapshotUnusable
-from es.machine import Event, EventNotApplicable, Machine, UnknownEvent
+from es.machine import Event, EventNotApplicable, Machine, UnknownEvent, pair_evolver
 from es.replication import events
 from es.replication.events import OutageExtended
 
@@ -44,8 +44,30 @@ class Fold:
     def apply(self, batch: Batch) -> None:
         """Apply the next batch. Raise UnknownEvent if an event cannot be applied; the node must then halt."""
         assert batch.first_seq == self.seq + 1, "batches must be applied without gaps"
-        for entry in batch.entries:
-            self.evolve(entry, batch.ts_us)
+        entries, index, last_index = batch.entries, 0, len(batch.entries) - 1
+        while index <= last_index:
+            if index < last_index and self._evolve_pair(entries[index], entries[index + 1], batch.ts_us):
+                index += 2
+            else:
+                self.evolve(entries[index], batch.ts_us)
+                index += 1
+
+    def _evolve_pair(self, first: LogEntry, second: LogEntry, ts_us: int) -> bool:
+        """Apply the next two events in one step if their application can, and return whether it did."""
+        if first.request_id != second.request_id or first.application != second.application:
+            return False
+        machine = self.machines.get(first.application)
+        if machine is None or (evolve_pair := pair_evolver(machine)) is None:
+            return False
+        first_event, second_event = new_tuple(Event, first[2:]), new_tuple(Event, second[2:])
+        try:
+            is_applied = evolve_pair(machine, first_event, second_event, self.seq + 1, ts_us)
+        except Exception as error:  # noqa: BLE001 - application code can raise anything
+            self.seq += 1
+            raise self._failure(first, error) from None
+        if is_applied:
+            self.seq += 2
+        return is_applied
 
     def evolve(self, entry: LogEntry, ts_us: int) -> None:
         """Apply the next event. Raise UnknownEvent, or EventNotApplicable for any other error of the application."""
@@ -61,11 +83,14 @@ class Fold:
             else:
                 raise UnknownEvent(f"unknown application {entry.application!r}")
         except Exception as error:  # noqa: BLE001 - application code can raise anything
-            failure = error if isinstance(error, UnknownEvent) else EventNotApplicable(summarize(error))
-            failure.where = (
-                f"event {self.seq} (application {entry.application!r}, type {entry.type!r}, version {entry.version!r})"
-            )
-            raise failure from None
+            raise self._failure(entry, error) from None
+
+    def _failure(self, entry: LogEntry, error: Exception) -> UnknownEvent:
+        failure = error if isinstance(error, UnknownEvent) else EventNotApplicable(summarize(error))
+        failure.where = (
+            f"event {self.seq} (application {entry.application!r}, type {entry.type!r}, version {entry.version!r})"
+        )
+        return failure
 
     def to_plain(self) -> Plain:
         """Return the state of all applications as plain data."""

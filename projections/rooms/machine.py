@@ -96,6 +96,10 @@ class RoomsMachine:
         """Apply an event to the state, asserting that no room is lost or allocated twice (requirement A14)."""
         self.inventory.record(event, seq, ts_us)
 
+    def evolve_pair(self, first: Event, second: Event, seq: int, _ts_us: int) -> bool:
+        """Apply a proposal and its immediate confirmation in one step. See `es.machine.pair_evolver`."""
+        return self.inventory.record_pair(first, second, seq)
+
     def next_deadline(self) -> int | None:
         """Return the log time (µs) at which the next unanswered proposal expires, or None."""
         return self.inventory.holds.next_deadline_us()

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Sequence
-from functools import partial
+from functools import lru_cache, partial
+from itertools import chain
 from typing import Any, Final
 
 from es.name_validation import NAME_RULE, is_name, name_fault
@@ -37,7 +38,7 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.periods import ALL_WEEKS
 from projections.rooms.domain.requested_dates import overlapping_meeting
-from projections.rooms.domain.requirements import FURTHER_NAMES_MAX, DatedSpan, NamedTexts, Requirements
+from projections.rooms.domain.requirements import FLAT_FIELDS, FURTHER_NAMES_MAX, DatedSpan, NamedTexts, Requirements
 from projections.rooms.domain.term_calendar import YEARS, InvalidDates, parse_date
 
 _ENGLISH: Final = {
@@ -184,7 +185,7 @@ def bad_requirements_field(requirements: Requirements) -> str | None:
     if not 0 <= requirements.seats <= SEATS_MAX:
         return "puestos"
     for field, labels in (("requiere", requirements.needs), ("prefiere", requirements.wishes)):
-        if len(labels) > LABELS_ASKED_MAX or not all(map(is_name, labels)):
+        if labels and (len(labels) > LABELS_ASKED_MAX or not all(map(is_name, labels))):
             return field
     if not are_hours(requirements.hours):
         return "horario"
@@ -196,12 +197,13 @@ def bad_requirements_field(requirements: Requirements) -> str | None:
 
 
 def _bad_later_field(requirements: Requirements) -> str | None:
-    for name, is_valid in _LATER_FIELD_CHECKS.items():
-        if (value := getattr(requirements, name)) and not is_valid(value):
+    for name, value in zip(_LATER_FIELDS, requirements[FLAT_FIELDS:], strict=True):
+        if value and name in _LATER_FIELD_CHECKS and not _LATER_FIELD_CHECKS[name](value):
             return name_on_wire(name)
     return None
 
 
+@lru_cache(maxsize=1_024)
 def _is_date(text: str) -> bool:
     try:
         return parse_date(text).year in YEARS
@@ -213,9 +215,10 @@ def _are_named_texts(pairs: NamedTexts, count_max: int, bytes_max: int) -> bool:
     names = [name for name, _ in pairs]
     if len(pairs) > count_max or names != sorted(set(names)) or not all(map(is_name, names)):
         return False
-    if any(_SURROGATE.search(text) for _, text in pairs):
+    try:
+        return len("".join(chain.from_iterable(pairs)).encode()) <= bytes_max
+    except UnicodeEncodeError:  # a lone surrogate
         return False
-    return sum(len(name.encode()) + len(text.encode()) for name, text in pairs) <= bytes_max
 
 
 def _are_details(details: NamedTexts) -> bool:
@@ -249,6 +252,7 @@ def _are_earlier_seats(steps: Sequence[tuple[str, int]]) -> bool:
     return _are_days([day for day, _ in steps]) and all(0 <= seats <= SEATS_MAX for _, seats in steps)
 
 
+_LATER_FIELDS: Final = Requirements._fields[FLAT_FIELDS:]
 _LATER_FIELD_CHECKS: Final[dict[str, Callable[[Any], bool]]] = {
     "details": _are_details,
     "schedule": _is_schedule,

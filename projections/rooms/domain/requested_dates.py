@@ -7,12 +7,12 @@ does not depend on this module.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import date, timedelta
 from functools import lru_cache, reduce
 from itertools import chain, combinations, groupby
-from operator import or_
-from typing import Final
+from operator import itemgetter, or_
+from typing import Any, Final
 
 from projections.rooms.domain.limits import SCHEDULE_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import (
@@ -41,9 +41,13 @@ from projections.rooms.domain.term_calendar import (
     parse_date,
     requested_times,
 )
+from projections.rooms.domain.tuple_compatibility import all_fields
 
 _STATED_FIELDS: Final = ("hours", "weeks", "skips_breaks", "since", "first", "last", "dates", "term_start")
 """The fields of `Requirements` from which its meetings follow."""
+
+_TIME_FIELDS: Final = (*_STATED_FIELDS, "schedule", "cancelled", "earlier_seats")
+_time_values: Final = itemgetter(*map(Requirements._fields.index, _TIME_FIELDS))
 
 
 def resolve_dates(requirements: Requirements, calendar: TermCalendar | None) -> Requirements:
@@ -53,13 +57,19 @@ def resolve_dates(requirements: Requirements, calendar: TermCalendar | None) -> 
     """
     if not requirements.is_extended:
         return requirements
-    stated_requirements = Requirements(**{name: getattr(requirements, name) for name in _STATED_FIELDS})
-    resolved = _resolve_times(stated_requirements, calendar)
-    values = {name: getattr(resolved, name) for name in _STATED_FIELDS}
-    return requirements._replace(**values, schedule=resolved.schedule, cancelled=(), earlier_seats=())
+    changes = _changes_by_dates(_time_values(all_fields(requirements)), calendar)
+    return requirements._replace(**changes) if changes else requirements
 
 
 @lru_cache(maxsize=4_096)  # the sections of a term have few distinct times
+def _changes_by_dates(time_values: tuple[Any, ...], calendar: TermCalendar | None) -> Mapping[str, Any]:
+    """Return those of the `_TIME_FIELDS` whose stored value differs from the requested one."""
+    requested = dict(zip(_TIME_FIELDS, time_values, strict=True))
+    resolved = _resolve_times(Requirements(**{name: requested[name] for name in _STATED_FIELDS}), calendar)
+    stored = resolved._replace(cancelled=(), earlier_seats=())._asdict()
+    return {name: stored[name] for name, value in requested.items() if stored[name] != value}
+
+
 def _resolve_times(requirements: Requirements, calendar: TermCalendar | None) -> Requirements:
     names_days = bool(requirements.first or requirements.last or requirements.dates)
     if calendar is not None or not (names_days or requirements.weeks):

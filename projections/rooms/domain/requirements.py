@@ -138,7 +138,7 @@ class Requirements(NamedTuple):
     @property
     def times(self) -> Hours:
         """The exact meetings: their weekly times combined with the term weeks in which each takes place."""
-        if not self.is_extended or not (self.schedule or self.skips_breaks):
+        if len(self) <= FLAT_FIELDS or not (self.schedule or self.skips_breaks):
             return in_weeks(self.hours, self.weeks)
         if self.schedule or (self.hours and self.weeks):
             return scheduled(self.schedule or spans_of(in_weeks(self.hours, self.weeks)), self.skips_breaks)

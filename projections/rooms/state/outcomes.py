@@ -116,9 +116,13 @@ def pack_confirmed(seq: int, reserved: Reserved) -> bytes:
         CONFIRMED, seq, reserved.program_id, reserved.term, reserved.asked_classrooms, reserved.asked_labs,
         reserved.partial, reserved.classrooms, reserved.labs, reserved.mobile,
     )  # fmt: skip
-    if requirements := fit_of(reserved):
-        return _pack_outcome(TransactionOutcome(*fields, fit=requirements))
-    data: bytes = _pack(fields)
+    requirements = fit_of(reserved)
+    if requirements is None:
+        data: bytes = _pack(fields)
+    elif requirements == ANY:
+        data = _pack((*fields, 0))
+    else:
+        data = _pack((*fields, 0, requirements.stored(shortest=1)))  # as `_pack_outcome` does, with no release
     return data
 
 
@@ -141,5 +145,9 @@ def pack_ended(ending: int, seq: int, asked: Reserved | Denied) -> bytes:
 
 def unpack(data: bytes) -> TransactionOutcome:
     """Deserialize the stored outcome of a completed room request."""
-    outcome = TransactionOutcome(*msgpack.unpackb(data, use_list=False))
-    return outcome if outcome.fit is ANY else outcome._replace(fit=Requirements.from_stored(outcome.fit))
+    values = msgpack.unpackb(data, use_list=False)
+    if len(values) <= _PLAIN_FIELDS:
+        return TransactionOutcome(*values)
+    requirements = Requirements.from_stored(values[_PLAIN_FIELDS])
+    fields = (*values[:_PLAIN_FIELDS], requirements, *values[_PLAIN_FIELDS + 1 :])
+    return TransactionOutcome(*fields)

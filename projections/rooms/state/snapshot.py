@@ -92,9 +92,7 @@ def load(saved: Any) -> WriteModel:
         for transaction in allocation_keys:
             outcome = state.finished(*transaction)
             assert outcome is not None, "an allocation in an open term has no stored outcome"
-            rooms = unsplit_rooms(term, transaction, outcome)
-            term.hold(rooms)
-            term.confirm(rooms, transaction)
+            term.allocate(unsplit_rooms(term, transaction, outcome), transaction)
         term.alerts = set(alerts)
     for seq, request_id, fields, deadline_us in holds:
         reserved_event = Reserved(*fields)

@@ -378,6 +378,18 @@ class Term:
             self.confirmed_labs += rooms.labs
             self._assert_conserved()
 
+    def allocate(self, rooms: RoomSet, transaction: TransactionKey) -> None:
+        """Confirm free rooms at once, with the same result as `hold` followed by `confirm`."""
+        if rooms.hours:
+            self.timetable.take(rooms.mask, rooms.hours)
+            self.free &= ~rooms.mask
+        else:
+            self.free ^= rooms.mask
+            self.confirmed |= rooms.mask
+        self._adjust_counters(rooms, 1)
+        self._add_allocation_key(self._key_of(transaction))
+        self._assert_conserved()
+
     def drop_hold(self, rooms: RoomSet) -> None:
         """Free the rooms that were held for a proposal."""
         self._leave_hold(rooms)

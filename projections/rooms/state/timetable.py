@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Sequence
-from functools import reduce
+from functools import lru_cache, reduce
 from operator import or_
 
 from es.codec import Plain
@@ -16,11 +16,24 @@ from projections.rooms.domain.meeting_times import (
     Weeks,
     each_week,
     is_scheduled,
+    meetings,
     slots,
     weeks_in,
 )
 from projections.rooms.domain.periods import ALL_WEEKS, Span, Times
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
+
+
+@lru_cache(maxsize=4_096)
+def _slots_to_check(hours: Hours, starts: int) -> tuple[int, ...]:
+    """Return the few slots of `hours` that reveal every overlap with meetings that begin in the slots `starts`.
+
+    Of two overlapping meetings, one is under way when the other begins.
+    """
+    slots_to_check: list[int] = []
+    for start, end in meetings(hours):
+        slots_to_check += positions_in(starts & (1 << end) - (1 << start) | 1 << start)
+    return tuple(slots_to_check)
 
 
 class Timetable:
@@ -30,7 +43,7 @@ class Timetable:
     indexed by slot. Everything else is stored as the spans in which it takes effect under `calendar`.
     """
 
-    __slots__ = ("_allocations", "_any_week", "_spans", "_taken", "calendar", "rooms")
+    __slots__ = ("_allocations", "_any_week", "_spans", "_starts", "_taken", "calendar", "rooms")
 
     def __init__(self, calendar: TermCalendar | None = None) -> None:
         self.rooms = 0
@@ -41,6 +54,8 @@ class Timetable:
         """The occupied rooms by week and slot. Week 0 holds the allocations that apply every week."""
         self._any_week: dict[int, int] = {}
         """The union of all individual weeks by slot, which speeds up requests that need every week."""
+        self._starts = 0
+        """A bitmask of the slots in which an indexed meeting begins, or once did."""
         self._allocations: Counter[int] = Counter()
         """The number of allocations of each single room, keyed by position (bits would collide in the hash table)."""
 
@@ -51,7 +66,7 @@ class Timetable:
         occupied_rooms, weeks = 0, weeks_in(hours)
         by_week = map(self._taken.get, each_week(weeks)) if weeks else (self._any_week,)
         for by_slot in filter(None, (self._taken.get(0), *by_week)):
-            for slot in slots(hours):
+            for slot in _slots_to_check(hours, self._starts):
                 occupied_rooms |= by_slot.get(slot, 0)
         return self.rooms & ~occupied_rooms
 
@@ -89,8 +104,7 @@ class Timetable:
         for span in times.spans if rooms else ():
             by_span = self._spans.setdefault(span[0] // SLOTS_A_DAY, {})
             by_span[span] = by_span.get(span, 0) | rooms
-        self._allocations.update(positions_in(rooms))
-        self.rooms |= rooms
+        self._increment_allocations(rooms)
 
     def leave_during(self, rooms: int, times: Times) -> int:
         """Remove what `take_during` added, and return those of its rooms that have no other allocation."""
@@ -116,12 +130,13 @@ class Timetable:
             self.take_during(rooms, requested_times(self.calendar, hours))
             return
         assert not rooms & self.rooms & ~self.free_at(hours), "a room is granted twice at the same hour"
-        week_entries = self._week_entries(hours)
-        for by_slot in (*week_entries, self._any_week) if weeks_in(hours) else week_entries:
-            for slot in slots(hours):
-                by_slot[slot] = by_slot.get(slot, 0) | rooms
-        self._allocations.update(positions_in(rooms))
-        self.rooms |= rooms
+        week_entries = (*self._week_entries(hours), self._any_week) if weeks_in(hours) else (self._taken[0],)
+        for start, end in meetings(hours):
+            self._starts |= 1 << start
+            for by_slot in week_entries:
+                for slot in range(start, end):
+                    by_slot[slot] = by_slot.get(slot, 0) | rooms
+        self._increment_allocations(rooms)
 
     def leave(self, rooms: int, hours: Hours) -> int:
         """Remove an allocation, and return those of its rooms that have no other allocation."""
@@ -138,6 +153,11 @@ class Timetable:
             for slot in slots(hours):
                 self._any_week[slot] = reduce(or_, (by_slot.get(slot, 0) for by_slot in weekly))
         return self._decrement_allocations(rooms)
+
+    def _increment_allocations(self, room_mask: int) -> None:
+        for room in positions_in(room_mask):
+            self._allocations[room] += 1
+        self.rooms |= room_mask
 
     def _decrement_allocations(self, room_mask: int) -> int:
         self._allocations.subtract(positions_in(room_mask))
@@ -158,6 +178,7 @@ class Timetable:
             self._any_week.copy(),
             self._allocations.copy(),
         )
+        duplicate._starts = self._starts
         duplicate._taken.update((week, by_slot.copy()) for week, by_slot in self._taken.items())
         return duplicate
 

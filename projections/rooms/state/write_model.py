@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 import msgpack
 
-from es.codec import Plain
+from es.codec import Plain, new_tuple
 from es.machine import Event
 from es.replication.deduplication import SessionTable
 from projections.rooms import events
@@ -233,6 +233,32 @@ class WriteModel:
             body = UPCASTER.current(name, version, body) if added_defaults is None else body + added_defaults
         self._recorders[name](event, body, seq, ts_us)
 
+    def record_pair(self, first: Event, second: Event, seq: int) -> bool:
+        """Apply a proposal, event `seq`, and its immediate confirmation, without creating a hold in between.
+
+        Return False, and change nothing, for any other two events.
+        """
+        name, version, _, request_id, body = first
+        if name != "Reserved" or second.type != "Confirmed" or second.version != _VERSIONS["Confirmed"]:
+            return False
+        if version != _VERSIONS[name]:
+            if (added_defaults := _ADDED.get((name, version))) is None:
+                return False
+            body += added_defaults
+        reserved_event = events.Reserved._make(body)
+        faculty_id = reserved_event.faculty_id
+        if second.request_id != request_id or second.body != (faculty_id,) or self.holds.find_all(request_id):
+            return False
+        term = self._terms_by_number[reserved_event.term]
+        rooms = rooms_of(
+            term, reserved_event.classrooms, reserved_event.labs, reserved_event.mobile, reserved_event.times
+        )
+        term.allocate(rooms, (faculty_id, request_id))
+        term.begin(self.shares.begin(term.number, faculty_id, reserved_event.program_id))
+        outcome = outcomes.pack_confirmed(seq + 1, reserved_event)
+        self.sessions.add(term.number, session_key(faculty_id, request_id), outcome)
+        return True
+
     def _on_catalog_adopted(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         catalog_id, *rows = body
         self.catalogs[catalog_id] = msgpack.packb(rows)
@@ -449,4 +475,4 @@ def rooms_of(
     if catalog.is_joined:
         mobile_count = catalog.singles(mobile)
         return RoomSet(mask, catalog.singles(classrooms) + mobile_count, catalog.singles(labs), mobile_count, hours)
-    return RoomSet(mask, len(classrooms) + len(mobile), len(labs), len(mobile), hours)
+    return new_tuple(RoomSet, (mask, len(classrooms) + len(mobile), len(labs), len(mobile), hours))
