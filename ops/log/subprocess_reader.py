@@ -9,8 +9,7 @@ from __future__ import annotations
 import os
 import signal
 from collections.abc import Callable, Iterator
-from multiprocessing import get_context
-from multiprocessing.connection import Connection
+from functools import partial
 from pathlib import Path
 from traceback import format_exception
 from typing import Any, Final, Generic, TypeVar
@@ -21,6 +20,7 @@ from es.errors import LogDamaged
 from es.log.lmdb_log import DATA_FILE
 from nodes.process.parent_death import die_with_parent
 from nodes.rooms.clients.interrupts import only_while_waiting
+from ops.log.child_process import ForkedChild, Send, SpawnedChild
 from ops.terminal.exit_codes import INTERRUPTED
 
 CORRUPTION_SIGNALS: Final = (signal.SIGBUS, signal.SIGABRT, signal.SIGSEGV)
@@ -36,7 +36,10 @@ class SubprocessKilled(Exception):
 
     def __init__(self, path: Path, exit_code: int) -> None:
         super().__init__(f"the process reading {_name_of(path)} was terminated: exit status {exit_code}")
-        self.exit_code = exit_code
+        self.path, self.exit_code = path, exit_code
+
+    def __reduce__(self) -> tuple[type[SubprocessKilled], tuple[Path, int]]:
+        return type(self), (self.path, self.exit_code)  # a child passes on the error if its own child is killed
 
 
 class SubprocessIterator(Generic[_Item]):
@@ -51,20 +54,17 @@ class SubprocessIterator(Generic[_Item]):
     """
 
     def __init__(self, path: Path, read: Callable[[], Iterator[_Item]], *, afresh: bool = False) -> None:
-        context = get_context("spawn") if afresh else get_context("fork")
         self._path = path
-        self._pipe, sender = context.Pipe(duplex=False)
-        self._process = context.Process(target=_send, args=(sender, os.getpid(), read), daemon=True)
+        start = SpawnedChild if afresh else ForkedChild
         with only_while_waiting():  # defer interrupts: a child interrupted during startup prints a traceback
-            self._process.start()
-            sender.close()
+            self._child: SpawnedChild | ForkedChild = start(partial(_send_items, os.getpid(), read))
 
     def __iter__(self) -> Iterator[_Item]:
         return self
 
     def __next__(self) -> _Item:
         try:
-            kind, payload = self._pipe.recv()
+            kind, payload = self._child.receive()
         except EOFError:
             raise self._exit_error() from None
         if kind == _ERROR:
@@ -74,13 +74,11 @@ class SubprocessIterator(Generic[_Item]):
         return payload  # type: ignore[no-any-return]
 
     def close(self) -> None:
-        """Kill the child. Safe to call from any thread."""
-        self._process.kill()
-        self._process.join()
+        """Kill the child. With `afresh`, this is safe to call from any thread."""
+        self._child.kill()
 
     def _exit_error(self) -> LogDamaged | SubprocessKilled:
-        self._process.join()
-        code = self._process.exitcode or 0
+        code = self._child.wait()
         if -code in CORRUPTION_SIGNALS:
             cause = f"the process that read it died of {signal.Signals(-code).name}"
             return LogDamaged(f"{_name_of(self._path)} is damaged: {cause}")
@@ -113,7 +111,7 @@ def from_child(path: Path, read: Callable[[], _Result]) -> _Result:
     return result
 
 
-def _send(pipe: Connection[Any, Any], parent: int, read: Callable[[], Iterator[Any]]) -> None:
+def _send_items(parent: int, read: Callable[[], Iterator[Any]], send: Send) -> None:
     """Run `read` in the child and send its items to the parent. Ctrl-C is left to the parent."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
@@ -122,13 +120,13 @@ def _send(pipe: Connection[Any, Any], parent: int, read: Callable[[], Iterator[A
     die_with_parent(parent)
     try:
         for item in read():
-            pipe.send((_ITEM, item))
-        pipe.send((_END, None))
+            send((_ITEM, item))
+        send((_END, None))
     except BrokenPipeError:
         pass  # the parent has stopped reading
     except Exception as error:  # noqa: BLE001 - the parent raises it
         error.add_note("".join(format_exception(error)))
-        pipe.send((_ERROR, error))
+        send((_ERROR, error))
 
 
 def _name_of(path: Path) -> str:

@@ -5,6 +5,9 @@ from __future__ import annotations
 import gc
 import sys
 from collections.abc import Generator, Iterable, Iterator, Sequence
+from contextlib import closing
+from functools import partial
+from pathlib import Path
 from typing import Final, NamedTuple
 
 import click
@@ -17,7 +20,7 @@ from ops.log.backup_directory import check_marker
 from ops.log.log_point import LOG_POINT, LogPoint, at_option
 from ops.log.most_recent_log import LogSource, log_options, longest_log, position_text
 from ops.log.reader import batches_until, end_of_reading, opened
-from ops.log.subprocess_reader import all_from_child
+from ops.log.subprocess_reader import SubprocessIterator, all_from_child
 from ops.rooms.allocation_output import print_allocations, print_changes
 from ops.rooms.options.allocation_filter import AllocationFilter, filter_options
 from ops.terminal.abbreviations import short_hash
@@ -28,7 +31,7 @@ from ops.terminal.progress import progress
 from ops.terminal.wrapping import echo
 from projections.rooms.events import NAME as ROOMS
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.replay import VerifiedReplay
+from projections.rooms.replay import BatchVerifier, Verdict, VerifiedReplay
 
 CHUNK_EVENTS: Final = 1_000
 
@@ -105,26 +108,41 @@ def _replay(
 ) -> Generator[int, None, RebuiltState]:
     """Replay and verify the log, regularly yielding the sequence number of the last verified event.
 
-    A damaged file can kill this process, and the parent then reports how far the log is intact.
+    A child process verifies the same chunks ahead of this one, which applies each chunk once it has the verdict. A
+    damaged file can kill either process, and the parent then reports how far the log is intact.
     """
     gc.disable()  # the state only grows, so collections would rescan it for nothing
-    with opened(source.data_dir) as log, progress("replaying events") as report:
+    with opened(source.data_dir) as log:
         check_marker(source.data_dir, log)
         commit_seq, end_seq = end_of_reading(log, source.held), end_of_reading(log, source.held, log_point)
         since_seq = None if since_point is None else since_point.resolve(log, commit_seq, start=True)
         if since_seq is not None and since_seq > end_seq:
             raise CommandExit(f"--since (seq {since_seq}) is later than --at (seq {end_seq})", USAGE)
+    # An open LMDB environment must not cross a fork. Committed events never change, so both processes read the same.
+    verdicts = SubprocessIterator(source.data_dir, partial(_verify, source.data_dir, end_seq))
+    with closing(verdicts), opened(source.data_dir) as log, progress("replaying events") as report:
         replayed = VerifiedReplay()
         for batches in _in_chunks(batches_until(log, 1, end_seq)):
             if not replayed.history.terms:
                 _refuse_other_application(source, batches)
-            if violation := replayed.apply(batches):
+            if violation := replayed.apply_verified(batches, next(verdicts)):
                 location = f"the log in {source.data_dir} breaks a rule at seq {violation.seq}"
                 raise CommandExit(f"{location}: {violation.rule}: {violation.sentence}", INTEGRITY)
             report(replayed.history.seq, end_seq)
             yield replayed.history.seq
         uncommitted = log.head().seq - commit_seq if end_seq == commit_seq else 0
     return RebuiltState(replayed.history, state_digest(replayed.state), since_seq, uncommitted)
+
+
+def _verify(data_dir: Path, end_seq: int) -> Iterator[Verdict]:
+    """Yield the verdict on each chunk of the log, up to the first violation."""
+    verifier = BatchVerifier()
+    with opened(data_dir) as log:
+        for batches in _in_chunks(batches_until(log, 1, end_seq)):
+            verdict = verifier.verify(batches)
+            yield verdict
+            if verdict.violation is not None:
+                return
 
 
 def _in_chunks(batches: Iterable[Batch]) -> Iterator[Sequence[Batch]]:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
+from typing import NamedTuple
 
 from es.codec import Batch, decode_batch, is_canonical
 from es.machine import EventNotApplicable, UnknownEvent
@@ -14,6 +15,26 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 
 
+class Verdict(NamedTuple):
+    """How many batches of a sequence are valid, and the rule that the next one breaks, if any."""
+
+    valid_batches: int
+    violation: BrokenRule | None = None
+
+
+class BatchVerifier:
+    """The checks of a replay. They share no state with the state machine, and so can run in another process."""
+
+    def __init__(self) -> None:
+        self._log_checker = LogInvariantChecker()
+        self._rooms_checker = RoomsChecker()
+
+    def verify(self, batches: Sequence[Batch]) -> Verdict:
+        """Check the next batches. Raise UnknownEvent for an event written by a newer version."""
+        stages = _check_encoding, self._log_checker.broken_by, self._rooms_checker.broken_by
+        return _run_stages(stages, batches, Verdict(len(batches)), lambda: [self._rooms_checker.seq])
+
+
 class VerifiedReplay:
     """The server's state machine and the request history, fed only with events that pass the independent checkers."""
 
@@ -21,43 +42,51 @@ class VerifiedReplay:
         # the settings affect decisions only, and a replay makes none
         self.state = Fold([RoomsMachine(default_catalog())])
         self.history = RequestHistory()
-        self._log_checker = LogInvariantChecker()
-        self._rooms_checker = RoomsChecker()
+        self._verifier = BatchVerifier()
 
     def apply(self, batches: Sequence[Batch]) -> BrokenRule | None:
         """Apply the next batches, or return the first rule that they break; the replay cannot continue after that.
 
-        Each stage runs over all the batches before the next one starts, which is about a third faster than taking each
-        batch through all stages. Raise UnknownEvent for an event written by a newer version.
+        Raise UnknownEvent for an event written by a newer version.
         """
-        first_violation = None
-        stages = (
-            _check_encoding,
-            self._log_checker.broken_by,
-            self._rooms_checker.broken_by,
-            self.state.apply,
-            self.history.apply,
-        )
-        for stage in stages:
-            for index, batch in enumerate(batches):
-                try:
-                    violation = next(iter(stage(batch) or ()), None)
-                except (AssertionError, AttributeError, LookupError, TypeError, ValueError) as error:
-                    # Hashes can be recomputed, so a forged event may have a valid hash and any content.
-                    violation = BrokenRule(self._failed_seq(batch), "state", f"the event cannot be applied ({error!r})")
-                except EventNotApplicable as error:
-                    violation = BrokenRule(self.state.seq, "state", f"the event cannot be applied ({error.args[0]})")
-                except UnknownEvent as error:
-                    raise UnknownEvent(f"{error.args[0]} (seq {self._failed_seq(batch)})") from None
-                if violation is not None:
-                    first_violation, batches = violation, batches[:index]
-                    break
-        return first_violation
+        return self.apply_verified(batches, self._verifier.verify(batches))
 
-    def _failed_seq(self, batch: Batch) -> int:
-        """Return the sequence number of the event in `batch` at which the replay failed, or else of its first event."""
-        positions = self.history.seq, self.state.seq, self._rooms_checker.seq
-        return next((seq for seq in positions if batch.first_seq <= seq <= batch.last_seq), batch.first_seq)
+    def apply_verified(self, batches: Sequence[Batch], verdict: Verdict) -> BrokenRule | None:
+        """Like `apply`, for a caller that passes all batches through its own `BatchVerifier`."""
+        stages = self.state.apply, self.history.apply
+        return _run_stages(stages, batches, verdict, lambda: [self.history.seq, self.state.seq]).violation
+
+
+def _run_stages(
+    stages: Iterable[Callable[[Batch], Iterable[BrokenRule] | None]],
+    batches: Sequence[Batch],
+    verdict: Verdict,
+    positions: Callable[[], Iterable[int]],
+) -> Verdict:
+    """Pass the batches that are valid according to `verdict` through the stages, and return the new verdict.
+
+    Each stage runs over all the batches before the next one starts, which is about a third faster than taking each
+    batch through all stages. `positions` returns the events that the stages have reached, to locate an exception.
+    """
+
+    def failed_seq(batch: Batch) -> int:
+        return next((seq for seq in positions() if batch.first_seq <= seq <= batch.last_seq), batch.first_seq)
+
+    for stage in stages:
+        for index, batch in enumerate(batches[: verdict.valid_batches]):
+            try:
+                violation = next(iter(stage(batch) or ()), None)
+            except (AssertionError, AttributeError, LookupError, TypeError, ValueError) as error:
+                # Hashes can be recomputed, so a forged event may have a valid hash and any content.
+                violation = BrokenRule(failed_seq(batch), "state", f"the event cannot be applied ({error!r})")
+            except EventNotApplicable as error:
+                violation = BrokenRule(failed_seq(batch), "state", f"the event cannot be applied ({error.args[0]})")
+            except UnknownEvent as error:
+                raise UnknownEvent(f"{error.args[0]} (seq {failed_seq(batch)})") from None
+            if violation is not None:
+                verdict = Verdict(index, violation)
+                break
+    return verdict
 
 
 def _check_encoding(batch: Batch) -> list[BrokenRule]:
