@@ -1,6 +1,6 @@
 """Keep the old paths of modules and the old names of classes working for imports, pickles and `python -m`.
 
-The tables are in `es.moved_modules`.
+The tables are in `es.renamed_classes` and `es.moved_modules`. The latter is loaded only once a module is not found.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import CodeType, ModuleType
 from typing import Any
 
-from es.moved_modules import MOVED, RENAMED, SPLIT
+from es.renamed_classes import RENAMED
 
 PACKAGES = ("es", "projections", "nodes", "ops")
 
@@ -23,6 +23,8 @@ class OldPaths:
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         if name.partition(".")[0] not in PACKAGES:
             return None
+        from es.moved_modules import MOVED
+
         package, _, short_name = name.rpartition(".")
         moved_to = MOVED.get(name) or (f"{MOVED[package]}.{short_name}" if package in MOVED else None)
         if moved_to is None:
@@ -51,6 +53,8 @@ class _MovedModuleLoader:
 
     def exec_module(self, module: ModuleType) -> None:
         """Populate `module` from the module's new location, or replace it in `sys.modules` with the moved module."""
+        from es.moved_modules import SPLIT
+
         if module.__name__ in SPLIT:
             for part in (*SPLIT[module.__name__], self._new_spec.name):
                 vars(module).update(vars(_import_with_old_names(part)))
@@ -66,6 +70,8 @@ class _MovedModuleLoader:
         return code
 
     def _attribute(self, package: str, name: str) -> Any:
+        from es.moved_modules import MOVED
+
         old_path = f"{package}.{name}"
         return (
             import_module(old_path) if old_path in MOVED else getattr(_import_with_old_names(self._new_spec.name), name)
