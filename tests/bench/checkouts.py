@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import click
 
@@ -34,7 +34,8 @@ class Checkout(NamedTuple):
 
     @property
     def _environment(self) -> dict[str, str]:
-        return {**os.environ, "PYTHONPATH": str(self.root)}
+        # An installation has compiled modules, so a run must not spend its time compiling them.
+        return {**os.environ, "PYTHONPATH": str(self.root), "PYTHONDONTWRITEBYTECODE": ""}
 
     def python(self, *arguments: str | Path) -> str:
         """Run Python in this tree and return its output.
@@ -53,6 +54,11 @@ class Checkout(NamedTuple):
 
     def aulario(self, *arguments: str | Path) -> str:
         return self.python("-m", "ops.cli", *arguments)
+
+    def start(self, *arguments: str | Path, **streams: Any) -> subprocess.Popen[bytes]:
+        """Start `aulario` through the entry point of the installed command."""
+        command = [sys.executable, "-m", "aulario", *arguments]
+        return subprocess.Popen(command, cwd=self.root, env=self._environment, stdin=subprocess.DEVNULL, **streams)
 
     @contextmanager
     def cluster(self, pattern: str, *options: str) -> Iterator[Path]:

@@ -1,41 +1,124 @@
-"""`python -m tests.bench.replay`: processor time and peak memory of `aulario replay` for logs of several sizes."""
+"""`python -m tests.bench.replay`: elapsed time, processor time and peak memory of `aulario replay`."""
 
 from __future__ import annotations
 
 import os
 import subprocess
-import sys
-from tempfile import TemporaryDirectory
-from typing import Final
+import time
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from hashlib import file_digest
+from mmap import PAGESIZE
+from pathlib import Path
+from statistics import median
+from tempfile import TemporaryDirectory, TemporaryFile
+from typing import Final, NamedTuple
 
 import click
 
+from tests.bench.checkouts import THIS, Checkout, against_option, alternating
+
 EVENTS_PER_TRANSACTION: Final = 2.1
 """In tests.bench.fill: a reservation, a confirmation, and a release for every tenth transaction."""
-VARIANTS: Final = {"one term": ("--term", "2000-1"), "all, JSON": ("-o", "json"), "all, table": ()}
+VARIANTS: Final = {"term": ("--term", "2000-1"), "json": ("-o", "json"), "table": ()}
+SAMPLE_EVERY_S: Final = 0.05
+
+
+class Measurement(NamedTuple):
+    elapsed_s: float
+    processor_s: float
+    megabytes: float
+
+    def __str__(self) -> str:
+        return f"{self.elapsed_s:.1f} s elapsed, {self.processor_s:.1f} s of processor time, {self.megabytes:.0f} MB"
 
 
 @click.command()
+@against_option
 @click.option("--events", default="100000,1000000", show_default=True, help="Log sizes, separated by commas.")
-def bench(events: str) -> None:
-    """Replay generated logs, printing the allocations of one term or of all terms."""
+@click.option("--log", type=click.Path(exists=True, resolve_path=True, path_type=Path),
+              help="Replay this data directory, made by tests.bench.fill, instead of generating logs.")  # fmt: skip
+@click.option("--output", "variants", type=click.Choice(list(VARIANTS)), multiple=True, default=list(VARIANTS),
+              help="Print one term, or all terms as JSON or as a table (default: each in turn).")  # fmt: skip
+@click.option("--rounds", default=1, show_default=True)
+def bench(against: Path | None, events: str, log: Path | None, variants: Sequence[str], rounds: int) -> None:
+    """Replay generated logs. Processor time and memory include every process of the command."""
+    if log is not None:
+        _compare(log, against, variants, rounds)
+        return
+    writer = next(alternating(against, 1))  # the other checkout may be too old to read this one's logs
     for size in map(int, events.split(",")):
         with TemporaryDirectory(prefix="aulario-bench-") as root:
-            _measure("ops.cli", "init", "--dir", root)
-            _measure("tests.bench.fill", root, "--transactions", str(round(size / EVENTS_PER_TRANSACTION)))
-            for name, options in VARIANTS.items():
-                seconds, megabytes = _measure("ops.cli", "replay", f"{root}/server-b", *options)
-                click.echo(f"{size:>9} events, {name:<10} {seconds:6.1f} s of processor time, {megabytes:5.0f} MB")
+            writer.aulario("init", "--dir", root)
+            transactions = str(round(size / EVENTS_PER_TRANSACTION))
+            click.echo(writer.python("-m", "tests.bench.fill", root, "--transactions", transactions), nl=False)
+            _compare(Path(root, "server-b"), against, variants, rounds)
 
 
-def _measure(module: str, *arguments: str) -> tuple[float, float]:
-    """Run a module. Return the processor seconds of all its processes, and the peak MB of the largest one."""
-    command = [sys.executable, "-m", module, *arguments]
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
-        _, status, usage = os.wait4(process.pid, 0)
-    if status:
-        raise click.ClickException(f"{' '.join(command)} failed")
-    return usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024
+def _compare(log: Path, against: Path | None, variants: Sequence[str], rounds: int) -> None:
+    for checkout in alternating(against, 1):
+        checkout.aulario("replay", "--help")  # compiles the modules
+    for variant in variants:
+        measurements, output_digests = defaultdict[str, list[Measurement]](list), set()
+        for checkout in alternating(against, rounds):
+            measurement, output_digest = _measure(checkout, "replay", log, *VARIANTS[variant])
+            measurements[checkout.name].append(measurement)
+            output_digests.add(output_digest)
+        medians = {name: Measurement(*map(median, zip(*runs, strict=True))) for name, runs in measurements.items()}
+        for name, measurement in medians.items():
+            click.echo(f"{variant}, {name}: {measurement}")
+        if against is not None:
+            elapsed, processor, memory = (
+                own / other for own, other in zip(medians[THIS.name], medians[str(against)], strict=True)
+            )
+            click.echo(
+                f"{variant}, ratios: elapsed {elapsed:.2f}, processor time {processor:.2f}, memory {memory:.2f}; "
+                f"same output: {'yes' if len(output_digests) == 1 else 'NO'}"
+            )
+
+
+def _measure(checkout: Checkout, *arguments: str | Path) -> tuple[Measurement, bytes]:
+    """Run `aulario`, and return the measurement and a digest of its output."""
+    with TemporaryFile() as output:
+        start_s, peak_bytes = time.monotonic(), 0
+        with checkout.start(*arguments, stdout=output, stderr=subprocess.DEVNULL) as process:
+            while not (ended := os.wait4(process.pid, os.WNOHANG))[0]:
+                peak_bytes = max(peak_bytes, _resident_bytes(process.pid))
+                time.sleep(SAMPLE_EVERY_S)
+        elapsed_s, (_, status, usage) = time.monotonic() - start_s, ended
+        if status:
+            raise click.ClickException(f"the replay of {checkout.name} failed")
+        output.seek(0)
+        megabytes = max(peak_bytes / 2**20, usage.ru_maxrss / 1024)  # a short peak can fall between two samples
+        measurement = Measurement(elapsed_s, usage.ru_utime + usage.ru_stime, megabytes)
+        return measurement, file_digest(output, "sha256").digest()
+
+
+def _resident_bytes(pid: int) -> int:
+    """Return the memory of a process and its descendants.
+
+    They map the same files, which count once. Other pages that they share since a fork count for each of them.
+    """
+    private_pages = file_pages = 0
+    for process in _process_tree(pid):
+        with suppress(FileNotFoundError, ProcessLookupError):
+            _, resident, mapped, *_ = map(int, Path(f"/proc/{process}/statm").read_text().split())
+            private_pages += resident - mapped
+            file_pages = max(file_pages, mapped)
+    return (private_pages + file_pages) * PAGESIZE
+
+
+def _process_tree(pid: int) -> Iterator[int]:
+    yield pid
+    try:
+        children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+    except OSError:
+        if Path(f"/proc/{pid}/task/{pid}").exists():
+            raise  # this kernel does not list children
+        return
+    for child in children:
+        yield from _process_tree(int(child))
 
 
 if __name__ == "__main__":

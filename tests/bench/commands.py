@@ -1,0 +1,110 @@
+"""`python -m tests.bench.commands`: how long people wait for everyday commands and for `aulario up`."""
+
+from __future__ import annotations
+
+import resource
+import subprocess
+import time
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
+from pathlib import Path
+from statistics import median
+from tempfile import TemporaryDirectory
+from typing import Final
+
+import click
+
+from ops.lab.scratch_directory import free_base_port
+from tests.bench.checkouts import FACULTIES, THIS, Checkout, against_option, alternating
+from tests.bench.imports import write_list
+
+SECTIONS: Final = 1_500
+FILE: Final = click.Path(exists=True, dir_okay=False, resolve_path=True, path_type=Path)
+
+
+@click.group()
+def bench() -> None:
+    """Print median times. The first round compiles the modules and is not counted."""
+
+
+@bench.command()
+@against_option
+@click.option("--rooms", type=FILE, help="The rooms of the term (default: the sample rooms).")
+@click.option("--sections", type=FILE, help=f"The sections of the term (default: {SECTIONS} generated ones).")
+@click.option("--rounds", default=15, show_default=True)
+def everyday(against: Path | None, rooms: Path | None, sections: Path | None, rounds: int) -> None:
+    """Time one request, `allocations` and `today`. Each checkout imports the term into a cluster of its own."""
+    elapsed, processor = (defaultdict[str, dict[str, list[float]]](lambda: defaultdict(list)) for _ in range(2))
+    with ExitStack() as stack:
+        directories = {}
+        for checkout in alternating(against, 1):
+            directory = stack.enter_context(checkout.cluster("async", *(("--rooms", str(rooms)) if rooms else ())))
+            if sections is None:
+                write_list(directory.with_name("sections.csv"), SECTIONS, FACULTIES)
+            file = sections or directory.with_name("sections.csv")
+            checkout.aulario("request", "--dir", directory, "--file", file, "--add-faculties", "--yes")
+            directories[checkout] = directory
+        for number, checkout in enumerate(alternating(against, rounds + 1)):
+            request = ("request", "--faculty", "1", "Choir", "1", "0", "--seats", "10", "--group", str(number))
+            hour = 13 + number % 10
+            for command in ((*request, "--when", f"Su {hour}-{hour + 1}"), ("allocations",), ("today",)):
+                elapsed_s, processor_s = _time_command(checkout, *command, "--dir", directories[checkout])
+                elapsed[command[0]][checkout.name].append(elapsed_s)
+                processor[command[0]][checkout.name].append(processor_s)
+    for name in elapsed:
+        _print_medians(f"{name}, elapsed", elapsed[name])
+        _print_medians(f"{name}, processor time", processor[name])
+
+
+@bench.command()
+@against_option
+@click.option("--rounds", default=7, show_default=True)
+def up(against: Path | None, rounds: int) -> None:
+    """Time `aulario up` with its web interface until it is ready, for a new cluster and for its second start."""
+    new, restarted = defaultdict[str, list[float]](list), defaultdict[str, list[float]](list)
+    for checkout in alternating(against, rounds + 1):
+        with TemporaryDirectory(prefix="aulario-bench-") as root:
+            options = "--dir", f"{root}/cluster", "--base-port", str(free_base_port())
+            new[checkout.name].append(_time_until_ready(checkout, options))
+            restarted[checkout.name].append(_time_until_ready(checkout, options))
+    _print_medians("up, new cluster", new)
+    _print_medians("up, second start", restarted)
+
+
+def _time_command(checkout: Checkout, *arguments: str | Path) -> tuple[float, float]:
+    """Run a command, and return its elapsed time and the processor time of all its processes."""
+    start_s, start_processor_s = time.monotonic(), _children_processor_s()
+    with checkout.start(*arguments, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+        output, errors = process.communicate()
+    if process.returncode:
+        raise click.ClickException(f"{arguments[0]} failed in {checkout.name}: {(output + errors).decode()[-1_000:]}")
+    return time.monotonic() - start_s, _children_processor_s() - start_processor_s
+
+
+def _children_processor_s() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def _time_until_ready(checkout: Checkout, options: Sequence[str]) -> float:
+    start_s = time.monotonic()
+    with checkout.start("up", *options, "-o", "json", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as process:
+        assert process.stdout is not None
+        try:
+            if b'"web"' not in process.stdout.readline():
+                raise click.ClickException(f"the cluster of {checkout.name} or its web interface did not start")
+            return time.monotonic() - start_s
+        finally:
+            process.terminate()
+
+
+def _print_medians(label: str, seconds: Mapping[str, Sequence[float]]) -> None:
+    medians = {name: median(times[1:]) for name, times in seconds.items()}
+    own_s = medians.pop(THIS.name)
+    comparison = "".join(f"; {name}: {other_s:.3f} s; ratio {own_s / other_s:.2f}" for name, other_s in medians.items())
+    click.echo(f"{label}: {own_s:.3f} s{comparison}")
+
+
+if __name__ == "__main__":
+    bench()
