@@ -1,0 +1,70 @@
+"""`aulario replay` verifies in one process and applies in another. However it ends, both processes end with it."""
+
+from __future__ import annotations
+
+import os
+import select
+import signal
+import subprocess
+import sys
+from contextlib import contextmanager, suppress
+
+import pytest
+
+from tests.replay.test_replay_command import store, timetable
+from tests.unit.ops.command import REPOSITORY
+from tests.waiting import WITHIN_S
+
+REPLAY_WITH_STALLED_VERIFIER = """
+import os, signal
+from ops.__main__ import main
+from projections.rooms.replay import BatchVerifier
+
+def stall(self, batches):
+    print(os.getppid(), os.getpid(), flush=True)
+    signal.pause()
+
+BatchVerifier.verify = stall
+main()
+"""
+
+
+@pytest.fixture(scope="module")
+def log(tmp_path_factory):
+    return store(tmp_path_factory.mktemp("replay") / "log", timetable().batches)
+
+
+@contextmanager
+def stalled_replay(log):
+    """Yield a running replay and a process descriptor for each of its processes."""
+    arguments = [sys.executable, "-c", REPLAY_WITH_STALLED_VERIFIER, "replay", log]
+    with subprocess.Popen(arguments, cwd=REPOSITORY, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as command:
+        pids = command.pid, *map(int, command.stdout.readline().split())
+        assert len(set(pids)) == 3
+        processes = dict(zip(("command", "state machine", "verifier"), map(os.pidfd_open, pids), strict=True))
+        try:
+            yield command, processes
+        finally:
+            for process in processes.values():
+                with suppress(ProcessLookupError):
+                    signal.pidfd_send_signal(process, signal.SIGKILL)
+                os.close(process)
+
+
+@pytest.mark.parametrize(
+    ("target", "number", "exit_status", "error"),
+    [
+        ("command", signal.SIGINT, 130, ""),
+        ("command", signal.SIGKILL, -signal.SIGKILL, ""),
+        ("state machine", signal.SIGKILL, 137, ""),
+        ("verifier", signal.SIGKILL, 137, ""),
+        ("verifier", signal.SIGBUS, 4, "Error: the log in {log} is damaged: the process that read it died of SIGBUS"),
+    ],
+)
+def test_a_signal_to_one_process_ends_all_of_them(log, target, number, exit_status, error):
+    with stalled_replay(log) as (command, processes):
+        signal.pidfd_send_signal(processes[target], number)
+        output, errors = command.communicate(timeout=WITHIN_S)
+        assert (command.returncode, output, errors.decode().strip()) == (exit_status, b"", error.format(log=log))
+        for name, process in processes.items():
+            assert select.select([process], [], [], WITHIN_S)[0], f"the {name} is still running"
