@@ -33,6 +33,7 @@ from ops.config.directory import (
 )
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
+from ops.terminal.preloading import import_and_freeze
 
 FACULTIES = "faculties"
 """The name of the first process that serves several faculties. Further ones add their first id: `faculties-11`."""
@@ -58,12 +59,14 @@ def running_cluster(
     *,
     whole: bool = True,
     shared: bool = False,
+    preload: Sequence[str] = (),
 ) -> Iterator[RunningCluster]:
     """Start a cluster and yield it once it is ready. Stop all of its processes on exit.
 
     surroundings: Returns the launch options for a process name.
     whole: If False, start without servers and faculties whose data is damaged, as long as one server can serve.
     shared: Run the faculties in as few processes as the open file limit allows.
+    preload: Modules to import while the processes start, for a process that the caller will start next.
 
     Raise `CommandExit` with the error message and exit status of any process that fails to start.
     """
@@ -77,8 +80,8 @@ def running_cluster(
     supervisor = Supervisor(log_directory(directory), lambda pids: write_processes(directory, pids), surroundings)
     try:
         write_running_config(directory, config)
-        import_processes(config)
-        _initialise(directory)
+        with _initialising(directory):
+            import_processes(config)
         _check_keys(config, directory)
         commands = {name: _command(config, name, directory, surroundings(name)) for name in process_names(config)}
         failed_processes = _FailedProcesses(supervisor, config, commands, whole=whole)
@@ -88,7 +91,7 @@ def running_cluster(
             supervisor.start_beside(SERVE, _command(config, SERVE, directory, surroundings(SERVE)))
             supervisor.await_ready(lambda: why_silent(config), READY_WITHIN_S)
             fill_stream(config, config.engine)
-        ready_status = _start(supervisor, config, commands, failed_processes, shared=shared)
+        ready_status = _start(supervisor, config, commands, failed_processes, shared=shared, preload=preload)
         yield RunningCluster(config, supervisor, ready_status, failed_processes.names)
     finally:
         with undisturbed():
@@ -166,6 +169,7 @@ def _start(
     failed_processes: _FailedProcesses,
     *,
     shared: bool,
+    preload: Sequence[str],
 ) -> dict[str, Any]:
     """Start all processes and return the cluster's status once it is ready.
 
@@ -187,6 +191,8 @@ def _start(
     separate = {(name := f"faculty-{faculty.id}"): commands.pop(name) for faculty in config.faculties}
     faculties, members = faculty_processes(separate, shared=shared)
     supervisor.start(commands | faculties, members)
+    for module in preload:  # only now, so that the cluster's processes do not inherit the modules
+        import_and_freeze(module)
     ready_status: dict[str, Any] = {}
 
     def why_not_ready() -> str | None:
@@ -252,19 +258,23 @@ def _command(config: ClusterConfig, name: str, directory: Path, surroundings: La
     return [*process_command(config, name), *cluster_option]
 
 
-def _initialise(directory: Path) -> None:
-    """Create the data directories in a child process, because reading a damaged log can crash the reader.
+@contextmanager
+def _initialising(directory: Path) -> Iterator[None]:
+    """Create the data directories in a child process while the block runs.
 
-    A crash is ignored here, since the server reports the damage itself.
+    Reading a damaged log can crash the child. That is ignored here, since the server reports the damage itself.
     """
     with memory_file() as output:
         child = spawn(["init", "--dir", str(directory), "--data-only"], output)
         try:
-            code = child.wait(INITIALISED_WITHIN_S)
-        except subprocess.TimeoutExpired:
-            child.kill()
-            child.wait()
-            raise CommandExit(f"timed out creating the data directories in {directory}", REFUSED) from None
+            yield
+        finally:
+            try:
+                code = child.wait(INITIALISED_WITHIN_S)
+            except subprocess.TimeoutExpired:
+                child.kill()
+                child.wait()
+                raise CommandExit(f"timed out creating the data directories in {directory}", REFUSED) from None
         output.seek(0)
         lines = output.read(SENTENCE_BYTES_MAX).decode(errors="replace").splitlines()
     if code > 0:

@@ -35,7 +35,7 @@ NOT_RESTARTED = (USAGE, INTEGRITY)
 """The exit statuses that need operator action, because a restart would fail in the same way."""
 
 STOP_WITHIN_S = 10.0
-READY_POLL_S = 0.05
+READY_POLL_S = 0.02
 EXIT_POLL_S = 0.005
 SENTENCE_BYTES_MAX = 65_536
 ERROR_PREFIX = "Error: "

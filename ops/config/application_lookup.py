@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from nodes.config.cluster import CHAT, ClusterConfig
 from nodes.keys.principals import Kinds, Principal
+from ops.terminal.preloading import import_and_freeze
 
 if TYPE_CHECKING:
     from es.log.snapshot import Projection
@@ -60,7 +61,7 @@ def import_processes(config: ClusterConfig) -> None:
     """Preload the modules of the cluster's processes, so that forked children do not have to import them."""
     modules = ("nodes.chat.process",) if config.application == CHAT else _ROOMS_MODULES
     for module in ("ops.cluster.process_commands", "nodes.replication.witness", *modules):
-        import_module(module)
+        import_and_freeze(module)
 
 
 def _cluster_keys(config: ClusterConfig) -> ModuleType:

@@ -27,12 +27,12 @@ from ops.cluster.prometheus.gateway_command import metrics_warning
 from ops.cluster.sign_in_codes import link_command
 from ops.cluster.status_polling import fetch_status
 from ops.cluster.status_polling import observe as observe_cluster
+from ops.cluster.supervisor import READY_POLL_S
 from ops.config.directory import config_in_force, config_path, is_cluster, next_config, prepare
 from ops.config.sample_faculties import is_sample_faculty
 from ops.config.web_address import page_url
 from ops.launch.console import print_ready, warn
 from ops.launch.event_monitor import EventMonitor
-from ops.rooms.initial_rooms import first_rooms, refuse_others
 from ops.rooms.options.import_files import faculties_of, room_list_options
 from ops.terminal.exit_codes import CommandExit, StdoutWriteFailed
 from ops.terminal.options import FILE_THERE, directory_option, parent_option
@@ -161,8 +161,10 @@ def up(
     if faculties is not None:
         _warn_of_omitted_faculties(directory, config)
     interrupt_on_signals()
+    has_web = config.application == ROOMS and not no_web
+    preload = ["ops.web.process"] if has_web else []
     with (
-        running_cluster(directory, config, whole=False, shared=not apart) as cluster,
+        running_cluster(directory, config, whole=False, shared=not apart, preload=preload) as cluster,
         _control_socket(cluster, directory, shared=not apart, chat=chat) as control,
     ):
         for name in cluster.absent:
@@ -170,8 +172,8 @@ def up(
         _start_companions(cluster, directory, metrics_listen, chat=chat, observe=observe, restart=restart)
         if config.application == ROOMS:
             cluster.ready["term"] = _term_status(config)
-            if not no_web:
-                _start_web(cluster, directory, web_listen)
+        if has_web:
+            _start_web(cluster, directory, web_listen)
         if chat:
             cluster.ready[CHAT] = _chat_status(cluster, directory, web_listen, guests=guests)
         show_times_in(config.time_zone)
@@ -211,6 +213,8 @@ def _prepare_with_rooms(
     """Create or open the cluster. If `file` is given, the cluster must be new or already have the file's rooms."""
     if file is None:
         return prepare(directory, faculties=faculties, **options)
+    from ops.rooms.initial_rooms import first_rooms, refuse_others  # reading files is slow to import
+
     room_import = first_rooms(file, read_options, faculties_of(directory, number=faculties), quiet=quiet)
     config = prepare(directory, faculties=faculties, rooms=catalog_text(room_import.rooms), **options)
     refuse_others(config, room_import, file, directory)
@@ -353,7 +357,7 @@ def _start_web(cluster: RunningCluster, directory: Path, address: IpAddress | No
                 return
             if time.monotonic() > deadline_s:
                 raise TimeoutError(f"{url} does not answer yet")
-            time.sleep(TURN_S)
+            time.sleep(READY_POLL_S)
         if is_in_journal() or _would_leak_links(address):
             cluster.ready[WEB] = {"url": f"{url}/entrar"}
             warn(f"`{link_command(directory.absolute())}` prints a sign-in link")

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import gc
 from collections.abc import Mapping
-from importlib import import_module
 from typing import Any
 
 import click
 
 from ops.terminal.help_text import put_examples_first
+from ops.terminal.preloading import import_and_freeze
 
 
 class LazyGroup(click.Group):
@@ -26,10 +25,7 @@ class LazyGroup(click.Group):
         if (import_path := self._lazy.get(cmd_name)) is None:
             return None
         module, _, attribute = import_path.partition(":")
-        gc.disable()  # imported objects are permanent, and scanning them takes a tenth of a short command's time
-        command = getattr(import_module(module), attribute)
-        gc.freeze()
-        gc.enable()
+        command = getattr(import_and_freeze(module), attribute)
         assert isinstance(command, click.Command)
         put_examples_first(command)
         return command

@@ -6,14 +6,13 @@ import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
 from nodes.config.cluster import one_host
 from nodes.imports.columns import DAYS, IGNORED, Column
 from nodes.imports.files.diagnostics import WARNINGS, Diagnostic, InvalidImportFile
-from nodes.imports.requests import RequestImport
 from nodes.imports.room_types import LEFT_OUT
 from nodes.imports.rooms import RoomImport, read_rooms
 from nodes.imports.table_detection import ALL_SHEETS
@@ -25,8 +24,11 @@ from ops.terminal.output import count, print_table, printable
 from ops.terminal.wrapping import echo, terminal_width
 from projections.rooms.domain.catalog import CLASSROOM, KINDS, LAB, Room
 
+if TYPE_CHECKING:
+    from nodes.imports.requests import RequestImport  # loads the planner, which a room list does not need
+
 Command = TypeVar("Command", bound=Callable[..., Any])
-_Read = TypeVar("_Read", RoomImport, RequestImport)
+_Read = TypeVar("_Read", RoomImport, "RequestImport")
 
 _REMEDIES: Final = {
     "similar_sheets": "add --all-sheets to read them",
