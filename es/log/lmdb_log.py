@@ -24,7 +24,6 @@ from __future__ import annotations
 import errno
 import mmap
 import os
-import shutil
 import struct
 import threading
 from collections.abc import Callable, Iterator, Sequence
@@ -438,6 +437,8 @@ def structural_damage(path: Path) -> Sequence[str]:
 
 
 def _build(path: Path, identity: NodeIdentity) -> None:
+    import shutil  # slow to import, and readers do not need it
+
     if (path / DATA_FILE).exists():
         raise LogError(f"there is a log in {path} already")
     staging_directory = path / "building"

@@ -32,15 +32,12 @@ from es.replication.messages import (
     sender_of,
 )
 from nodes.keys.principals import NODES, Kinds, Principal
-
-REQUESTS: Final = "requests"
-HEARTBEATS: Final = "heartbeats"
-"""The names of a server's two client-facing sockets. The application defines which principals may use them."""
-
-BATCHES: Final = "batches"
-BEACONS: Final = "beacons"
-REPAIR: Final = "repair"
-WITNESS: Final = "witness"
+from nodes.transport.listener_names import BATCHES as BATCHES
+from nodes.transport.listener_names import BEACONS as BEACONS
+from nodes.transport.listener_names import HEARTBEATS as HEARTBEATS
+from nodes.transport.listener_names import REPAIR as REPAIR
+from nodes.transport.listener_names import REQUESTS as REQUESTS
+from nodes.transport.listener_names import WITNESS as WITNESS
 
 Verbs: TypeAlias = tuple[type, ...]
 Table: TypeAlias = Mapping[str, Mapping[str, Verbs]]

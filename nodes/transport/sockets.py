@@ -29,7 +29,7 @@ from es.limits import BATCH_BYTES_MAX, FETCH_BYTES_MAX
 from nodes.keys.principals import WITNESS, Principal
 from nodes.process.errors import BindFailed
 from nodes.process.loop import Socket as Socket
-from nodes.transport import authorization
+from nodes.transport import listener_names
 
 MESSAGES_MAX: Final = 10_000
 """Default maximum number of messages queued per peer and direction."""
@@ -135,7 +135,7 @@ class SocketSecurity(Protocol):
     """Interface for securing a socket before it is bound or connected (see nodes.transport.curve)."""
 
     def listen(self, socket: Socket, door: str) -> None:
-        """Configure a socket before binding it. `door` is the listener's name in nodes.transport.authorization."""
+        """Configure a socket before binding it. `door` is the listener's name in `listener_names`."""
         ...
 
     def call(self, socket: Socket, peer: Principal) -> None:
@@ -199,7 +199,7 @@ def send_parts(socket: Socket, *parts: bytes) -> None:
 
 
 def request_router(
-    context: Context, endpoint: str, security: SocketSecurity, door: str = authorization.REQUESTS
+    context: Context, endpoint: str, security: SocketSecurity, door: str = listener_names.REQUESTS
 ) -> Socket:
     """Bind a ROUTER for DEALER and REQ clients. `door` names the listener; the default is a server's."""
     router = _socket(context, zmq.ROUTER, MESSAGES_MAX, MESSAGE_BYTES_MAX)
@@ -275,7 +275,7 @@ def worker_dealer(context: Context, endpoint: str) -> Socket:
 
 def heartbeat_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket that publishes a server's heartbeats to clients."""
-    return _pub(context, endpoint, authorization.HEARTBEATS, security, BEATS_MAX)
+    return _pub(context, endpoint, listener_names.HEARTBEATS, security, BEATS_MAX)
 
 
 def heartbeat_sub(context: Context, endpoint: str, topic: bytes, peer: Principal, security: SocketSecurity) -> Socket:
@@ -285,7 +285,7 @@ def heartbeat_sub(context: Context, endpoint: str, topic: bytes, peer: Principal
 
 def batch_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket that publishes the primary's batches of events. Backups detect and repair dropped ones."""
-    return _pub(context, endpoint, authorization.BATCHES, security, BATCH_FRAMES_MAX)
+    return _pub(context, endpoint, listener_names.BATCHES, security, BATCH_FRAMES_MAX)
 
 
 def batch_sub(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
@@ -297,7 +297,7 @@ def batch_sub(context: Context, endpoint: str, peer: Principal, security: Socket
 
 def beacon_pub(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket for the primary's heartbeats to backups (beacons), separate so that batches cannot delay them."""
-    return _pub(context, endpoint, authorization.BEACONS, security, BEATS_MAX)
+    return _pub(context, endpoint, listener_names.BEACONS, security, BEATS_MAX)
 
 
 def beacon_sub(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
@@ -310,7 +310,7 @@ def beacon_sub(context: Context, endpoint: str, peer: Principal, security: Socke
 
 def repair_router(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the primary's socket for backups' acknowledgements and requests for missing batches."""
-    return _router(context, endpoint, authorization.REPAIR, security, REPAIR_MESSAGES_MAX)
+    return _router(context, endpoint, listener_names.REPAIR, security, REPAIR_MESSAGES_MAX)
 
 
 def repair_dealer(context: Context, endpoint: str, peer: Principal, security: SocketSecurity) -> Socket:
@@ -320,7 +320,7 @@ def repair_dealer(context: Context, endpoint: str, peer: Principal, security: So
 
 def witness_router(context: Context, endpoint: str, security: SocketSecurity) -> Socket:
     """Bind the socket on which the witness listens to servers."""
-    return _router(context, endpoint, authorization.WITNESS, security, MESSAGES_MAX)
+    return _router(context, endpoint, listener_names.WITNESS, security, MESSAGES_MAX)
 
 
 def witness_dealer(context: Context, endpoint: str, security: SocketSecurity) -> Socket:

@@ -15,7 +15,6 @@ from __future__ import annotations
 
 import json
 import os
-import secrets
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -138,7 +137,7 @@ def prepare(
         names = faculty_names()
         local_config = one_host(
             directory,
-            cluster_id=f"aulario-{secrets.token_hex(4)}",
+            cluster_id=f"aulario-{os.urandom(4).hex()}",
             faculties=FACULTIES if faculties is None else faculties,
             base_port=base_port,
             pattern=pattern or ASYNC,

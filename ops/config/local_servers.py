@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import socket
+from contextlib import suppress
 from urllib.parse import urlsplit
 
 from es.log.lmdb_log import LmdbLog
@@ -35,17 +35,14 @@ def _host(server: ServerConfig) -> str:
 
 
 def _is_local(host: str) -> bool:
+    import socket  # slow to import, and needed only for a server that has never run
+
     try:
         addresses = socket.getaddrinfo(host, 0, type=socket.SOCK_STREAM)
     except OSError:
         return False
-    return any(_can_bind(family, address) for family, _, _, _, address in addresses)
-
-
-def _can_bind(family: int, address: tuple[str, int] | tuple[str, int, int, int] | tuple[int, bytes]) -> bool:
-    try:
-        with socket.socket(family) as probe:
+    for family, _, _, _, address in addresses:
+        with suppress(OSError), socket.socket(family) as probe:
             probe.bind(address)
-    except OSError:
-        return False
-    return True
+            return True
+    return False

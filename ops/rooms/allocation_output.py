@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from datetime import date
+from functools import lru_cache
 from operator import attrgetter, or_
 from typing import Any, Final
 
@@ -210,6 +211,11 @@ def _fields(allocation: Allocation) -> dict[str, Any]:
     return fields
 
 
+@lru_cache(maxsize=4_096)
+def _hours_cell(*meetings: str) -> str:
+    return hours_in_short(hours_of(meetings))
+
+
 def _owner_cells(allocation: Allocation) -> dict[str, Any]:
     return {
         "term": allocation.term,
@@ -218,7 +224,7 @@ def _owner_cells(allocation: Allocation) -> dict[str, Any]:
         "program name": allocation.program,
         "asked as": allocation.asked_as,
         "group": allocation.group,
-        "hours": hours_in_short(hours_of(allocation.hours)) if allocation.hours else None,
+        "hours": _hours_cell(*allocation.hours) if allocation.hours else None,
         "weeks": ", ".join(allocation.weeks) or None,
         "transaction": allocation.transaction_id,
     }

@@ -61,6 +61,7 @@ def today(
       aulario today --free --on 2026-10-14
       aulario today --faculty 1 -o csv > to-decide.csv
     """
+    cluster = cluster.loading_once()
     overviews = from_longest_log(cluster, RequestHistory(), lambda history: _read(history, cluster, term, on))
     translate = texts_of("en")
     if free:  # the first term's grid already accounts for the others

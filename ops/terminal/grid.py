@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterable, Sequence
 from itertools import chain, zip_longest
+from operator import itemgetter
 from typing import Final
 
 import click
@@ -22,7 +23,14 @@ def print_unlimited(columns: Sequence[str], cells: Cells) -> None:
     """Print every cell in full, one row per line."""
     widths = natural_widths(columns, cells)
     total = sum(widths) + 3 * len(columns) + 1
-    lines = (f"  {'   '.join(map(padded, row, widths))}  " for row in chain((columns,), cells))
+
+    def line_of(row: Sequence[str]) -> str:
+        text = "   ".join(map(str.ljust, row, widths))
+        if not text.isascii():  # then a character may take more or less than one column
+            text = "   ".join(map(padded, row, widths))
+        return f"  {text}  "
+
+    lines = map(line_of, chain((columns,), cells))
     edge = " " * total
     write_lines(chain((edge, next(lines), f" {rule(total - 2)} "), lines, (edge,)))
 
@@ -67,7 +75,11 @@ def print_header(lines: Iterable[str], width: int) -> None:
 
 def natural_widths(columns: Sequence[str], cells: Cells) -> list[int]:
     """Return the width of the widest cell or header in each column."""
-    return [max(map(width_of, set(column))) for column in zip(columns, *cells, strict=True)]
+    widths = []
+    for index, name in enumerate(columns):
+        texts = {name, *map(itemgetter(index), cells)}
+        widths.append(max(map(len if all(map(str.isascii, texts)) else width_of, texts)))
+    return widths
 
 
 def line_width(widths: Sequence[int], gap: int = GAP) -> int:

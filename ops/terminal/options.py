@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import os
 import shlex
-import traceback
+import sys
 from collections.abc import Callable, Mapping, Sequence
-from functools import update_wrapper
+from functools import cache, update_wrapper
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
 
@@ -121,6 +121,7 @@ class ClusterOptions(NamedTuple):
     directory: Path
     config_file: Path | None = None
     data_dir: Path | None = None
+    cached_configuration: Callable[[], ClusterConfig] | None = None
 
     @property
     def where(self) -> str:
@@ -129,7 +130,13 @@ class ClusterOptions(NamedTuple):
 
     def configuration(self) -> ClusterConfig:
         """Load the cluster's configuration and display times in its zone. Raise ConfigError."""
+        if self.cached_configuration is not None:
+            return self.cached_configuration()
         return configuration(self.directory, self.config_file)
+
+    def loading_once(self) -> ClusterOptions:
+        """Return a copy that loads the configuration only once, for a command that does not change it."""
+        return self._replace(cached_configuration=cache(self.configuration))
 
 
 def cluster_options(command: Command) -> Command:
@@ -180,7 +187,7 @@ def _restart_on_failure(command: Command) -> Command:
         except Exception as error:
             known_ending = ending(error)
             if known_ending is None:
-                traceback.print_exception(error)
+                sys.excepthook(type(error), error, error.__traceback__)
                 raise click.exceptions.Exit(UNREACHABLE) from None
             if isinstance(error, OSError) and known_ending[1] == REFUSED:
                 raise CommandExit(known_ending[0], UNREACHABLE) from None

@@ -8,9 +8,9 @@ from typing import Final, NamedTuple
 from ops.text.dates import requested_in_words
 from ops.text.meeting_times import days_in_words, listed, weeks_in_words, when_in_words
 from ops.text.placements import amendments_in_words, move_in_words
+from ops.text.reasons import translated_reason
 from ops.text.room_ranges import shortened
 from ops.text.translations import Translations, texts_of
-from projections.rooms.decisions.open_term import SAMPLES_REPLACED
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, REJECTED, RELEASED, RequestHistory
@@ -21,16 +21,6 @@ from projections.rooms.queries.requests import EndEvent, RequestLifecycle
 HAD_MAX: Final = 3
 """The maximum number of occupying requests named per room."""
 NAMED_ROOMS_MAX: Final = 2
-
-ROW_CHANGED: Final = "its row in the list was changed"
-HOURS_CHANGED: Final = "its hours were changed"
-"""Found only in logs written before requests could be amended."""
-MOVED_FOR_LIST: Final = "to make room for the sections of a list"
-_OWN_REASONS: Final = {
-    SAMPLES_REPLACED: "story.samples_replaced", ROW_CHANGED: "story.row_changed", HOURS_CHANGED: "story.hours_changed",
-    MOVED_FOR_LIST: "story.moved_for_list",
-}  # fmt: skip
-"""Translation keys for the reasons for releases and moves that Aulario itself writes to the log."""
 
 
 def in_words(
@@ -218,11 +208,6 @@ def _with_reason(text: str, reason: str) -> str:
 def reason_in_words(ending: EndEvent, translate: Translations) -> str:
     """Return why a request's rooms were released, or an empty string."""
     return translated_reason(ending.reason or "", translate)
-
-
-def translated_reason(reason: str, translate: Translations) -> str:
-    """Translate a reason that Aulario itself wrote to the log. Other reasons are returned unchanged."""
-    return translate(_OWN_REASONS[reason]) if reason in _OWN_REASONS else reason
 
 
 def actor_in_words(actor: str, translate: Translations) -> str:

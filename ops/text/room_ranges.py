@@ -16,6 +16,8 @@ TO: Final = "\N{EN DASH}"
 
 def shortened(rooms: Sequence[str]) -> str | None:
     """Join room ids, abbreviating consecutively numbered rooms to a range. Return None if there are none."""
+    if len(rooms) < 2:
+        return rooms[0] if rooms else None
     return in_a_row(rooms if len(rooms) < RANGE_MIN else _ranges(rooms)) or None
 
 

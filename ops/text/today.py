@@ -6,7 +6,7 @@ from datetime import date
 
 from ops.text.dates import date_in_words, dates_in_words, meetings_in_words
 from ops.text.meeting_times import hours_in_words
-from ops.text.requests import translated_reason
+from ops.text.reasons import translated_reason
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import is_scheduled

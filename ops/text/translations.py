@@ -9,9 +9,9 @@ from __future__ import annotations
 import re
 import time
 import tomllib
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from functools import cache
-from importlib import resources
+from pathlib import Path
 from typing import Any, Final
 
 from markupsafe import Markup, escape
@@ -22,6 +22,7 @@ LANGUAGES: Final = ("es", "en")
 """Supported languages. The first is the default."""
 
 _NUMBERS: Final = {"es": str.maketrans({",": "\N{NARROW NO-BREAK SPACE}", ".": ","}), "en": {}}
+_TABLE_HEADER: Final = re.compile(r"^\[(?=([\w-]+))", re.MULTILINE)
 _EMPHASIS: Final = re.compile(r"\*(.+?)\*")
 
 
@@ -69,6 +70,28 @@ class Translations:
         return {name: self.number(value) if type(value) is int else value for name, value in fields.items()}
 
 
+class _LazyTables(Mapping[str, Any]):
+    """The top-level tables of a catalog, each parsed on first use. A command needs few, and parsing all is slow."""
+
+    def __init__(self, text: str) -> None:
+        self._sources: dict[str, str] = {}
+        self._parsed: dict[str, Any] = {}
+        _, *pieces = _TABLE_HEADER.split(text)
+        for name, source in zip(pieces[::2], pieces[1::2], strict=True):
+            self._sources[name] = f"{self._sources.get(name, '')}[{source}"
+
+    def __getitem__(self, name: str) -> Any:
+        if name not in self._parsed:
+            self._parsed[name] = tomllib.loads(self._sources[name])[name]
+        return self._parsed[name]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._sources)
+
+    def __len__(self) -> int:
+        return len(self._sources)
+
+
 @cache
 def _as_html(pattern: str) -> Markup:
     return Markup(_EMPHASIS.sub(r"<b>\1</b>", str(escape(pattern))))
@@ -77,8 +100,8 @@ def _as_html(pattern: str) -> Markup:
 @cache
 def texts_of(language: str) -> Translations:
     """Return the message catalog for one of LANGUAGES."""
-    text = resources.files("ops").joinpath(f"data/web.{language}.toml").read_text(encoding="utf-8")
-    return Translations(language, tomllib.loads(text))
+    text = (Path(__file__).parents[1] / f"data/web.{language}.toml").read_text(encoding="utf-8")
+    return Translations(language, _LazyTables(text))
 
 
 def wanted_language(accepted: str) -> str:

@@ -13,6 +13,7 @@ from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import Hours, Span, Weeks
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import ANY, DatedSpan, NamedTexts, Requirements
+from projections.rooms.domain.requirements import NO_SUCH_ROOM as NO_SUCH_ROOM
 from projections.rooms.domain.tuple_compatibility import added_fields
 
 ACCEPTED: Final = "ACCEPTED"
@@ -36,7 +37,6 @@ NOT_FREE: Final = "NOT_FREE"
 OVERTAKEN: Final = "OVERTAKEN"
 SIMILAR_NAME: Final = "SIMILAR_NAME"
 REPEATED: Final = "REPEATED"
-NO_SUCH_ROOM: Final = "NO_SUCH_ROOM"
 FORBIDDEN: Final = "FORBIDDEN"
 BUSY: Final = "BUSY"
 """A limit has been reached temporarily. Retry later."""

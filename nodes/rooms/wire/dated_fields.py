@@ -32,8 +32,8 @@ from nodes.rooms.wire.requirement_fields import (
 )
 from nodes.transport.encoding import DEPTH_MAX
 from projections.rooms.commands import Amendment, PlacementChange, RoomPeriod
-from projections.rooms.decisions.requested_changes import PLACEMENT_CHANGES_MAX
 from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX
 from projections.rooms.domain.periods import PERIODS_MAX, Period
 from projections.rooms.domain.term_calendar import BREAKS_MAX
 

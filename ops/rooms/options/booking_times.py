@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import date
 
 import click
@@ -53,6 +53,11 @@ def dates_typed(
 
 
 def _names_dates(times_text: str, weeks: Weeks) -> bool:
+    from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
+
+    with suppress(TimeParseError):
+        if MeetingTimeParser([times_text]).read(times_text):
+            return False  # the common case does not need the date parser, which is slow to import
     from nodes.imports.single_date import names_date
 
     has_dates = names_date(times_text)

@@ -11,7 +11,6 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from nodes.imports.files.diagnostics import InvalidImportFile
 from ops.rooms.options.allocation_filter import AllocationFilter
 from ops.rooms.options.default_term import config_of_log, default_term, require_term
 from ops.terminal.options import ClusterOptions, Command, columns_option, sheet_option
@@ -78,6 +77,7 @@ def print_copy(
 ) -> None:
     """Write the copy to stdout, and a summary to stderr. Raise CommandExit."""
     # Imported here, so that listing allocations does not load the importer.
+    from nodes.imports.files.diagnostics import InvalidImportFile
     from ops.rooms.options.import_files import import_error, print_warnings
     from ops.rooms.services.row_matching import TermRequests
     from ops.rooms.services.write_back import ReadOptions, file_with_rooms

@@ -34,7 +34,7 @@ from ops.rooms.services.server_requests import ask_primary, is_unanswered
 from ops.rooms.services.submit import PAST_CHANGED, ask_faculty, ignored_note, lacks_hours
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import ClusterOptions
-from ops.text.requests import MOVED_FOR_LIST, ROW_CHANGED
+from ops.text.reasons import MOVED_FOR_LIST, ROW_CHANGED
 from ops.text.room_ranges import shortened
 from projections.rooms.commands import ACCEPTED, RELEASED, UNAVAILABLE, CorrectPlacements, Result
 from projections.rooms.domain.requirements import ANY

@@ -26,7 +26,8 @@ from ops.config.directory import write_whole
 from ops.text.dates import dates_in_words
 from ops.text.effects import summary_of
 from ops.text.placements import booked_in_words
-from ops.text.requests import reason_in_words, translated_reason
+from ops.text.reasons import translated_reason
+from ops.text.requests import reason_in_words
 from ops.text.translations import LANGUAGES, Translations, texts_of
 from ops.web.chat.program_schedule import rooms_named
 from ops.web.rooms.live.log_follower import LogFollower

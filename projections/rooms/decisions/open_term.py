@@ -28,12 +28,10 @@ from projections.rooms.domain.catalog import Catalog, CatalogInvalid
 from projections.rooms.domain.name_matching import perhaps_renamed, renamed
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.domain.tuple_compatibility import all_fields
+from projections.rooms.events import SAMPLES_REPLACED as SAMPLES_REPLACED
 from projections.rooms.events import event_of
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import CurrentAllocation, WriteModel
-
-SAMPLES_REPLACED: Final = "the sample rooms were replaced"
-"""The release reason logged for allocations of sample rooms."""
 
 _RELEASED_BYTES_MAX: Final = ENTRY_BYTES_MAX * 7 // 8
 """The events of one decision must fit into one batch. An eighth is left for the log's per-event overhead."""

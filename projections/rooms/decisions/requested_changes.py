@@ -13,6 +13,7 @@ from projections.rooms.decisions.field_validation import bad_field_reason, bad_r
 from projections.rooms.decisions.scratch_occupancy import section_name
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.date_scope import DateScope, date_scope
+from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX as PLACEMENT_CHANGES_MAX
 from projections.rooms.domain.periods import ALWAYS, NEVER, PERIODS_MAX, Period, Times
 from projections.rooms.domain.placements import (
     Move,
@@ -33,9 +34,6 @@ from projections.rooms.state import outcomes
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
-
-PLACEMENT_CHANGES_MAX: Final = 1_500
-"""Maximum number of changes, and of amendments, in a `CorrectPlacements`. Undo needs one for each placement."""
 
 BOUNDARIES_MAX: Final = 100
 """Maximum number of points in the week at which a room's closures, or an all-week request's placements, start or end.

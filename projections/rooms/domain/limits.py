@@ -56,6 +56,9 @@ HOLD_MS_MAX: Final = 300_000
 CHANGES_MAX: Final = 500
 """Maximum number of changes in a correction."""
 
+PLACEMENT_CHANGES_MAX: Final = 1_500
+"""Maximum number of changes, and of amendments, in a `CorrectPlacements`. Undo needs one for each placement."""
+
 CATALOGS_MAX: Final = 1_024
 """Maximum number of catalogs over the lifetime of a cluster."""
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from datetime import date
 from typing import Any, Final, NamedTuple, TypeAlias
 
-from es.machine import UnknownEvent
 from projections.rooms.domain.meeting_times import (
     Hours,
     Span,
@@ -18,6 +17,9 @@ from projections.rooms.domain.meeting_times import (
     week_texts,
 )
 from projections.rooms.domain.tuple_compatibility import added_fields, all_fields
+
+NO_SUCH_ROOM: Final = "NO_SUCH_ROOM"
+"""The code of a denial because no room of the term meets the requirements, even if all were free."""
 
 FURTHER_NAMES_MAX: Final = 16
 """Maximum number of names in `Requirements.also`."""
@@ -118,6 +120,8 @@ class Requirements(NamedTuple):
     def from_stored(values: tuple[Any, ...]) -> Requirements:
         """Reverse `stored`. Raises UnknownEvent for fields of a newer release, which must not be ignored."""
         if len(values) > len(_DEFAULTS):
+            from es.machine import UnknownEvent  # clients do not otherwise need the kernel
+
             raise UnknownEvent(f"a request has {len(values)} fields; this release supports {len(_DEFAULTS)}")
         return Requirements(*values)
 

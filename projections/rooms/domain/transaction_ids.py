@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from hashlib import blake2b
+from hashlib import blake2b, sha256
 
+KEY_BYTES = 16
 _STRING_KEY = 1 << 32
 _DIGEST_KEY = 2 << 32
 ACT_KEY_PREFIX = b"\xff"
@@ -36,6 +37,11 @@ def transaction_id_of(request_id: str | bytes) -> str:
         return request_id
     digits = request_id.hex()
     return f"{digits[:8]}-{digits[8:12]}-{digits[12:16]}-{digits[16:20]}-{digits[20:]}"
+
+
+def key_of(request_id: str | bytes) -> bytes:
+    """Return a transaction id's 16-byte lookup key: the UUID's bytes, or a truncated SHA-256 for any other id."""
+    return request_id if isinstance(request_id, bytes) else sha256(request_id.encode()).digest()[:KEY_BYTES]
 
 
 def act_key(actor: str, request_id: str | bytes) -> bytes:

@@ -10,13 +10,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, fields
-from hashlib import sha256
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from es.codec import GENESIS_HASH, Batch, LogEntry
 from es.replication import events as kernel
 from projections.rooms import events
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED
+from projections.rooms.domain.transaction_ids import KEY_BYTES as KEY_BYTES
+from projections.rooms.domain.transaction_ids import key_of as key_of
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
 from projections.rooms.events import NAME
 from projections.rooms.upcast import record_of
@@ -30,7 +31,6 @@ FACULTY: Final = "faculty"
 REQUESTS_MAX: Final = 100_000
 """Default maximum number of requests to keep. The oldest is evicted first."""
 
-KEY_BYTES: Final = 16
 DEFINITE: Final = (ACCEPTED, DENIED, CANCELED)
 _ENDINGS: Final[Mapping[str, str]] = {"Confirmed": ACCEPTED, "Rejected": CANCELED, "Expired": CANCELED}
 
@@ -157,11 +157,6 @@ class RequestLatency:
 
 
 COLUMNS: Final = tuple(column.name for column in fields(RequestLatency))
-
-
-def key_of(request_id: str | bytes) -> bytes:
-    """Return a transaction id's 16-byte lookup key: the UUID's bytes, or a truncated SHA-256 for any other id."""
-    return request_id if isinstance(request_id, bytes) else sha256(request_id.encode()).digest()[:KEY_BYTES]
 
 
 @dataclass(slots=True)

@@ -19,17 +19,15 @@ from es.codec import GENESIS_HASH, HASH_BYTES, Batch, LogEntry, Plain
 from es.log.base import EMPTY, LogHead
 from es.replication import events as kernel
 from projections.rooms import events
-from projections.rooms.commands import NO_SUCH_ROOM
 from projections.rooms.correction_results import allocations_after, closure_scopes, closures_after
 from projections.rooms.domain.catalog import LAB, Catalog, CatalogRows
 from projections.rooms.domain.meeting_times import Hours, do_meet, is_scheduled
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placement, Placements, initial_placements, remaining_after_release
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import ANY, NO_SUCH_ROOM, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, occupied, requested_times
-from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
+from projections.rooms.domain.transaction_ids import KEY_BYTES, key_of, request_id_of, transaction_id_of
 from projections.rooms.events import NAME
-from projections.rooms.history.latency import KEY_BYTES, key_of
 from projections.rooms.history.records import AllocationVersion, RoomReassignment
 from projections.rooms.history.records import InternedValues as InternedValues
 from projections.rooms.history.records import MoveRecord as MoveRecord

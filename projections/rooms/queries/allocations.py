@@ -379,13 +379,10 @@ class AllocationHistory:
 
     def _allocation(self, row: int) -> Allocation:
         history = self._history
-        request, requester, program = history.wish_of(row), history.asker_of(row), history.program_of(row)
-        seq, versions_of_rooms, names = (
-            history.answered[row],
-            self._room_versions(row),
-            history.terms[request.term].catalog.names,
-        )
-        classrooms, labs, mobile_labs = self._from_day(row, versions_of_rooms[-1], self._today).rooms
+        request, requester, seq = history.wish_of(row), history.asker_of(row), history.answered[row]
+        program, ids = history.programs[requester[:2]], history.terms[request.term].catalog.ids
+        is_corrected = row in history.versions
+        classrooms, labs, mobile_labs = self._current_version(row).rooms if is_corrected else history.chosen(row)
         allocation = Allocation(
             term=request.term,
             faculty_id=requester.faculty_id,
@@ -393,9 +390,9 @@ class AllocationHistory:
             program_id=requester.program_id,
             program=program,
             transaction_id=history.transaction_id(row),
-            classrooms=list(names(classrooms)),
-            labs=list(names(labs)),
-            mobile=list(names(mobile_labs)),
+            classrooms=[ids[room] for room in classrooms],
+            labs=[ids[room] for room in labs] if labs else [],
+            mobile=[ids[room] for room in mobile_labs] if mobile_labs else [],
             confirmed=history.ts_us(seq),
             epoch=history.epoch(seq),
             seq=seq,
@@ -408,11 +405,11 @@ class AllocationHistory:
         if request.fit:
             allocation.hours, allocation.weeks = (
                 hour_texts(request.fit.hours) or (),
-                week_texts(request.fit.weeks) or (),
+                week_texts(request.fit.weeks) if request.fit.weeks else (),
             )
             allocation.group, allocation.also = request.fit.group or None, request.fit.also
-        if len(versions_of_rooms) > 1:
-            allocation.corrected = history.ts_us(versions_of_rooms[-1].seq)
+        if is_corrected:
+            allocation.corrected = history.ts_us(history.versions[row][-1].seq)
             placements = schedule_of(history, allocation.request, today=self._today).placements
             if any(dated_times.stored != Times.of(dated_times.hours) for _, dated_times in placements):
                 allocation.placements = tuple(placements)

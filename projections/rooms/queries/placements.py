@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta
 from functools import cached_property
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from projections.rooms.commands import PlacementChange
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.date_scope import DateScope
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
@@ -20,6 +19,9 @@ from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.upcoming import upcoming_placements, upcoming_times
+
+if TYPE_CHECKING:
+    from projections.rooms.commands import PlacementChange
 
 
 @added_fields("released_seq")
@@ -279,6 +281,8 @@ class PlacementQuery:
 
         This includes joined rooms that contain them. Raises ValueError for an unknown room.
         """
+        from projections.rooms.commands import PlacementChange  # slow to import, and readers need no commands
+
         catalog = self._catalog
         mask = catalog.mask(map(catalog.ids.index, rooms))
         affected_rooms = {room for room, bits in zip(catalog.ids, catalog.bits, strict=True) if bits & mask}

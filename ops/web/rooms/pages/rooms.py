@@ -18,7 +18,8 @@ from ops.terminal import time_zone
 from ops.text.dates import limits_in_words, meetings_in_words, weekly_hours
 from ops.text.meeting_times import duration_in_words, hours_in_words, unbroken
 from ops.text.placements import closure_in_words, closures_in_words
-from ops.text.requests import in_words, move_with_reason, translated_reason
+from ops.text.reasons import translated_reason
+from ops.text.requests import in_words, move_with_reason
 from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import corrections_of, operator_of
 from ops.web.rooms.live.log_follower import LogFollower

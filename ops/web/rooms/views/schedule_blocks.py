@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 from es.name_validation import plain
 from ops.text.dates import date_in_words
 from ops.text.meeting_times import times_in_words, weeks_in_words
-from ops.text.requests import translated_reason
+from ops.text.reasons import translated_reason
 from ops.text.translations import Translations
 from ops.web.rooms.views.links import booking_url, meeting_url, url_with
 from ops.web.rooms.views.week_grid import weekly_request_url

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import re
+import tomllib
 from collections.abc import Iterator, Mapping
+from importlib import resources
 from typing import Any
 
 import pytest
@@ -26,6 +28,12 @@ def test_all_languages_have_the_same_texts_with_the_same_fields() -> None:
     first, *other_languages = (dict(fields(texts_of(language)._tables)) for language in LANGUAGES)
     for other in other_languages:
         assert other == first
+
+
+@pytest.mark.parametrize("language", LANGUAGES)
+def test_tables_parsed_one_by_one_equal_the_whole_catalog(language: str) -> None:
+    text = resources.files("ops").joinpath(f"data/web.{language}.toml").read_text(encoding="utf-8")
+    assert dict(texts_of(language)._tables) == tomllib.loads(text)
 
 
 @pytest.mark.parametrize("language", LANGUAGES)

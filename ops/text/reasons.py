@@ -1,0 +1,23 @@
+"""The reasons for releases and moves that Aulario itself writes to the log, and their translation."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from ops.text.translations import Translations
+from projections.rooms.events import SAMPLES_REPLACED
+
+ROW_CHANGED: Final = "its row in the list was changed"
+HOURS_CHANGED: Final = "its hours were changed"
+"""Found only in logs written before requests could be amended."""
+MOVED_FOR_LIST: Final = "to make room for the sections of a list"
+_OWN_REASONS: Final = {
+    SAMPLES_REPLACED: "story.samples_replaced", ROW_CHANGED: "story.row_changed", HOURS_CHANGED: "story.hours_changed",
+    MOVED_FOR_LIST: "story.moved_for_list",
+}  # fmt: skip
+"""The translation key of each reason."""
+
+
+def translated_reason(reason: str, translate: Translations) -> str:
+    """Translate a reason that Aulario itself wrote to the log. Other reasons are returned unchanged."""
+    return translate(_OWN_REASONS[reason]) if reason in _OWN_REASONS else reason
