@@ -16,6 +16,7 @@ from es.file_descriptors import available_descriptors
 from es.log.directory_lock import DirectoryLock
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.process.memory_file import memory_file
+from nodes.process.preloading import import_and_freeze
 from nodes.rooms.clients.interrupts import interrupt_on_signals as interrupt_on_signals
 from nodes.rooms.clients.interrupts import undisturbed as undisturbed
 from nodes.rooms.permissions import PROGRAMS
@@ -33,7 +34,6 @@ from ops.config.directory import (
 )
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
-from ops.terminal.preloading import import_and_freeze
 
 FACULTIES = "faculties"
 """The name of the first process that serves several faculties. Further ones add their first id: `faculties-11`."""

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from nodes.config.cluster import CHAT, ClusterConfig
 from nodes.keys.principals import Kinds, Principal
-from ops.terminal.preloading import import_and_freeze
+from nodes.process.preloading import import_and_freeze
 
 if TYPE_CHECKING:
     from es.log.snapshot import Projection

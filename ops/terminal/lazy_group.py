@@ -7,8 +7,8 @@ from typing import Any
 
 import click
 
+from nodes.process.preloading import import_and_freeze
 from ops.terminal.help_text import put_examples_first
-from ops.terminal.preloading import import_and_freeze
 
 
 class LazyGroup(click.Group):
