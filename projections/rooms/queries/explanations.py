@@ -261,6 +261,8 @@ def reason_of(chronicle: RequestHistory, number: int) -> ResultExplanation:
             hourly_rooms = (rooms for occupant, rooms in occupancy.groups if chronicle.hours(occupant.row))
             shared_count = (suitable_rooms & reduce(or_, hourly_rooms, 0)).bit_count()
 
+    # A room that the user chose is sent as a planned room too.
+    is_named = any(room in requirements.needs for room in catalog.names(selection.classrooms + selection.labs))
     return ResultExplanation(
         code=_result_code(selection, missing_count),
         asked_classrooms=parameters.classrooms,
@@ -279,7 +281,7 @@ def reason_of(chronicle: RequestHistory, number: int) -> ResultExplanation:
         kept_for=catalog.keepers(reserved_rooms),
         taken=unavailable,
         taken_more=omitted_count,
-        is_planned=planned_selection is not None,
+        is_planned=planned_selection is not None and not is_named,
     )
 
 

@@ -8,8 +8,9 @@ from html import unescape
 import pytest
 
 from projections.rooms.commands import PlacementChange
+from projections.rooms.domain.requirements import Requirements
 from tests.unit.ops.web.test_dated_views import DETAILS, Site, release, set_clock  # noqa: F401
-from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, Campus, on
+from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, MONDAY, TERM, Campus, on
 
 
 @pytest.fixture
@@ -86,3 +87,11 @@ def test_number_of_free_rooms_links_to_the_day_grid(site):
 @pytest.mark.parametrize(("path", "label"), [("/pedir/lista", "Import"), ("/aulas/semana", "Rooms")])
 def test_navigation_marks_only_the_nearest_entry(site, path, label):
     assert re.findall(r'aria-current="page">([^<]*)', site.get(path).partition("</header>")[0]) == [label]
+
+
+@pytest.mark.parametrize(("needs", "is_planned"), [((), True), (("A3",), False)])
+def test_room_that_the_user_chose_is_not_explained_as_part_of_a_list(site, needs, is_planned):
+    site.campus.reserve("talk", 1, 0, term=TERM, fit=Requirements(hours=MONDAY, needs=needs), planned="A3")
+    site.read_log()
+    text = site.text(f"/solicitudes/{site.follower.history.decided[-1]}")
+    assert ("planned together" in text) == is_planned
