@@ -7,7 +7,6 @@ writes the confirmed hold in one statement, which corresponds to one round trip.
 
 from __future__ import annotations
 
-import os
 import re
 import shutil
 import socket
@@ -17,25 +16,17 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from functools import partial
 from pathlib import Path
-from pwd import getpwnam
 from selectors import EVENT_READ, DefaultSelector
 from typing import Any, Final, NamedTuple
 
 import click
 
 from tests.bench.load import percentile
+from tests.bench.postgresql import HOLDS_TABLE, ONE_COMMIT, ROOMS, TWO_COMMITS, running_postgresql
 
 READY_WITHIN_S: Final = 30.0
 REPLICATED_WITHIN_MS: Final = 10_000
 POSTGRESQL: Final = "postgresql"
-ROOMS: Final = " ".join(f"B01-C{number:02d}" for number in range(1, 10))
-
-_POSTGRES: Final = Path("/usr/lib/postgresql")
-_TWO_STEPS: Final = f"""
-INSERT INTO holds (rooms, state) VALUES ('{ROOMS}', 'held') RETURNING id \\gset
-UPDATE holds SET state = 'confirmed' WHERE id = :id;
-"""
-_ONE_STEP: Final = f"INSERT INTO holds (rooms, state) VALUES ('{ROOMS}', 'confirmed') RETURNING id;"
 
 Run = Callable[[int, float], dict[str, Any]]
 """Given how many are in flight and for how long: the figures of one run."""
@@ -47,7 +38,7 @@ def running_peers(directory: Path) -> Iterator[dict[str, Run]]:
     with ExitStack() as stack:
         yield {
             "redis": stack.enter_context(_redis(directory / "redis")),
-            **stack.enter_context(_postgresql(directory / "postgresql")),
+            **stack.enter_context(_postgresql()),
         }
 
 
@@ -184,55 +175,19 @@ def _load_redis(port: int, in_flight: int, seconds: float) -> dict[str, Any]:
 
 
 @contextmanager
-def _postgresql(directory: Path) -> Iterator[dict[str, Run]]:
-    binaries = sorted(_POSTGRES.glob("*/bin/postgres"))
-    if not binaries:
-        raise click.ClickException("there is no PostgreSQL: apt-get install postgresql")
-    programs = binaries[-1].parent
-    user = "postgres" if os.geteuid() == 0 else None  # it does not run as root
-    directory.mkdir(parents=True)
-    if user is not None:
-        os.chown(directory, getpwnam(user).pw_uid, getpwnam(user).pw_gid)
-        for parent in directory.parents[:2]:
-            parent.chmod(parent.stat().st_mode | 0o011)
-    primary, standby = directory / "primary", directory / "standby"
-    ports = _free_port(), _free_port()
-
-    def run(program: str, *arguments: object) -> str:
-        process = subprocess.run(
-            [programs / program, *map(str, arguments)], user=user, cwd=directory, capture_output=True, text=True
-        )
-        if process.returncode != 0:
-            raise click.ClickException(f"{program}: {process.stderr.strip()}")
-        return process.stdout
-
-    def start(data: Path, port: int) -> None:
-        settings = f"-p {port} -k {directory} -c listen_addresses=127.0.0.1 -c max_connections=600"
-        run("pg_ctl", "start", "--wait", "--silent", "-D", data, "-l", f"{data}.log", "-o", settings)
-
-    at_primary = "-h", directory, "-p", ports[0], "-U", "postgres"
-    with ExitStack() as stack:
-        run("initdb", "-D", primary, "-U", "postgres", "--auth=trust", "--no-sync")
-        start(primary, ports[0])
-        stack.callback(run, "pg_ctl", "stop", "--silent", "-m", "immediate", "-D", primary)
-        run("pg_basebackup", *at_primary, "-D", standby, "-R", "--checkpoint=fast")
-        start(standby, ports[1])
-        stack.callback(run, "pg_ctl", "stop", "--silent", "-m", "immediate", "-D", standby)
-        run("psql", *at_primary, "-c", "CREATE TABLE holds (id bigserial PRIMARY KEY, rooms text, state text)")
-        run("psql", *at_primary, "-c", "ALTER SYSTEM SET synchronous_standby_names = '*'")
-        run("psql", *at_primary, "-c", "SELECT pg_reload_conf()")
-        question = "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'sync'"
-        _await(lambda: run("psql", *at_primary, "-At", "-c", question).strip() == "1", "the standby")
+def _postgresql() -> Iterator[dict[str, Run]]:
+    with running_postgresql() as database:
+        database.sql(HOLDS_TABLE)
 
         def load(statements: str, in_flight: int, seconds: float) -> dict[str, Any]:
-            script = directory / "transaction.sql"
+            script = database.directory / "transaction.sql"
             script.write_text(statements, encoding="utf-8")
             whole_s = max(round(seconds), 1)
-            run("pgbench", *at_primary, "-n", "-f", script, "-c", in_flight, "-T", whole_s, "-l", "postgres")
-            logs = list(directory.glob("pgbench_log.*"))
+            database.run("pgbench", "-n", "-f", script, "-c", in_flight, "-T", whole_s, "-l", database.address)
+            logs = list(database.directory.glob("pgbench_log.*"))
             rows = [line.split() for log in logs for line in log.read_text(encoding="utf-8").splitlines()]
             for log in logs:
                 log.unlink()
             return _figures(whole_s, [int(row[2]) / 1_000 for row in rows if re.fullmatch(r"\d+", row[2])])
 
-        yield {POSTGRESQL: partial(load, _TWO_STEPS), f"{POSTGRESQL}-1": partial(load, _ONE_STEP)}
+        yield {POSTGRESQL: partial(load, TWO_COMMITS), f"{POSTGRESQL}-1": partial(load, ONE_COMMIT)}

@@ -13,7 +13,8 @@ import subprocess
 import sys
 import sysconfig
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
 from functools import partial
 from itertools import islice
 from pathlib import Path
@@ -22,10 +23,13 @@ from tempfile import TemporaryDirectory
 import click
 
 from tests.bench.checkouts import THIS, Checkout, against_option
-from tests.bench.comparison import aulario_side
+from tests.bench.comparison import aulario_side, postgresql_side
 from tests.bench.comparison.check import faults
 from tests.bench.comparison.report import AULARIO, BASELINE, Row, print_report, print_setup
-from tests.bench.comparison.workloads import SECTIONS, WORKLOADS, Measurement, Plan
+from tests.bench.comparison.workloads import COUNTS, SECTIONS, WORKLOADS, Measurement, Plan
+from tests.bench.postgresql import running_postgresql
+
+Turn = Callable[[Plan], Measurement]
 
 
 @click.command(help=__doc__)
@@ -58,12 +62,28 @@ def main(
     # Otherwise every snapshot process of a fresh checkout would compile its modules again.
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     plan = Plan.of(warm_up, requests, alone, in_flight)
-    turns: dict[Row, Callable[[Plan], Measurement]] = {}
-    for workload in workloads:
-        turns[Row(workload, AULARIO)] = partial(aulario_side.measure, THIS, workload)
-        if against is not None:
-            turns[Row(workload, BASELINE)] = partial(aulario_side.measure, Checkout(str(against), against), workload)
     print_setup(plan, rounds, against)
+    with ExitStack() as stack:
+        turns: dict[Row, Turn] = {}
+        tuned = stack.enter_context(running_postgresql(postgresql_side.SETTINGS, tls=True)) if postgresql else None
+        for workload in workloads:
+            turns[Row(workload, AULARIO)] = partial(aulario_side.measure, THIS, workload)
+            if against is not None:
+                baseline = Checkout(str(against), against)
+                turns[Row(workload, BASELINE)] = partial(aulario_side.measure, baseline, workload)
+            if tuned is not None:
+                turns[Row(workload, "postgresql")] = partial(postgresql_side.measure, tuned, workload)
+        if tuned is not None:
+            click.echo(tuned.run("postgres", "--version").strip())
+        if postgresql and COUNTS in workloads:
+            untuned = stack.enter_context(running_postgresql())
+            turns[Row(COUNTS, "postgresql-untuned")] = partial(postgresql_side.measure_untuned, untuned)
+        measurements = _run_rounds(turns, plan, rounds)
+    print_report(measurements, plan)
+
+
+def _run_rounds(turns: Mapping[Row, Turn], plan: Plan, rounds: int) -> dict[Row, list[Measurement]]:
+    """Give each system one turn per round, in alternating order. Raises ClickException on a wrong answer."""
     measurements: dict[Row, list[Measurement]] = defaultdict(list)
     order = list(turns)
     for number in range(1, rounds + 1):
@@ -72,10 +92,10 @@ def main(
             if row.workload == SECTIONS and (found := list(islice(faults(measurement.rooms, plan.alone.stop), 5))):
                 raise click.ClickException(f"{row.system} gave wrong answers: {'; '.join(found)}")
             measurements[row].append(measurement)
-            rate = requests / measurement.seconds
+            rate = len(plan.measured) / measurement.seconds
             click.echo(f"round {number}, {row.workload}, {row.system}: {rate:.0f} a second", err=True)
         order.reverse()
-    print_report(measurements, plan)
+    return measurements
 
 
 def _run_with(python: str) -> int:
