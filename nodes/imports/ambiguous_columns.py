@@ -25,7 +25,6 @@ from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.request_rows import CRN, PROGRAM, SECTIONS, WEEKDAYS, WEEKS
 from nodes.imports.table_detection import DetectedTable
-from nodes.imports.time_parser import are_days
 
 _SUBJECT_WORDS: Final = word_set("subj subject dept department prefix materia")
 _SUBJECT_CODE: Final = re.compile(r"[A-Z][A-Z &/-]{0,7}|[A-Za-z]{2,4}")
@@ -49,8 +48,6 @@ _MEETING_WORDS: Final = (
     )
 )
 """Title words of columns in which the meetings of one section normally differ."""
-
-_SAMPLE_CELLS: Final = 100
 
 
 def _title(column: Column) -> str:
@@ -186,12 +183,3 @@ def has_days_without_times(table: DetectedTable) -> str | None:
     return next(
         (table.columns[index].title for index in table.column_indexes(DAYS) if _filled_cells(table, index)), None
     )
-
-
-def suggest_days_column(table: DetectedTable) -> DetectedTable:
-    """Return the table with the first ignored column that appears to contain days mapped to the days field."""
-    for index in table.column_indexes(IGNORED):
-        cells = _filled_cells(table, index)[:_SAMPLE_CELLS]
-        if cells and whole_number(cells[0]) is None and are_days(cells):
-            return table.with_field(index, DAYS)
-    return table

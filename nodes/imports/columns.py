@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from itertools import pairwise, zip_longest
-from typing import Final, NamedTuple
+from operator import itemgetter
+from typing import Final, NamedTuple, TypeVar
 
 from nodes.imports.cells import word_set, words_in
 from nodes.imports.files.tables import Row, Table
@@ -97,6 +98,8 @@ _SHOWN_CHARS: Final = 80
 _NUMBER: Final = re.compile(r"[\d.,]+")
 _CODE: Final = re.compile(r"(\D*)(\d+)")
 
+_Result = TypeVar("_Result")
+
 
 class Column(NamedTuple):
     """A column's title and the field that it maps to.
@@ -114,6 +117,28 @@ def cell_at(row: Row, index: int) -> str:
     """Return a cell's text on one line, or an empty string if the row has no such column."""
     text = row.cells[index].strip() if index < len(row.cells) else ""
     return text if text.isprintable() else " ".join(text.split())
+
+
+def one_line(cell: str) -> str:
+    text = cell.strip()
+    return text if text.isprintable() else " ".join(text.split())
+
+
+def by_cells(indexes: Sequence[int], compute: Callable[[Row], _Result]) -> Callable[[Row], _Result]:
+    """Cache a function that depends only on some cells of a row. Long lists repeat the same few times and dates."""
+    cells_of = itemgetter(*indexes) if indexes else lambda _: None
+    results: dict[object, _Result] = {}
+
+    def cached(row: Row) -> _Result:
+        try:
+            key = cells_of(row.cells)
+        except IndexError:  # a short row
+            return compute(row)
+        if key not in results:
+            results[key] = compute(row)
+        return results[key]
+
+    return cached
 
 
 def shortened(text: str) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from datetime import date
 from typing import Final
 
@@ -11,7 +11,21 @@ from nodes.imports.calendar_names import all_languages, fold, split_words
 from nodes.imports.weekdays import TimeParseError
 
 _NUMERIC: Final = re.compile(r"(?:\D+ )?(\d{4}|\d{1,2})(?:[-/.年년] ?)(\d{1,2})(?:[-/.月월] ?)(\d{4}|\d{1,2})[.日일]?")
-_WITH_TIME: Final = re.compile(r"(.*\d{4}.*?|\d\d?[-/.]\d\d?[-/.]\d\d),?[T ](\d\d?:\d\d.*)")
+_WITH_TIME: Final = re.compile(r"(.*\d{4}.*?|\d\d?[-/.]\d\d?[-/.]\d\d),?[T ](\d\d?(?::\d\d| ?[aApP]\.?[mM]).*)")
+_MILITARY_RANGE: Final = re.compile(r"\d{3} ?- ?\d{3}")
+"""Times such as `1000-1150`, which would otherwise pass for a date with a year."""
+
+_FULL_DATE: Final = re.compile(
+    r"(?<![\d./-])(?:20\d\d([-/.])\d\d?\1\d\d?|\d\d?([-/.]) ?\d\d?\2 ?20\d\d|\d\d?/\d\d?/\d\d|\d\d?-[^\W\d]{3}-\d\d"
+    r"|\d\d?\D{3,20}20\d\d|\b[^\W\d]{3,12}\.?[ -]\d\d?(?:st|nd|rd|th)?(?:, ?|[ -])20\d\d)(?!\d)"
+)
+_MONTH: Final = (
+    r"(?:jan(?:uary)?|feb(?:ruary)?|mar(?:ch)?|apr(?:il)?|may|june?|july?|aug(?:ust)?|sep(?:t|tember)?|oct(?:ober)?|"
+    r"nov(?:ember)?|dec(?:ember)?|de [a-z]{4,10})"
+)
+_WITHOUT_YEAR: Final = re.compile(
+    rf"(?:[^\W\d]+[.,]* )?(?:\d\d?(?:st|nd|rd|th)?[ -]{_MONTH}\.?|{_MONTH}\.? \d\d?(?:st|nd|rd|th)?)", re.IGNORECASE
+)
 _NAMED: Final = re.compile(r"(\D*)(\d{4}|\d\d?)(\D+)(\d{4}|\d\d?)\D*")
 _FILLERS: Final = frozenset(["-", "de", "del", "d", "of", "st", "nd", "rd", "th", "er", "o"])
 
@@ -19,7 +33,24 @@ _FILLERS: Final = frozenset(["-", "de", "del", "d", "of", "st", "nd", "rd", "th"
 def split_time(cell: str) -> tuple[str, str]:
     """Split `2026-09-07 10:00` into its date and its time. The time is empty if the cell does not have both."""
     match = _WITH_TIME.fullmatch(cell) if " " in cell or "T" in cell else None
-    return (match[1], match[2]) if match and re.search(r"\d\D+\d", match[1]) and ":" not in match[1] else (cell, "")
+    if match is None or ":" in match[1] or not re.search(r"\d\D+\d", match[1]) or _MILITARY_RANGE.search(match[1]):
+        return cell, ""
+    return match[1], match[2]
+
+
+def cells_with_dates(cells: Collection[str], *, needs_year: bool = False) -> set[str]:
+    """Return the cells that contain a date, even if the order of its day and month is ambiguous."""
+    candidates = {cell: match[0] for cell in cells if len(cell) > 5 and (match := _FULL_DATE.search(cell))}
+    dated_cells = set() if needs_year else set(filter(_WITHOUT_YEAR.fullmatch, cells))
+    parser = DateParser(candidates.values())
+    for cell, text in candidates.items():
+        try:
+            parser.read(text)
+        except TimeParseError as error:
+            if error.diagnostic.code != "unclear_date":
+                continue
+        dated_cells.add(cell)
+    return dated_cells
 
 
 class DateParser:
@@ -53,6 +84,8 @@ class DateParser:
                 raise TimeParseError("unclear_date", cell)
             return (last, second, first) if self._is_day_first else (last, first, second)
         match, months = _NAMED.fullmatch(text), self._months.get(_month_word(text))
+        if _WITHOUT_YEAR.fullmatch(split_time(cell)[0]):
+            raise TimeParseError("no_year", cell)
         if match is None or not months:
             raise TimeParseError("no_date", cell)
         if len(months) > 1:

@@ -11,11 +11,13 @@ from typing import Final
 
 from nodes.imports.ambiguous_columns import is_place_title
 from nodes.imports.cells import whole_number, word_set, words_in
-from nodes.imports.columns import BUILDING, IGNORED, ROOM, SEATS, SEATS_WORDS, Column, cell_at
+from nodes.imports.columns import BUILDING, IGNORED, ROOM, SEATS, SEATS_WORDS, Column
+from nodes.imports.durations import HOUR_WORDS, MINUTE_WORDS
 from nodes.imports.request_rows import (
     CONTACT,
     DETAIL,
     DETAIL_PREFIX,
+    DURATION,
     EXAM_WORDS,
     EXTRA_FIELDS,
     INSTRUCTOR,
@@ -39,6 +41,10 @@ _TITLES: Final = {
     ),
     CONTACT: ("contact contacto", ""),
     NOTE: ("note notes notas observaciones", ""),
+    DURATION: (
+        f"duration length duracion duracao dauer duree durata {MINUTE_WORDS}",
+        f"in en {HOUR_WORDS} {EXAM_WORDS}",
+    ),
     ROW_ID: ("id", ""),
     ROOM: (
         "room classroom hall venue location aula salon sala raum salle",
@@ -78,7 +84,7 @@ def with_named_extras(table: DetectedTable) -> DetectedTable:
     return replace(table, columns=columns, extra_fields=extras)
 
 
-def with_detected_extras(table: DetectedTable, *, has_hours: bool) -> DetectedTable:
+def with_detected_extras(table: DetectedTable, *, has_hours: bool, lacks_ends: bool) -> DetectedTable:
     """Recognize extra columns among the ignored ones by their titles."""
     fields = {index: extra_field_for_title(table.columns[index].title) for index in table.column_indexes(IGNORED)}
     names_rooms = ROOM in fields.values()
@@ -91,7 +97,9 @@ def with_detected_extras(table: DetectedTable, *, has_hours: bool) -> DetectedTa
             continue
         if field == SEATS and not _is_further_enrollment(table, index, names_rooms=names_rooms):
             continue
-        if field in (TITLE, ROW_ID) and field in extras.values():
+        if field == DURATION and not lacks_ends:
+            continue
+        if field in (TITLE, ROW_ID, DURATION) and field in extras.values():
             continue
         if field is not None:
             extras.setdefault(index, field)
@@ -104,4 +112,4 @@ def _is_further_enrollment(table: DetectedTable, index: int, *, names_rooms: boo
     words = set(words_in(table.columns[index].title))
     if names_rooms and words & _CAPACITY_WORDS and not words & ENROLLMENT_WORDS:
         return False  # the size of the room that the row names
-    return any(whole_number(cell_at(row, index)) is not None for row in table.rows)
+    return any(whole_number(cell) is not None for cell in table.distinct_cells(index))

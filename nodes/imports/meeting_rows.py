@@ -7,45 +7,38 @@ if the first day of the term is known. A row that has a date needs no weekday.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
 from datetime import date
-from functools import reduce
-from itertools import chain, islice, zip_longest
+from functools import cache, cached_property, reduce
+from itertools import chain, zip_longest
 from operator import or_
 from typing import Final
 
 from es.name_validation import plain
-from nodes.imports.calendar_names import fold, split_words
-from nodes.imports.cells import detect_conversion, is_placeholder, means_no, whole_number, word_set, words_in
-from nodes.imports.columns import DAYS, FROM, HOURS, IGNORED, UNTIL, Column, cell_at, field_for_title
-from nodes.imports.date_parser import DateParser, split_time
+from nodes.imports.cells import detect_conversion, is_placeholder, means_no, words_in
+from nodes.imports.columns import DAYS, FROM, HOURS, UNTIL, Column, by_cells, cell_at, field_for_title
+from nodes.imports.date_parser import split_time
+from nodes.imports.durations import duration_in, is_taken_as_hours
 from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import (
-    CLASSROOMS,
-    DATES,
-    DEPARTMENT,
-    EXAM_WORDS,
-    GROUP,
-    PROGRAM,
+    DURATION,
     SECTIONS,
-    SHIFT,
     WEEKDAYS,
     WEEKS,
 )
+from nodes.imports.row_dates import RowDates
 from nodes.imports.table_detection import DetectedTable
 from nodes.imports.time_parser import (
     EARLIEST,
     LONGEST,
     MeetingTimeParser,
-    are_weekday_initials,
-    is_time,
-    mostly_times,
+    mostly_starts,
+    start_in,
     starts_with_time,
 )
-from nodes.imports.weekdays import SUNDAY, TimeParseError, weekdays_of_titles
+from nodes.imports.weekdays import SUNDAY, TimeParseError
 from projections.rooms.domain.limits import WEEK_TEXTS_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import (
     SLOT_MINUTES,
@@ -53,6 +46,7 @@ from projections.rooms.domain.meeting_times import (
     Hours,
     Weeks,
     by_times,
+    clock,
     meetings,
     runs,
     week_set,
@@ -60,71 +54,54 @@ from projections.rooms.domain.meeting_times import (
 from projections.rooms.domain.term_calendar import TermCalendar
 
 _DIGIT: Final = re.compile(r"\d")
-_ROOM_COUNT_MAX: Final = 10
-"""Rows rarely request more rooms than this, so larger numbers are taken as room names."""
-
-_SAMPLE_CELLS: Final = 100
-"""The number of cells sampled to infer a column's field."""
-
 _DASHES: Final = re.compile("[\u2010-\u2015\u2212]")
 _WORDS: Final = re.compile(r"\b(?:weeks?|semanas?|wochen?|kw|semaines?|settiman[ae]|setman(?:a|es))\b\.?")
 _RANGE: Final = re.compile(r"(\d{1,2})(?: ?(?:-|a|to|bis|au) ?(\d{1,2}))?")
 _SEPARATORS: Final = re.compile(r"[,;/+&]|\b(?:y|e|and|und|et|i)\b|(?<=\d) (?=\d)")
-_WEEK_COUNT: Final = re.compile(r"\d+(?:[.,]0+)?|(?:[6-9]|\d\d)[.,]5")
-"""A number of weeks, such as `15` or `7,5`, as opposed to a list of weeks such as `1,3`."""
 
 _DAYS_A_WEEK: Final = 7
 
-
-class _RowDates:
-    """The dates of a table's rows, from date columns and from start and end columns such as `2026-09-07 10:00`."""
-
-    def __init__(self, table: DetectedTable) -> None:
-        self._dates = table.column_indexes(DATES)
-        self._times = table.column_indexes(FROM, UNTIL)
-        self._parser = DateParser(cell for row in table.rows for cell in self.cells(row))
-
-    def cells(self, row: Row) -> Sequence[str]:
-        cells_with_time = [cell for index in self._times if split_time(cell := cell_at(row, index))[1]]
-        return [cell for index in self._dates if not is_placeholder(cell := cell_at(row, index))] + cells_with_time
-
-    def dates(self, row: Row) -> Mapping[date, str]:
-        """Return a row's dates, each with its cell, or raise `TimeParseError`."""
-        return {self._parser.read(cell): cell for cell in self.cells(row)}
+_Position = tuple[str | None, int]
 
 
 class RowTimesParser:
     """Parse the meeting times of a table's rows. `has_hours` is true if any row has meeting times.
 
     A row without weekdays takes the weekday of its date. This requires the term's `first_day`, because the row would
-    otherwise request its room for every week.
+    otherwise request its room for every week. A start without an end lasts for its row's duration, or else for
+    `duration` minutes; `lacks_ends` is true if there is such a start.
     """
 
-    def __init__(self, table: DetectedTable, first_day: date | None = None) -> None:
+    def __init__(self, table: DetectedTable, first_day: date | None = None, duration: int | None = None) -> None:
         columns = table.columns
-        self._days = table.column_indexes(DAYS)
-        self._times: Sequence[tuple[int, ...]] = [(index,) for index in table.column_indexes(HOURS)]
-        if not self._times:
-            self._times = list(zip(table.column_indexes(FROM), table.column_indexes(UNTIL), strict=False))
+        self._table, self._duration, self._has_first_day = table, duration, first_day is not None
+        self._days, self._times = table.column_indexes(DAYS), _time_columns(table)
+        self._durations = table.extra_indexes(DURATION)[:1]
         self._weekdays = _weekday_names({index: columns[index] for index in table.column_indexes(*WEEKDAYS)})
         self._titles = {index: columns[index].title or word for index, word in self._weekdays.items()}
         self._names = [column.title or column.field for column in columns]
-        self._dates = _RowDates(table)
-        self._has_first_day = first_day is not None
-        self._has_date_column = any(field_for_title(name, SECTIONS) == DATES for name in self._names)
-        self._texts = {tuple(row.cells): self._meeting_text(row, self._weekdays) for row in table.rows}
-        texts = dict.fromkeys(self._texts.values())
+        self._dates = RowDates(table)
+        self._needs_first_day = first_day is None and self._dates.lists_single_meetings()
+        self.lacks_ends = False
+
+        self.indexes = [*self._days, *chain(*self._times), *self._weekdays, *self._durations, *self._dates.indexes]
+        self._text = by_cells(self.indexes, lambda row: self._meeting_text(row, self._weekdays))
+        self._result = by_cells(self.indexes, self._hours_or_error)
+        self.typed = by_cells(self.indexes, self._typed)
+        texts = dict.fromkeys(map(self._text, table.rows))
         self._time_parser = MeetingTimeParser(texts, self._names)
-        self._cache: dict[tuple[str, tuple[int, ...]], Hours | TimeParseError] = {}
+        self._read = cache(self._time_parser.read)
         self.has_hours = any(map(_DIGIT.search, texts))
 
-    def typed(self, row: Row) -> str:
-        """Return the original text of a row's meeting times, or an empty string if it has none."""
-        text = self._meeting_text(row, self._titles)
-        return text if _DIGIT.search(text) else ""
+    @property
+    def has_dates(self) -> bool:
+        """Whether the table has dates that are used."""
+        return self._has_first_day and bool(self._dates.indexes)
 
     def damaged_cells(self, row: Row) -> Sequence[Diagnostic]:
         """Return errors for time cells that a spreadsheet turned into dates or that hold unevaluated formulas."""
+        if not self._table.may_be_damaged(row):
+            return ()
         errors = []
         for index in (*self._days, *chain.from_iterable(self._times), *self._weekdays):
             cell_mark = row.marks.get(index) or detect_conversion(cell_at(row, index))
@@ -134,61 +111,163 @@ class RowTimesParser:
 
     def hours(self, row: Row) -> Hours:
         """Return a row's meeting times, or raise `TimeParseError`."""
-        text = self._texts.get(tuple(row.cells)) or self._meeting_text(row, self._weekdays)
-        days = self._weekday_of_date(row) if starts_with_time(text) else ()
-        result = self._cache.get((text, days))
-        if result is None:
-            try:
-                result = self._time_parser.read(text, days)
-            except TimeParseError as error:
-                result = error
-            self._cache[text, days] = result
+        result = self._result(row)
         if isinstance(result, TimeParseError):
             raise result.with_traceback(None)
+        if self._dates.indexes and (row.sheet, row.line) in self._undated_rows[0]:
+            raise TimeParseError("missing_date")
         return result
 
     def dates(self, row: Row) -> Sequence[date]:
         """Return a row's distinct dates, or raise `TimeParseError`. Dates are ignored without the term's first day."""
-        return list(self._dates.dates(row)) if self._has_first_day else []
+        return list(self._dates.dates(row)) if self.has_dates else ()
 
-    def unusual_times(self, rows: Iterable[Row]) -> Iterator[Diagnostic]:
-        """Yield warnings for valid meetings that start at night, are very long or contradict their row's date."""
-        for row in rows:
-            with suppress(TimeParseError):
-                times = by_times(hours := self.hours(row))
-                if any(start * SLOT_MINUTES < EARLIEST for start, _ in times):
-                    yield Diagnostic("early_meeting", (), (row.line,), row.sheet)
-                if any((end - start) * SLOT_MINUTES > LONGEST for start, end in times):
-                    yield Diagnostic("long_meeting", (), (row.line,), row.sheet)
-                dates = self.dates(row)
-                days = {start // SLOTS_A_DAY for start, _ in meetings(hours)}
-                if len(dates) == 1 and dates[0].weekday() not in days:
-                    yield Diagnostic("other_weekday", (), (row.line,), row.sheet)
+    def remarks(self) -> Iterator[Diagnostic]:
+        """Yield notes on dates that are not used, and on valid meetings that may not be what their rows mean."""
+        for index in () if self._has_first_day else self._dates.indexes:
+            if self._table.distinct_cells(index):
+                yield Diagnostic("dates", (self._table.title(index),))
+        codes = by_cells(self.indexes, lambda row: list(self._oddities(row)))
+        weekly_rows = self._undated_rows[1] if self._dates.indexes else ()
+        for row in self._table.rows:
+            for code in codes(row):
+                yield Diagnostic(code, (), (row.line,), row.sheet)
+            if weekly_rows and (row.sheet, row.line) in weekly_rows:
+                yield Diagnostic("weekly_row", (), (row.line,), row.sheet)
+
+    def _oddities(self, row: Row) -> Iterator[str]:
+        hours = self._result(row)
+        if isinstance(hours, TimeParseError):
+            return
+        times = by_times(hours)
+        if any(start * SLOT_MINUTES < EARLIEST for start, _ in times):
+            yield "early_meeting"
+        if any((end - start) * SLOT_MINUTES > LONGEST for start, end in times):
+            yield "long_meeting"
+        if any(is_taken_as_hours(cell_at(row, index), self._names[index]) for index in self._durations):
+            yield "duration_in_hours"
+        with suppress(TimeParseError):
+            dates = self.dates(row)
+            if len(dates) == 1 and dates[0].weekday() not in weekdays_of(hours):
+                yield "other_weekday"
+            if len(dates) > 2:
+                yield "many_dates"
+
+    @cached_property
+    def _undated_rows(self) -> tuple[set[_Position], set[_Position]]:
+        """The rows that meet on one weekday and have no date, in a list in which others have one.
+
+        The first set lacks dates that are written only in the first row of their day. The second set may be weekly
+        classes, but is a minority among single meetings.
+        """
+        same_day, other_day = set[_Position](), set[_Position]()
+        previous_date, dated_count, weeks = None, 0, self._table.column_indexes(WEEKS)
+        for row in self._table.rows if self._dates.has_one_per_row else ():
+            hours = self._result(row)
+            if self._dates.cells(row):
+                previous_date, dated_count = self._dates.single_date(row), dated_count + 1
+            elif not isinstance(hours, TimeParseError) and not any(cell_at(row, index) for index in weeks):
+                days = weekdays_of(hours)
+                if previous_date is not None and days == {previous_date.weekday()}:
+                    same_day.add((row.sheet, row.line))
+                else:
+                    other_day.add((row.sheet, row.line))
+        if len(same_day) > len(other_day):
+            return same_day, other_day
+        undated_rows = same_day | other_day
+        return set(), undated_rows if dated_count >= len(undated_rows) else set()
+
+    def _hours_or_error(self, row: Row) -> Hours | TimeParseError:
+        text = self._text(row)
+        try:
+            if any(start_in(time) is not None for time in self._times_in(row, self._weekdays)):
+                self._minutes(row)  # reports an invalid duration
+                raise TimeParseError("no_end")
+            hours = self._read(text, self._weekday_of_date(row) if starts_with_time(text) else ())
+            if self._needs_first_day and self._dates.is_single(row):
+                raise TimeParseError("needs_first_day")
+        except TimeParseError as error:
+            return error
+        return hours
 
     def _weekday_of_date(self, row: Row) -> tuple[int, ...]:
-        """Return the weekday of a row's date, or () if it has no date."""
-        if not self._has_first_day:
-            if self._has_date_column or self._dates.cells(row):
-                raise TimeParseError("needs_first_day")
+        """Return the weekday of a row's date, or () if the table has no dates."""
+        if not self._dates.indexes:
             return ()
+        if not self._has_first_day:
+            raise TimeParseError("needs_first_day")
         dates = self._dates.dates(row)
         if len(dates) > 1:
             raise TimeParseError("dates_without_day")
+        if not dates and self._dates.has_one_per_row:
+            raise TimeParseError("missing_date")
         return tuple(day.weekday() for day in dates)
+
+    def _typed(self, row: Row) -> str:
+        """Return the original text of a row's meeting times, or an empty string if it has none."""
+        text = self._meeting_text(row, self._titles)
+        return text if _DIGIT.search(text) else ""
 
     def _meeting_text(self, row: Row, weekdays: Mapping[int, str]) -> str:
         days = [cell_at(row, index) for index in self._days]
-        times = ["-".join(filter(None, (_time_in(row, index) for index in indexes))) for indexes in self._times]
-        marked_days = []
-        for index, day in weekdays.items():
-            cell = cell_at(row, index)
-            if _DIGIT.search(cell) and not means_no(cell):
-                times.append(f"{day} {cell}")
-            elif not means_no(cell):
-                marked_days.append(day)
+        marked_days = [
+            day
+            for index, day in weekdays.items()
+            if not means_no(cell := cell_at(row, index)) and not _DIGIT.search(cell)
+        ]
         if marked_days:
             days.append(" ".join(marked_days))
-        return ", ".join(text for pair in zip_longest(days, times, fillvalue="") if (text := " ".join(pair).strip()))
+        pairs = zip_longest(days, self._times_in(row, weekdays), fillvalue="")
+        return ", ".join(text for pair in pairs if (text := " ".join(pair).strip()))
+
+    def _times_in(self, row: Row, weekdays: Mapping[int, str]) -> Sequence[str]:
+        """Return the text of each of a row's time ranges."""
+        times = []
+        for indexes in self._times:
+            cells = [_time_in(row, index) for index in indexes]
+            if len(cells) > 1 and cells[1]:
+                times.append(f"{cells[0]}-{cells[1]}" if cells[0] or _DIGIT.search(cells[1]) else cells[1])
+            else:
+                times.append(self._with_end(cells[0], row))
+        for index, day in weekdays.items():
+            if _DIGIT.search(cell := cell_at(row, index)) and not means_no(cell):
+                times.append(f"{day} {self._with_end(cell, row)}")
+        return times
+
+    def _with_end(self, text: str, row: Row) -> str:
+        """Add the end to a start that has none, if the meeting's duration is known."""
+        if (start := start_in(text)) is not None:
+            self.lacks_ends = True
+            with suppress(TimeParseError):
+                if minutes := self._minutes(row):
+                    return f"{text}-{clock(start + minutes)}"
+        return text
+
+    def _minutes(self, row: Row) -> int | None:
+        for index in self._durations:
+            if not is_placeholder(cell := cell_at(row, index)):
+                return duration_in(cell, self._names[index])
+        return self._duration
+
+
+def weekdays_of(hours: Hours) -> set[int]:
+    return {start // SLOTS_A_DAY for start, _ in meetings(hours)}
+
+
+def _time_columns(table: DetectedTable) -> Sequence[tuple[int, ...]]:
+    """Return the columns of each time range: one for the whole range or for a start alone, or a start and an end."""
+    ranges, starts, ends = (table.column_indexes(field) for field in (HOURS, FROM, UNTIL))
+    if len(ranges) == len(ends) == 1 and not starts and _holds_starts(table, ranges[0]):
+        return [(ranges[0], ends[0])]  # titled `Time` and `End`
+    if ranges:
+        return [(index,) for index in ranges]
+    if ends:
+        return list(zip(starts, ends, strict=False))
+    return [(index,) for index in starts if _holds_starts(table, index)]
+
+
+def _holds_starts(table: DetectedTable, index: int) -> bool:
+    return mostly_starts([split_time(cell)[1] or cell for cell in table.distinct_cells(index)])
 
 
 def _time_in(row: Row, index: int) -> str:
@@ -210,147 +289,6 @@ def _weekday_names(columns: Mapping[int, Column]) -> Mapping[int, str]:
     return {index: column.field for index, column in columns.items()}
 
 
-def with_checked_columns(table: DetectedTable, *, has_first_day: bool = False) -> DetectedTable:
-    """Return the table with ambiguous column titles resolved by inspecting the cells.
-
-    Date columns are ignored unless the term's first day is known.
-    """
-    table = replace(table, columns=_map_weekday_letters(table.columns))
-    table = _map_exam_columns(replace(table, columns=_map_weekday_names(table)))
-    if (index := table.column_index(DATES)) is not None and not has_first_day:
-        table = replace(table, notes=[*table.notes, Diagnostic("dates", (table.columns[index].title,))])
-    group, shift = table.column_index(GROUP), table.column_index(SHIFT)
-    if group is None or (shift is not None and _shift_names_sections(table, shift, group)):
-        group = shift
-
-    programs = table.column_indexes(PROGRAM)
-    is_numbered = any(_DIGIT.match(cell_at(row, index)) for row in table.rows for index in programs[:1])
-
-    notes = [*table.notes]
-
-    def resolve(index: int, column: Column) -> str:
-        if column.field in (GROUP, SHIFT):
-            return GROUP if index == group else IGNORED
-        cells = [cell for row in table.rows if not is_placeholder(cell := cell_at(row, index))]
-        if column.field == DEPARTMENT:
-            return PROGRAM if is_numbered else IGNORED
-        if column.field == HOURS:
-            return HOURS if any(map(_DIGIT.search, cells)) and not all(map(_is_number, cells)) else IGNORED
-        if column.field in (FROM, UNTIL):
-            return column.field if any(is_time(split_time(cell)[1] or cell) for cell in cells) else IGNORED
-        if column.field == WEEKS and all(map(_WEEK_COUNT.fullmatch, cells)):
-            if cells:
-                notes.append(Diagnostic("week_counts", (column.title,)))
-            return IGNORED
-        if column.field == DATES and not has_first_day:
-            return IGNORED
-        if column.field == CLASSROOMS:
-            return CLASSROOMS if all(map(_is_count, cells)) else IGNORED
-        return column.field
-
-    columns = [column._replace(field=resolve(index, column)) for index, column in enumerate(table.columns)]
-    return replace(table, columns=columns, notes=notes)
-
-
-def _map_weekday_names(table: DetectedTable) -> Sequence[Column]:
-    """Map columns with titles such as `ma;di;wo;do;vr` to weekdays, in the language that knows the most of them."""
-    titles = {
-        index: fold(column.title)
-        for index, column in enumerate(table.columns)
-        if column.field in (IGNORED, *WEEKDAYS) and split_words(column.title)
-    }
-    if len(titles) < 3 or not (table.column_indexes(*WEEKDAYS) or _may_have_weekday_columns(table, titles)):
-        return table.columns
-    days = weekdays_of_titles(list(titles.values()))
-    return [
-        column._replace(field=WEEKDAYS[days[titles[index]]]) if titles.get(index) in days else column
-        for index, column in enumerate(table.columns)
-    ]
-
-
-def _may_have_weekday_columns(table: DetectedTable, indexes: Iterable[int]) -> bool:
-    """Return whether no column names the days, although one of the given columns contains times."""
-    return not table.column_indexes(DAYS) and any(mostly_times(_sample(table, index)) for index in indexes)
-
-
-def _sample(table: DetectedTable, index: int) -> Sequence[str]:
-    filled = (cell for row in table.rows if not is_placeholder(cell := cell_at(row, index)))
-    return list(islice(filled, _SAMPLE_CELLS))
-
-
-def _map_exam_columns(table: DetectedTable) -> DetectedTable:
-    """Use columns such as `Exam Date`, unless the table lists weekly classes and merely mentions their exams."""
-    exams, exam_words = table, word_set(EXAM_WORDS)
-    for index in table.column_indexes(IGNORED):
-        words = words_in(table.columns[index].title)
-        if not exam_words.isdisjoint(words):
-            field = field_for_title(" ".join(word for word in words if word not in (*exam_words, "final")), SECTIONS)
-            if field in (HOURS, FROM, UNTIL) and table.column_indexes(HOURS, FROM, UNTIL):
-                return table
-            if field in (DATES, DAYS, HOURS, FROM, UNTIL) and table.column_index(field) is None:
-                exams = exams.with_field(index, field)
-    if exams is table:
-        return table
-    classes, dates = RowTimesParser(table), _RowDates(exams)
-    for row in table.rows:
-        try:
-            days = {start // SLOTS_A_DAY for start, _ in meetings(classes.hours(row))}
-        except TimeParseError:
-            continue
-        with suppress(TimeParseError):
-            if days <= {day.weekday() for day in dates.dates(row)}:
-                continue
-        return table
-    return exams
-
-
-def _map_weekday_letters(columns: Sequence[Column]) -> Sequence[Column]:
-    """Map columns with single-letter titles such as `L;M;X;J;V` to weekdays."""
-    indexes = [index for index, column in enumerate(columns) if len(column.title) == 1 and column.title.isalpha()]
-    if not are_weekday_initials("".join(columns[index].title for index in indexes)):
-        return columns
-    days = dict(zip(indexes, WEEKDAYS, strict=False))
-    return [column._replace(field=days.get(index, column.field)) for index, column in enumerate(columns)]
-
-
-def _shift_names_sections(table: DetectedTable, shift: int, group: int) -> bool:
-    """Return whether the `Turno` (shift) column holds section names rather than times of day.
-
-    This is the case in Portuguese files, where `Turma` is a cohort of students.
-    """
-    shifts, groups = ({cell_at(row, index) for row in table.rows} for index in (shift, group))
-    return len(shifts) > len(groups) and any(map(_DIGIT.search, shifts))
-
-
-def _is_number(cell: str) -> bool:
-    return re.fullmatch(r"[\d.,]+", cell) is not None
-
-
-def _is_count(cell: str) -> bool:
-    number = whole_number(cell)
-    return number is not None and number <= _ROOM_COUNT_MAX
-
-
-def find_ignored_time_column(table: DetectedTable) -> tuple[str, str, Sequence[str]] | None:
-    """Find an ignored column that appears to contain meeting times.
-
-    Return its title, a sample cell and suggested fields for all columns, or None if there is no such column.
-    """
-    fields, first_match = [], None
-    for index, column in enumerate(table.columns):
-        guess = field_for_title(column.title, SECTIONS) or HOURS
-        if column.field == IGNORED and guess in (HOURS, FROM, UNTIL, DAYS, *WEEKDAYS):
-            cells = _sample(table, index)
-            if mostly_times(cells):
-                first_match = first_match or (column.title or str(index + 1), cells[0])
-                if guess == HOURS and is_time(cells[0]):
-                    guess = UNTIL if FROM in fields else FROM
-            elif guess == HOURS:
-                guess = IGNORED
-        fields.append(guess if column.field == IGNORED else column.field)
-    return None if first_match is None else (*first_match, fields)
-
-
 class RowWeeksParser:
     """Parse the term weeks of a table's rows.
 
@@ -362,10 +300,11 @@ class RowWeeksParser:
     def __init__(self, table: DetectedTable, first_day: date | None, calendar: TermCalendar | None = None) -> None:
         self._columns, self._calendar = table.column_indexes(WEEKS), calendar
         self._class_weeks = reduce(or_, calendar.class_days) if calendar else 0
-        self._dates = _RowDates(table) if first_day else None
+        self._dates = RowDates(table) if first_day else None
+        self.weeks = by_cells([*self._columns, *(self._dates.indexes if self._dates else ())], self._weeks)
         self._start = first_day.toordinal() - first_day.weekday() % SUNDAY if first_day else 0
 
-    def weeks(self, row: Row) -> Weeks:
+    def _weeks(self, row: Row) -> Weeks:
         """Return a row's weeks as a bit set (0 means every week), or raise `TimeParseError`."""
         weeks: Weeks = 0
         for index in self._columns:

@@ -61,7 +61,7 @@ class RequestBuilder:
         # A column such as `Location` that names none of the term's buildings holds campuses.
         self._building_columns = [
             index for index in table.extra_indexes(BUILDING)
-            if any(map(rooms.has_building, {cell_at(row, index) for row in table.rows}))
+            if any(map(rooms.has_building, table.distinct_cells(index)))
             or not is_place_title(table.columns[index].title)
         ]  # fmt: skip
         stated = {name for name, fields in _STATED_BY.items() if table.column_indexes(*fields)}

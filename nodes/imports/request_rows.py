@@ -61,6 +61,7 @@ EXTRA_FIELDS: Final = (*DETAIL_FIELDS, ROOM, BUILDING, ROW_ID, DURATION)
 
 WEEKDAYS: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
 
+DATE_WORDS: Final = "dates date fechas fecha datas data datum"
 EXAM_WORDS: Final = "exam exams examination examen examenes exame prova prufung klausur esame"
 """Titles with these words count only in a list of exams."""
 
@@ -105,7 +106,7 @@ SECTIONS: Final = build_vocabulary(
     PROGRAM,
     (PROGRAM, GROUP, SEATS, DAYS, FROM, UNTIL, HOURS),
     (IGNORED, f"id notes observaciones {EXAM_WORDS}"),
-    (DATES, "dates date fechas fecha datas data datum"),
+    (DATES, DATE_WORDS),
     *zip(WEEKDAYS, NAMES, strict=True),
     (FACULTY, FACULTY_WORDS),
     (FROM, "start starts begin begins inicio comienzo desde from beginn von entry entrada debut inizio inici"),

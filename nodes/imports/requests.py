@@ -9,46 +9,39 @@ from datetime import date
 from functools import cache, partial
 from typing import Final, NamedTuple
 
-from nodes.imports.allocations_as_requests import with_counted_rooms
-from nodes.imports.ambiguous_columns import (
-    has_days_without_times,
-    suggest_days_column,
-    with_course_numbers,
-    with_faculty_column,
+from nodes.imports.columns import (
+    DAYS,
+    Column,
+    by_cells,
+    column_list,
+    shortened,
 )
-from nodes.imports.columns import DAYS, FACULTY, FROM, HOURS, UNTIL, Column, column_list, field_for_title, shortened
 from nodes.imports.cross_listing import SectionGroup, combined_request, section_groups
-from nodes.imports.extra_columns import with_detected_extras, with_named_extras
-from nodes.imports.faculty_lookup import FacultyResolver
+from nodes.imports.date_columns import unused_dates
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row, SourceRow, read_source
-from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser, find_ignored_time_column
+from nodes.imports.list_options import ListOptions
+from nodes.imports.list_options import TermDetails as TermDetails
+from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser
 from nodes.imports.named_rooms import RoomFinder
+from nodes.imports.refusals import diagnosed
 from nodes.imports.request_builder import RequestBuilder
 from nodes.imports.request_builder import TransactionIds as TransactionIds
-from nodes.imports.request_row_selection import with_records, without_totals
-from nodes.imports.request_rows import DATES, SECTIONS, WEEKDAYS, WEEKS, ParsedRequestRow, RequestRowParser
 from nodes.imports.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
+from nodes.imports.request_rows import WEEKDAYS, WEEKS, ParsedRequestRow, RequestRowParser
+from nodes.imports.request_table import find_request_table
 from nodes.imports.result_columns import TITLES, split_result_columns, with_preferred_rooms
+from nodes.imports.row_dates import RowDates
+from nodes.imports.schedule_columns import find_ignored_times
 from nodes.imports.section_dates import RowSchedule, with_exact_dates
-from nodes.imports.sections import ImportedSection, SkippedRow, find_section_table, read_sections
-from nodes.imports.table_detection import DetectedTable, find_table
-from projections.rooms.domain.catalog import Catalog
+from nodes.imports.sections import ImportedSection, SkippedRow, read_sections
+from nodes.imports.table_detection import DetectedTable
 from projections.rooms.domain.requested_dates import counting_calendar
 from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.changed_rows import names_of
 from projections.rooms.planning.imported_request import ImportedRequest
 
 _ONLY_TIMES: Final = re.compile(r"(?:[\d\W]|[ap]\.? ?m|h|uhr|\b(?:a|to|bis)\b)+", re.IGNORECASE)
-
-
-class TermDetails(NamedTuple):
-    """A term's dates and rooms, and the names of the sections that already share a request."""
-
-    calendar: TermCalendar | None = None
-    catalog: Catalog | None = None
-    cross_listed: frozenset[str] = frozenset()
 
 
 class CrossListing(NamedTuple):
@@ -141,6 +134,7 @@ def read_requests(
     first_day: date | None = None,
     details: TermDetails | None = None,
     cross_listing: bool = True,
+    duration: int | None = None,
 ) -> RequestImport:
     """Read requests from a CSV file or spreadsheet. Raise `InvalidImportFile` if it contains no table of requests.
 
@@ -152,29 +146,35 @@ def read_requests(
     first_day: The first day of the term, needed to convert dates to term weeks if it has no calendar.
     details: What is known about the term. Cross-listed sections that already share a request are combined again.
     cross_listing: Whether to look for cross-listed sections.
+    duration: The minutes for which a meeting lasts if its row has a start, but neither an end nor a duration.
     """
-    calendar, catalog, cross_listed = details or TermDetails()
-    if calendar is not None:
-        if first_day is not None and calendar.week_of(first_day) != 1:
-            raise InvalidImportFile(Diagnostic("other_first_day", (str(first_day), str(calendar.first))))
-        first_day = calendar.first
+    details = details or TermDetails()
+    if details.calendar is not None:
+        if first_day is not None and details.calendar.week_of(first_day) != 1:
+            raise InvalidImportFile(Diagnostic("other_first_day", (str(first_day), str(details.calendar.first))))
+        first_day = details.calendar.first
+    options = ListOptions(
+        term, faculties, faculty_id, columns, sheets, apart, first_day, duration, details, cross_listing
+    )
     source, previous_rooms = split_result_columns(read_source(data) if isinstance(data, bytes) else data)
-    table, has_hours = _find_request_table(source, columns, sheets, first_day)
-    table = _with_faculties(table, faculties, has_default=faculty_id is not None, is_explicit=columns is not None)
-    if not has_hours and columns is None:
-        _refuse_ignored_times(table)
-    table = with_records(with_counted_rooms(table))
-    if columns is None:
-        table = with_detected_extras(table, has_hours=has_hours)
-    if not has_hours:
-        table = without_totals(table)
+    try:
+        return _read(source, options, previous_rooms)
+    except InvalidImportFile as error:
+        raise diagnosed(error, source, options, partial(_read, previous_rooms={})) from None
 
-    row_parser = RequestRowParser(table, faculties, faculty_id)
+
+def _read(
+    source: DecodedFile, options: ListOptions, previous_rooms: Mapping[SourceRow, Sequence[str]]
+) -> RequestImport:
+    table, has_hours = find_request_table(source, options)
+    row_parser = RequestRowParser(table, options.faculties, options.faculty_id)
+    row_parser.notes.extend(unused_dates(table))
     problems = Diagnostics()
     sections: Sequence[ImportedSection] = ()
     left_out: Sequence[SkippedRow] = ()
     if has_hours:
-        sections, left_out = _parse_sections(table, row_parser, first_day, calendar, apart=apart)
+        times_parser = RowTimesParser(table, options.first_day, options.duration)
+        sections, left_out = _parse_sections(table, row_parser, times_parser, options)
         if any(previous_rooms.values()):
             row_parser.notes.add("previous_rooms", TITLES[0])
         records = [_Record(section.rows, section.parsed, section.typed) for section in sections]
@@ -186,9 +186,9 @@ def read_requests(
         raise InvalidImportFile(Diagnostic("nothing", ("request",)))
     _note_repeated(records, row_parser.notes)
 
-    room_finder = RoomFinder(catalog)
-    has_dates = has_hours and bool(table.column_indexes(WEEKS, DATES))
-    builder = RequestBuilder(table, term, room_finder, row_parser.notes, has_dates=has_dates)
+    room_finder = RoomFinder(options.details.catalog)
+    has_dates = has_hours and (times_parser.has_dates or bool(table.column_indexes(WEEKS)))
+    builder = RequestBuilder(table, options.term, room_finder, row_parser.notes, has_dates=has_dates)
     requests, typed_times, source_rows, room_choices = [], {}, {}, {}
     for record in records:
         request = builder.build(record.rows, record.parsed)
@@ -214,10 +214,10 @@ def read_requests(
         unknown_faculties=row_parser.unknown_faculties,
         room_choices=room_choices,
     )
-    if not has_hours or not cross_listing:
+    if not has_hours or not options.cross_listing:
         return result
-    groups = section_groups(table, sections, catalog, room_finder)
-    return _with_cross_listings(result, groups, sections, builder, cross_listed)
+    groups = section_groups(table, sections, options.details.catalog, room_finder)
+    return _with_cross_listings(result, groups, sections, builder, options.details.cross_listed)
 
 
 class _Record(NamedTuple):
@@ -228,47 +228,29 @@ class _Record(NamedTuple):
     typed: str
 
 
-def _with_faculties(
-    table: DetectedTable, faculties: Mapping[int, str], *, has_default: bool, is_explicit: bool
-) -> DetectedTable:
-    """Choose the faculty column. Raise `InvalidImportFile` if no column, sheet name or default names a faculty."""
-    table = with_faculty_column(table, FacultyResolver(faculties), has_default=has_default, is_explicit=is_explicit)
-    if not has_default and table.column_index(FACULTY) is None and all(row.sheet is None for row in table.rows):
-        error = InvalidImportFile(Diagnostic("no_faculty"), column_list(table.all_columns))
-        error.similar_sheets = table.similar_sheets
-        raise error
-    return table
-
-
-def _refuse_ignored_times(table: DetectedTable) -> None:
-    """Raise `InvalidImportFile` if an ignored column has times, because each row would get rooms for the whole week."""
-    if ignored_column := find_ignored_time_column(table):
-        title, cell, fields = ignored_column
-        raise InvalidImportFile(Diagnostic("passed_times", (title, cell)), ",".join(fields))
-
-
 def _parse_sections(
-    table: DetectedTable,
-    row_parser: RequestRowParser,
-    first_day: date | None,
-    calendar: TermCalendar | None,
-    *,
-    apart: bool,
+    table: DetectedTable, row_parser: RequestRowParser, times_parser: RowTimesParser, options: ListOptions
 ) -> tuple[Sequence[ImportedSection], Sequence[SkippedRow]]:
     """Return the sections of a table with meeting times, and its excluded rows."""
-    times_parser = RowTimesParser(table, first_day)
+    first_day, calendar = options.first_day, options.details.calendar
     weeks_parser = RowWeeksParser(table, first_day, calendar)
-    row_parser.notes.extend(times_parser.unusual_times(table.rows))
-    sections, left_out = read_sections(table, times_parser, weeks_parser, row_parser, apart=apart)
+    row_parser.notes.extend(times_parser.remarks())
+    if times_parser.lacks_ends and (ignored_times := find_ignored_times(table)):
+        row_parser.notes.add("unused_times", *ignored_times)
+    sections, left_out = read_sections(table, times_parser, weeks_parser, row_parser, apart=options.apart)
     if not sections:
-        _require_days(table, left_out)
+        _refuse_missing_column(table, left_out)
     term_start = str(first_day or "") if calendar is None else ""
     calendar = counting_calendar(Requirements(term_start=term_start), calendar)
     exact_dates = cache(partial(with_exact_dates, calendar=calendar))  # many sections have the same times
+    schedule_of = by_cells(
+        [*times_parser.indexes, *table.column_indexes(WEEKS)],
+        lambda row: _row_schedule(row, times_parser, weeks_parser),
+    )
     dated_sections = []
     for section in sections:
         requirements = section.parsed.fit or ANY
-        schedules = tuple(_row_schedule(row, times_parser, weeks_parser) for row in section.rows)
+        schedules = tuple(map(schedule_of, section.rows))
         times = Requirements(hours=requirements.hours, weeks=requirements.weeks)
         if term_start and any(map(times_parser.dates, section.rows)):
             times = times._replace(term_start=term_start)
@@ -319,31 +301,11 @@ def _with_cross_listings(
     return replace(result, combinable=combinable, room_choices=room_choices).with_combined(combined)
 
 
-def _find_request_table(
-    source: DecodedFile, columns: str | None, sheets: Sequence[str], first_day: date | None
-) -> tuple[DetectedTable, bool]:
-    """Return a file's table of requests, and whether its rows have meeting times."""
-    sections = find_section_table(source, columns, sheets, first_day)
-    if sections is not None and RowTimesParser(sections, first_day).has_hours:
-        return (with_course_numbers(sections) if columns is None else sections), True
-    try:
-        table = with_named_extras(find_table(source, REQUEST_COLUMNS, columns, sheets))
-    except InvalidImportFile:
-        if sections is None or not sections.column_indexes(HOURS, DAYS, FROM, UNTIL, DATES):
-            raise
-        # The header was recognized, so blame the cells.
-        error = Diagnostic("no_start_and_end") if sections.rows else Diagnostic("nothing", ("request",))
-        raise InvalidImportFile(error, column_list(sections.all_columns)) from None
-    if sections is not None and columns is None and (title := has_days_without_times(sections)):
-        table = table.with_note(Diagnostic("no_times", (title,)))
-    return table, False
-
-
-def _require_days(table: DetectedTable, left_out: Sequence[SkippedRow]) -> None:
-    """Raise `InvalidImportFile` if every row was excluded because the table has times but no days."""
-    has_dates = any(field_for_title(column.title, SECTIONS) == DATES for column in table.columns)
-    if has_dates or table.column_indexes(DAYS, *WEEKDAYS):
+def _refuse_missing_column(table: DetectedTable, left_out: Sequence[SkippedRow]) -> None:
+    """Raise `InvalidImportFile` if the rows were excluded because the table has no ends or no days."""
+    if 2 * sum(any(reason.code == "no_end" for reason in row.why) for row in left_out) > len(left_out):
+        raise InvalidImportFile(Diagnostic("no_end"), column_list(table.all_columns))
+    if RowDates(table).indexes or table.column_indexes(DAYS, *WEEKDAYS):
         return
     if left_out and all(_ONLY_TIMES.fullmatch(row.typed) for row in left_out):
-        example = shortened(left_out[0].typed)
-        raise InvalidImportFile(Diagnostic("no_days", (example,)), column_list(suggest_days_column(table).columns))
+        raise InvalidImportFile(Diagnostic("no_days", (shortened(left_out[0].typed),)), column_list(table.all_columns))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from datetime import date
 from itertools import chain, count
 from operator import attrgetter
 from typing import Final, NamedTuple
@@ -12,11 +11,14 @@ from es.name_validation import composed
 from nodes.imports.ambiguous_columns import building_columns, descriptive_columns, possible_course_columns, room_columns
 from nodes.imports.cells import detect_conversion, means_no, words_in
 from nodes.imports.columns import DAYS, FACULTY, FROM, HOURS, IGNORED, SEATS, UNTIL, cell_at, shortened
+from nodes.imports.date_columns import with_date_columns
 from nodes.imports.extra_columns import with_named_extras
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row
-from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser, with_checked_columns
+from nodes.imports.list_options import ListOptions
+from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser
 from nodes.imports.request_rows import CRN, GROUP, PROGRAM, SECTIONS, WEEKDAYS, ParsedRequestRow, RequestRowParser
+from nodes.imports.schedule_columns import with_checked_columns, without_unusable_dates
 from nodes.imports.table_detection import DetectedTable, find_table
 from nodes.imports.time_parser import TimeParseError
 from projections.rooms.domain.meeting_times import Hours, Weeks, are_hours, are_weeks, meetings, sorted_hours
@@ -59,22 +61,21 @@ class SkippedRow(NamedTuple):
     faculty_id: int | None = None
 
 
-def find_section_table(
-    source: DecodedFile, columns: str | None, sheets: Sequence[str], first_day: date | None
-) -> DetectedTable | None:
+def find_section_table(source: DecodedFile, options: ListOptions) -> DetectedTable | None:
     """Return a file's table as course sections, or None if it has no columns for that.
 
     Raise `InvalidImportFile` if the file has time columns but cannot be read.
     """
     try:
-        table = find_table(source, SECTIONS, columns, sheets)
+        table = find_table(source, SECTIONS, options.columns, options.sheets)
     except InvalidImportFile as error:
         if {HOURS, DAYS, FROM, *WEEKDAYS}.isdisjoint((error.columns or "").split(",")):
             return None
         raise
-    if columns is None:
-        table = with_checked_columns(table, has_first_day=first_day is not None)
-    return with_named_extras(table)
+    if options.columns is None:
+        table = with_checked_columns(table)
+    table = with_date_columns(with_named_extras(table), options.details.time_zone)
+    return without_unusable_dates(table) if options.columns is None and options.first_day is None else table
 
 
 def read_sections(
@@ -159,7 +160,7 @@ def names_room(cell: str) -> bool:
 
 def _has_failed_times(table: DetectedTable, row: Row) -> bool:
     indexes = table.column_indexes(HOURS, DAYS, FROM, UNTIL, *WEEKDAYS)
-    return any(
+    return table.may_be_damaged(row) and any(
         (row.marks.get(index) or detect_conversion(cell_at(row, index))) in ("error", "formula") for index in indexes
     )
 

@@ -5,9 +5,10 @@ If column titles are not recognized, their meaning is inferred from the cells.
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Collection, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from dataclasses import field as dataclass_field
+from functools import cached_property
 from typing import Final
 
 from es.name_validation import composed
@@ -33,6 +34,7 @@ from nodes.imports.columns import (
     header_of,
     named_columns,
     one_column_per_field,
+    one_line,
     shortened,
 )
 from nodes.imports.files.diagnostics import Diagnostic, Diagnostics, InvalidImportFile
@@ -152,7 +154,7 @@ def _guess_count_field(largest: int, unassigned: Sequence[str]) -> str | None:
     return candidates[0] if candidates else None
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class DetectedTable:
     """A table detected in an import file: its columns, its data rows, and notes on how it was interpreted.
 
@@ -166,7 +168,35 @@ class DetectedTable:
     sheets: Sequence[str] = ()
     similar_sheets: Sequence[str] = ()
     extra_fields: Mapping[int, str] = dataclass_field(default_factory=dict)
-    _indexes: dict[tuple[str, ...], Sequence[int]] = dataclass_field(default_factory=dict, init=False, compare=False)
+
+    @cached_property
+    def _indexes(self) -> dict[tuple[str, ...], Sequence[int]]:
+        return {}
+
+    @cached_property
+    def _distinct_cells(self) -> dict[int, Collection[str]]:
+        return {}
+
+    @cached_property
+    def _converted_cells(self) -> frozenset[str]:
+        """The cells of used columns that a spreadsheet may have damaged, as they are stored in the rows."""
+        used = [index for index, column in enumerate(self.columns) if column.field != IGNORED]
+        cells = {cell for index in used for cell in self._stored_cells(index)}
+        return frozenset(cell for cell in cells if detect_conversion(one_line(cell)))
+
+    def _stored_cells(self, index: int) -> Iterable[str]:
+        return dict.fromkeys([row.cells[index] for row in self.rows if index < len(row.cells)])
+
+    def distinct_cells(self, index: int) -> Collection[str]:
+        """Return the different values of a column in file order, without empty cells and placeholders."""
+        if index not in self._distinct_cells:
+            cells = dict.fromkeys(map(one_line, self._stored_cells(index)))
+            self._distinct_cells[index] = [cell for cell in cells if not is_placeholder(cell)]
+        return self._distinct_cells[index]
+
+    def may_be_damaged(self, row: Row) -> bool:
+        """Return False if a spreadsheet has certainly not damaged any cell that is used. This is a quick check."""
+        return bool(row.marks) or not self._converted_cells.isdisjoint(row.cells)
 
     @property
     def all_columns(self) -> Sequence[Column]:
@@ -187,7 +217,7 @@ class DetectedTable:
         return replace(self, columns=columns)
 
     def with_note(self, note: Diagnostic) -> DetectedTable:
-        return replace(self, notes=[*self.notes, note])
+        return self if note in self.notes else replace(self, notes=[*self.notes, note])
 
     def source_rows(self, row: Row) -> tuple[SourceRow, ...]:
         """Return the position of a row in the file, followed by those of the rows that were joined to it."""
@@ -249,6 +279,8 @@ class DetectedTable:
         Failed formulas are reported in every column that is used; conversions, such as to dates, only in the first
         column of each field in `fields`.
         """
+        if not self.may_be_damaged(row):
+            return ()
         result = []
         checked_columns = set(map(self.column_index, fields))
         for index, column in enumerate(self.columns):
@@ -264,7 +296,10 @@ class DetectedTable:
 
     def is_blank(self, row: Row, *fields: str) -> bool:
         """Return whether a row has neither text nor a formula in any column for the fields in `fields`."""
-        return not any(cell_at(row, index) or index in row.marks for index in self.column_indexes(*fields))
+        for index in self.column_indexes(*fields):  # noqa: SIM110 - called several times for every row
+            if cell_at(row, index) or index in row.marks:
+                return False
+        return True
 
 
 def find_table(

@@ -6,7 +6,8 @@ Examples: `LMi 8-10`, `M-F`, `Mon,Wed 1:00 PM - 2:15 PM`, `Segunda e quarta 19h 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
+from functools import lru_cache
 from itertools import compress
 from typing import Final
 
@@ -48,6 +49,9 @@ _RANGE: Final = re.compile(rf"(?<![\d:]){_CLOCK} ?(?:[-~\u301c]|[aàá]s?|to|bis
 
 _TIME: Final = r"\d{1,2}(?:[:.h]?[0-5]\d)?(?::\d\d)?(?: ?h)?(?: ?[ap]\.? ?m\.?)?"
 _TIMES: Final = re.compile(rf"{_TIME}(?:\W+{_TIME})?", re.IGNORECASE)
+
+_START: Final = re.compile(r"(?:\D*[^\d-])?(\d\d?)(?:[:.h]([0-5]\d)(?::\d\d)?h?|h|(?=[ap]m))([ap]m)?")
+"""A start without an end, with any days before it. A plain number is more likely a period or a year."""
 
 _PLAIN_RANGE: Final = re.compile(r"(\d{1,2}) ?(?:-|a|to) ?(\d{1,2})")
 
@@ -139,6 +143,9 @@ class MeetingTimeParser:
             if start < EARLIEST:
                 raise TimeParseError("at_night", afternoon_range, f"{as_typed} pm")
             raise TimeParseError("half_day", afternoon_range, f"{as_typed} am")
+        if not match[3] and (match[4], match[6]) == ("12", "am") and int(match[1]) < 12 and end == 2 * _NOON:
+            # People often write noon as 12 am.
+            raise TimeParseError("am_or_pm", _format_minutes(start, end), _format_minutes(start - _NOON, _NOON))
         if (match[3] or match[6]) and end - start > _NOON:
             has_12_am = any(int(match[hour]) == 12 and match[hour + 2] == "am" for hour in (1, 4))
             if has_12_am or not self._is_typed:
@@ -201,6 +208,20 @@ def _format_range(match: re.Match[str], hours_later: int) -> str:
 def starts_with_time(cell: str) -> bool:
     """Return whether a cell begins with a time range rather than with a day."""
     return cell[:1].isdigit() and _RANGE.match(_normalize(cell)) is not None
+
+
+@lru_cache(maxsize=4_096)
+def start_in(text: str) -> int | None:
+    """Return the minutes since midnight of a start that has no end, such as `Mo 9:00`, or None for any other text."""
+    match = _START.fullmatch(_normalize(text))
+    if match is None:
+        return None
+    start = 60 * int(match[1]) + int(match[2] or 0)
+    return start % _NOON + _NOON * (match[3] == "pm") if match[3] else start
+
+
+def mostly_starts(cells: Collection[str]) -> bool:
+    return 2 * sum(start_in(cell) is not None for cell in cells) > len(cells)
 
 
 def is_time(cell: str) -> bool:

@@ -91,6 +91,7 @@ def request_all(
     read = partial(
         read_requests, term=target.term, faculty_id=faculty_id, columns=options.columns, sheets=options.sheets,
         apart=options.apart, first_day=options.first and options.first.date(), details=_term_details(target),
+        duration=options.duration,
     )  # fmt: skip
     parsed_file = read_list(file, partial(new_faculties.read, read), ask=not assume_yes)
     target = target._replace(config=new_faculties.config)

@@ -83,6 +83,13 @@ columns_option = click.option(
     help="The meaning of each column, in order. Use - to skip a column; any unknown name becomes a room label.",
 )
 
+duration_option = click.option(
+    "--duration",
+    type=click.IntRange(1, 24 * 60),
+    metavar="MINUTES",
+    help="The length of the meetings for which a file gives a start but no end.",
+)
+
 
 def sheet_option(command: Command) -> Command:
     """Add `--sheet` and `--all-sheets`. The command receives both as `sheets`, in which `*` stands for the latter."""

@@ -66,6 +66,10 @@ def zone_name() -> str:
     return machine_zone_name().removeprefix("Etc/") or "/".join(dict.fromkeys(time.tzname))
 
 
+def configured_zone() -> str | None:
+    return None if _configured is None else _configured.key
+
+
 def is_zone_unknown() -> bool:
     """Return whether times are in UTC only because no zone is configured."""
     return _configured is None and machine_uses_utc()

@@ -9,18 +9,23 @@ SENTENCES: Final[Mapping[str, str]] = {
     # Errors that make the whole file unreadable
     "empty": "the file is empty",
     "markup": "the file is XML or HTML: open it in a spreadsheet program and save it as CSV or XLSX",
+    "calendar": "this is a calendar (iCalendar) file, not a table: export its events as CSV, with one row per "
+                "section or meeting",
     "code_page": "the encoding is neither UTF-8 nor Windows-1252: save the file as XLSX or as CSV UTF-8",
     "no_table": "no table found: no line has cells separated by commas, semicolons or tabs",
     "broken": "this spreadsheet cannot be read ({0}): save it as CSV",
     "too_large": "this spreadsheet takes too much time or memory: copy the table to a new file, or save it as CSV",
     "too_long": "the file has more than {0} rows",
     "no_header": "line {0} is not a recognized header: {1}",
+    "grid": "this is a timetable grid with courses in its cells: list one section per row, with columns for the "
+            "course, day and times",
     "no_column": "no column for {0}s: found {1}",
     "no_sheet": "no sheet named {0}; available sheets: {1}",
     "nothing": "no {0}s below the header",
     "no_faculty": "no column for faculties",
     "no_days": "no column for days: the meeting times, such as {0}, name no day of the week",
     "no_start_and_end": "no meeting times found: each row needs a start and an end, such as 8:00 and 10:00",
+    "no_end": "the end time is missing: a meeting needs an end or a duration as well as a start",
     "passed_times": "column {0} contains times ({1}), but no column was recognized as hours",
     # Warnings
     "similar_sheets": "other sheets have the same columns but are not read: {0}",
@@ -36,6 +41,11 @@ SENTENCES: Final[Mapping[str, str]] = {
     "early_meeting": "a meeting starts before 06:00: check its times",
     "long_meeting": "a meeting lasts more than eight hours: check its times",
     "other_weekday": "the date falls on another day of the week: the named day is used, in the week of that date",
+    "unused_dates": "column {0} has dates that are not used: they do not limit when rooms are booked",
+    "unused_times": "column {0} has times ({1}) that are not used, although the end is missing",
+    "weekly_row": "no date, unlike other rows: booked for every week",
+    "many_dates": "more than two dates: booked for every week from the first to the last",
+    "offset_ignored": "UTC offsets are ignored and times are read as written, because no time_zone is configured",
     # Notes
     "previous_rooms": "each section prefers the room in column {0}",
     "teachers": "column {0} is ignored because it names no known faculty",
@@ -61,6 +71,8 @@ SENTENCES: Final[Mapping[str, str]] = {
     "no_hours": "skipped: no meeting times",
     "dates": "column {0} is ignored unless the first day of the term is given (--from)",
     "week_counts": "column {0} is ignored: single numbers are taken as numbers of weeks; write 3-3 for week 3 alone",
+    "offset_converted": "times with a UTC offset are converted to {0}",
+    "duration_in_hours": "the duration has no unit and is read as hours",
     "other_features": "features and preferences of an existing request cannot be changed; it keeps its room",
     "rounded_dates": "booked by whole weeks, unlike the row; an operator can correct this with --replace",
     "widened_dates": "the section's rows have different dates, so it is booked for all their weeks; use --apart",
@@ -88,10 +100,13 @@ SENTENCES: Final[Mapping[str, str]] = {
     "no_weeks": "invalid term weeks {0}: expected a form such as 1-7 or 1,3,5",
     "many_weeks": "more than {0} separate ranges of weeks",
     "no_date": "{0} is not a valid date",
+    "no_year": "{0} has no year: write the date as in 2026-08-03",
+    "missing_date": "the date is missing: write it in every row, and import weekly classes from another file",
+    "bad_duration": "{0} is not a clear duration: write a form such as 90 min or 1:30",
     "unclear_date": "day and month are ambiguous in {0}: write the year first, as in 2026-08-03",
     "other_first_day": "{0} is not in the first week of the term, which begins on {1}",
     "not_in_term": "{0} is outside the term",
-    "needs_first_day": "a date without a weekday needs the first day of the term (--from)",
+    "needs_first_day": "a single date needs the dates of the term, or its first day (--from)",
     "dates_without_day": "the first and last date differ: add a column with the days of the week",
     # Invalid or ambiguous meeting times
     "no_hours_there": "expected a day and times, such as Mo 10:00-12:00",
@@ -118,9 +133,13 @@ SENTENCES: Final[Mapping[str, str]] = {
 
 WARNINGS: Final = frozenset((
     "similar_sheets", "merged_courses", "hidden", "hidden_rooms", "no_known_faculty", "no_times", "early_meeting",
-    "long_meeting", "other_weekday", "widened_dates", "unused_enrollment", "larger_unused", "unread_enrollment",
+    "long_meeting", "dates", "other_weekday", "widened_dates", "unused_enrollment", "larger_unused",
+    "unread_enrollment", "unused_dates", "weekly_row", "many_dates", "offset_ignored", "unused_times",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
+
+DURATION_OPTION: Final = "--duration MINUTES"
+"""The entry of `InvalidImportFile.required_options` for a file without end times."""
 
 
 class Diagnostic(NamedTuple):
@@ -146,6 +165,8 @@ class InvalidImportFile(ValueError):
     """The file contains no table that can be imported.
 
     columns: A suggested value for `--columns`, if that would help.
+    required_options: The further options that the suggestion needs, or None if the file cannot be imported with it.
+    further_problem: Why the file cannot be imported with the suggested columns either.
     guessed_at: The first line that is not UTF-8, if any. The guessed encoding may be the cause of the error.
     sheets: The sheets that were not read.
     similar_sheets: Those of them that have the same columns as the sheet that was read.
@@ -155,6 +176,8 @@ class InvalidImportFile(ValueError):
         super().__init__(str(diagnostic))
         self.diagnostic = diagnostic
         self.columns = columns
+        self.required_options: Sequence[str] | None = ()
+        self.further_problem: Diagnostic | None = None
         self.first_non_utf8_line: int | None = None
         self.sheets: Sequence[str] = ()
         self.similar_sheets: Sequence[str] = ()

@@ -158,6 +158,8 @@ def read_source(data: bytes, *, verbatim: bool = False) -> DecodedFile:
     text, first_non_utf8_line = _decode(data)
     if text.lstrip().startswith("<"):
         raise InvalidImportFile(Diagnostic("markup"))
+    if text.lstrip()[:15].upper() == "BEGIN:VCALENDAR":
+        raise InvalidImportFile(Diagnostic("calendar"))
     tables = [_split(text, separator, without_invisible if verbatim else _unescape) for separator in SEPARATORS]
     if not any(table.evenness for table in tables):
         raise InvalidImportFile(Diagnostic("no_table"))
@@ -184,8 +186,10 @@ def _split(text: str, separator: str, clean: Callable[[str], str]) -> Table:
     rows, line = [], 1
     try:
         for raw_cells in reader:
-            cells = list(map(clean, raw_cells))
-            if any(cell.strip() for cell in cells):
+            joined = "".join(raw_cells)
+            is_clean = joined.isprintable() and "'" not in joined and "=" not in joined
+            cells = raw_cells if is_clean else list(map(clean, raw_cells))
+            if any(map(str.strip, cells)):
                 rows.append(Row(line, cells))
             line = reader.line_num + 1
     except csv.Error:  # an unterminated quoted field means that this is the wrong separator

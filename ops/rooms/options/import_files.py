@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
@@ -11,8 +12,8 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 import click
 
 from nodes.config.cluster import one_host
-from nodes.imports.columns import DAYS, IGNORED, Column
-from nodes.imports.files.diagnostics import WARNINGS, Diagnostic, InvalidImportFile
+from nodes.imports.columns import IGNORED, Column
+from nodes.imports.files.diagnostics import DURATION_OPTION, WARNINGS, Diagnostic, InvalidImportFile
 from nodes.imports.room_types import LEFT_OUT
 from nodes.imports.rooms import RoomImport, read_rooms
 from nodes.imports.table_detection import ALL_SHEETS
@@ -37,6 +38,8 @@ _REMEDIES: Final = {
     "no_known_faculty": "use --add-faculties, --columns or --faculty ID",
     "no_times": "name the times with --columns",
     "unused_enrollment": "if it is one, name it seats in --columns",
+    "unused_dates": "to use them, name the column dates in --columns",
+    "unused_times": "if they are the ends, name it until in --columns",
     "larger_unused": "to use the larger number, name both columns seats in --columns",
 }
 
@@ -128,18 +131,28 @@ def print_warnings(notes: Iterable[Diagnostic]) -> None:
 def _help(error: InvalidImportFile) -> str:
     encoding_hint = "" if error.first_non_utf8_line is None else f" (line {error.first_non_utf8_line} is not UTF-8)"
     sheets = f"; other sheets, for --sheet: {printable(', '.join(error.sheets))}" if error.sheets else ""
-    if error.columns is None:
-        return encoding_hint + sheets
-    columns = f"--columns {printable(error.columns)}"
-    match error.diagnostic.code:
-        case "no_column":
-            return f"{encoding_hint}{sheets}; write {error.diagnostic.about[0]} in its place in {columns}"
-        case "no_faculty":
-            by_sheet = "; if each sheet is a faculty, add --all-sheets" if error.similar_sheets else ""
-            return f"; give one for all rows with --faculty ID, or write faculty in its place in {columns}{by_sheet}"
-        case "no_days" if DAYS not in error.columns.split(","):
-            return f"; add a Days column, or write days in its place in {columns}"
-    return f"{encoding_hint}{sheets}; name the columns, as in {columns}"
+    return f"{encoding_hint}{sheets}{_remedy(error)}"
+
+
+def _remedy(error: InvalidImportFile) -> str:
+    code, fields = error.diagnostic.code, (error.columns or "").split(",")
+    if code == "no_faculty":
+        by_sheet = "; if each sheet is a faculty, add --all-sheets" if error.similar_sheets else ""
+        return f"; give one for all rows with --faculty ID, or title its column Faculty{by_sheet}"
+    if code == "no_end" and (error.required_options is None or DURATION_OPTION in error.required_options):
+        return f"; add an End or Duration column, or pass {DURATION_OPTION}"
+    if error.columns is None or code == "nothing":
+        return ""
+    if error.required_options is None:
+        if error.further_problem is not None and error.further_problem.code != "no_column":
+            return f"; naming the columns does not suffice: {printable(str(error.further_problem))}"
+        if code == "no_days":
+            return "; add a Days or Date column"
+        return "; give the columns titles such as Course, Students and Hours, or name them with --columns"
+    options = " ".join((f"--columns {printable(shlex.quote(error.columns))}", *error.required_options))
+    if code == "no_column" and error.diagnostic.about[0] not in fields:
+        return f"; write {error.diagnostic.about[0]} in its place in {options}"
+    return f"; name the columns, as in {options}"
 
 
 def print_rooms(path: Path, parsed_file: RoomImport) -> None:

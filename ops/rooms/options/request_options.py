@@ -160,6 +160,7 @@ class FileOptions(NamedTuple):
 
     columns: str | None
     sheets: tuple[str, ...]
+    duration: int | None
     again: bool
     apart: bool
     cross_listed: bool
@@ -177,6 +178,8 @@ class FileOptions(NamedTuple):
         """Raise UsageError if any of these options was given without --file."""
         if self.cross_listed:
             raise click.UsageError("--cross-listed requires --file")
+        if self.duration is not None:
+            raise click.UsageError("--duration requires --file")
         has_values = self.columns is not None or self.replaces is not None
         if has_values or self.sheets or self.again or self.apart or self.yes:
             options = "--columns, --sheet, --all-sheets, --again, --apart, --replace, --add and --yes"

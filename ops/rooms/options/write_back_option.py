@@ -13,7 +13,7 @@ import click
 
 from ops.rooms.options.allocation_filter import AllocationFilter
 from ops.rooms.options.default_term import config_of_log, default_term, require_term
-from ops.terminal.options import ClusterOptions, Command, columns_option, sheet_option
+from ops.terminal.options import ClusterOptions, Command, columns_option, duration_option, sheet_option
 from ops.terminal.output import TABLE, count, printable
 from ops.text.translations import texts_of
 from projections.rooms.history.store import RequestHistory
@@ -32,12 +32,13 @@ class WriteBackOptions(NamedTuple):
     columns: str | None
     sheets: Sequence[str]
     first_day: date | None
+    duration: int | None
 
     def check(self, allocation_filter: AllocationFilter, output: str) -> None:
         """Raise click.UsageError if the options contradict each other."""
         if self.path is None:
             if any(self):
-                raise click.UsageError("--columns, --sheet, --all-sheets and --from need --into")
+                raise click.UsageError("--columns, --sheet, --all-sheets, --from and --duration need --into")
         elif (
             allocation_filter.program
             or allocation_filter.room
@@ -65,7 +66,7 @@ def into_options(command: Command) -> Command:
         help="With --into: the first day of a term without dates.",
     )  # fmt: skip
     wrapper: Any = update_wrapper(run, command)
-    return file(columns_option(sheet_option(first_day(wrapper))))  # type: ignore[no-any-return]
+    return file(columns_option(sheet_option(first_day(duration_option(wrapper)))))  # type: ignore[no-any-return]
 
 
 def print_copy(
@@ -86,7 +87,9 @@ def print_copy(
     term, config = allocation_filter.term or default_term(cluster, history.terms), config_of_log(cluster)
     require_term(term, history.terms)
     faculties = {**history.faculties, **{faculty.id: faculty.name for faculty in (config.faculties if config else ())}}
-    options = ReadOptions(allocation_filter.faculty_id, into.columns, into.sheets, into.first_day)
+    options = ReadOptions(
+        allocation_filter.faculty_id, into.columns, into.sheets, into.first_day, duration=into.duration
+    )
     requests = TermRequests(history, term, today)
     try:
         result = file_with_rooms(into.path.read_bytes(), requests, faculties, options, texts_of("en"))

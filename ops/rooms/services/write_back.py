@@ -16,6 +16,7 @@ from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.imports.result_columns import ROOM_SEPARATOR, FileCopy, with_result_columns
 from ops.rooms.services.row_matching import ANY_FACULTY, TermRequest, TermRequests
 from ops.terminal.output import csv_field, printable
+from ops.terminal.time_zone import configured_zone
 from ops.text.dates import dates_in_words, meetings_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.translations import Translations
@@ -38,6 +39,7 @@ class ReadOptions(NamedTuple):
     sheets: Sequence[str] = ()
     first_day: date | None = None
     apart: bool = False
+    duration: int | None = None
 
 
 class FileWithRooms(NamedTuple):
@@ -86,7 +88,8 @@ def _read(
     first_day = options.first_day if requests.calendar is None else None
     read = partial(
         read_requests, source, requests.term, faculties, columns=options.columns, sheets=options.sheets,
-        first_day=first_day, apart=options.apart, details=TermDetails(requests.calendar), cross_listing=False,
+        first_day=first_day, apart=options.apart, cross_listing=False, duration=options.duration,
+        details=TermDetails(requests.calendar, time_zone=configured_zone()),
     )  # fmt: skip
     faculty_id = ANY_FACULTY if options.faculty_id is None else options.faculty_id
     if faculty_id == ANY_FACULTY and requests.has_shared_names:

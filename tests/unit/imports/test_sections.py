@@ -104,7 +104,7 @@ def test_columns_without_meeting_times_do_not_change_the_requests() -> None:
     [
         ("8:00;10:00", "from,until"),
         ("Lu 8-10;", "hours,-"),
-        ("08:00 - 10:00;x", "hours,-"),
+        ("08:00 - 10:00;nada", "hours,-"),
         ("8-10;", "hours,-"),
     ],
 )

@@ -174,7 +174,7 @@ def test_sheets_with_the_same_columns_are_reported_and_can_be_imported_together(
 @pytest.mark.parametrize(
     ("text", "code", "columns"),
     [
-        ("Subject,Day,Start Time\nArt,Mo,8:00\n", "no_start_and_end", "program,days,from"),
+        ("Subject,Day,Start Time\nArt,Mo,8:00\n", "no_end", "program,days,from"),
         ("Vak,Colleges,Practica,Verwacht\nKunst,2,3,22\n", "no_header", "program,classrooms,labs,seats"),
         ("art,9:00-11:00,Lunedi,R1\nart,9:00-11:00,Martedi,R1\nart,8:00-9:00,Lunedi,R1\n", "no_header",
          "program,hours,days,-"),

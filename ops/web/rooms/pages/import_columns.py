@@ -18,9 +18,11 @@ from starlette.routing import Route
 
 from nodes.imports import columns as fields
 from nodes.imports import request_rows
+from nodes.imports.cells import whole_number
 from nodes.imports.columns import IGNORED, ColumnVocabulary, column_list
+from nodes.imports.durations import DURATION_MINUTES_MAX
 from nodes.imports.file_outline import outline_of
-from nodes.imports.files.diagnostics import InvalidImportFile
+from nodes.imports.files.diagnostics import DURATION_OPTION, InvalidImportFile
 from nodes.imports.requests import RequestImport
 from nodes.imports.rooms import RoomImport
 from nodes.imports.table_detection import ALL_SHEETS
@@ -67,6 +69,7 @@ class UploadedFile(NamedTuple):
     columns: The columns that the user specified, or None to detect them.
     preselected_fields: The field that the page preselects for each column.
     is_detected: Whether `preselected_fields` was detected, rather than specified by the user or guessed after an error.
+    lacks_ends: Whether some rows have a start but no end, so that the page asks for a duration.
     """
 
     name: str
@@ -76,6 +79,13 @@ class UploadedFile(NamedTuple):
     sheets: Sequence[str] = ()
     preselected_fields: Sequence[str] = ()
     is_detected: bool = False
+    lacks_ends: bool = False
+
+    @property
+    def duration(self) -> int | None:
+        """The minutes that the user entered for meetings without an end, if they are valid."""
+        minutes = whole_number(self.options.get("duracion", "").strip())
+        return minutes if minutes and minutes <= DURATION_MINUTES_MAX else None
 
 
 class ColumnChooser:
@@ -116,11 +126,10 @@ class ColumnChooser:
     def review(self, file: UploadedFile, parsed_file: RoomImport | RequestImport) -> FileReview:
         """Keep a file that was read, and return what its preview shows about it."""
         preselected_fields = column_list(parsed_file.columns).split(",")
-        key = self._files.keep(
-            file._replace(
-                sheets=parsed_file.sheets, preselected_fields=preselected_fields, is_detected=file.columns is None
-            )
-        )
+        skipped_rows = parsed_file.left_out if isinstance(parsed_file, RequestImport) else ()
+        lacks_ends = any(reason.code == "no_end" for row in skipped_rows for reason in row.why)
+        file = file._replace(sheets=parsed_file.sheets, preselected_fields=preselected_fields, lacks_ends=lacks_ends)
+        key = self._files.keep(file._replace(is_detected=file.columns is None))
         form = {**file.options, "guardado": key, "columnas": file.columns or "", "hojas": ALL_SHEETS}
         path = self._kind.path
         return FileReview(path, f"{path}/{key}/columnas", parsed_file.notes, form if parsed_file.similar_sheets else {})
@@ -129,10 +138,15 @@ class ColumnChooser:
         """Return the page with the error, or None if choosing columns or sheets cannot correct it."""
         if error.columns is None:
             return None
-        is_detected = error.diagnostic.code == "no_faculty" and file.columns is None
-        return await self._page(
-            request, file._replace(preselected_fields=error.columns.split(","), is_detected=is_detected), error
-        )
+        code = error.diagnostic.code
+        lacks_ends = code == "no_end" or DURATION_OPTION in (error.required_options or ())
+        # If only an option is missing, unchanged columns are detected again.
+        lacks_option = code == "no_faculty" or (code == "no_end" and error.required_options is None)
+        file = file._replace(
+            preselected_fields=error.columns.split(","), is_detected=lacks_option and file.columns is None,
+            lacks_ends=lacks_ends,
+        )  # fmt: skip
+        return await self._page(request, file, error)
 
     def _stored(self, request: Request, key: str) -> UploadedFile:
         file = self._files.get(key)

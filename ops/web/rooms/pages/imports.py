@@ -372,6 +372,7 @@ class _ImportPages:
         read = partial(
             read_requests, file.data, term, faculty_id=faculty_id, columns=file.columns, sheets=file.sheets,
             apart=apart, first_day=first_day, details=term_details(self._follower.history, self._config, term),
+            duration=file.duration,
         )  # fmt: skip
         try:
             parsed_file = await run_in_threadpool(read, faculties)
@@ -383,7 +384,9 @@ class _ImportPages:
             )  # fmt: skip
         job = ImportJob(file.name, term, parsed_file, review=self.chooser.review(file, parsed_file))
         job.whole_term = "todo" in fields
-        job.file = ImportFile(file.data, ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart))
+        job.file = ImportFile(
+            file.data, ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart, file.duration)
+        )
         if parsed_file.unknown_faculties:
             job.unknown = await run_in_threadpool(UnknownFaculties, self._config, self._directory, parsed_file, read)
         return await self._start_preview(request, job)

@@ -1,0 +1,36 @@
+"""The choices and facts with which a list of requests is read."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import date
+from typing import NamedTuple
+
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.term_calendar import TermCalendar
+
+
+class TermDetails(NamedTuple):
+    """A term's dates and rooms, the names of the sections that already share a request, and the cluster's time zone."""
+
+    calendar: TermCalendar | None = None
+    catalog: Catalog | None = None
+    cross_listed: frozenset[str] = frozenset()
+    time_zone: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class ListOptions:
+    """The arguments of `read_requests`."""
+
+    term: str
+    faculties: Mapping[int, str]
+    faculty_id: int | None
+    columns: str | None
+    sheets: Sequence[str]
+    apart: bool
+    first_day: date | None
+    duration: int | None
+    details: TermDetails
+    cross_listing: bool

@@ -1,0 +1,189 @@
+"""Find out why a list of requests was refused, and suggest only such columns as can really be imported."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from datetime import date
+from typing import TYPE_CHECKING, Final
+
+from nodes.imports.cells import is_placeholder, whole_number
+from nodes.imports.columns import (
+    DAYS,
+    FACULTY,
+    FROM,
+    HOURS,
+    IGNORED,
+    UNTIL,
+    cell_at,
+    field_for_title,
+    header_of,
+)
+from nodes.imports.date_columns import holds_dates, holds_dates_with_times, with_date_columns
+from nodes.imports.date_parser import split_time
+from nodes.imports.durations import has_unit
+from nodes.imports.extra_columns import extra_field_for_title
+from nodes.imports.files.diagnostics import DURATION_OPTION, Diagnostic, InvalidImportFile
+from nodes.imports.files.tables import DecodedFile, Row
+from nodes.imports.list_options import ListOptions
+from nodes.imports.request_rows import DATES, DURATION, PROGRAM, SECTIONS, WEEKDAYS
+from nodes.imports.row_dates import RowDates
+from nodes.imports.table_detection import find_table, first_full_row, select_tables
+from nodes.imports.time_parser import are_days, is_time, mostly_starts, mostly_times
+
+if TYPE_CHECKING:
+    from nodes.imports.requests import RequestImport
+
+_SAMPLE_ROWS: Final = 200
+_GRID_COLUMNS_MIN: Final = 3
+_TIME_FIELDS: Final = (HOURS, FROM, UNTIL, DAYS, DATES, *WEEKDAYS)
+
+_Read = Callable[[DecodedFile, ListOptions], "RequestImport"]
+
+
+def diagnosed(error: InvalidImportFile, source: DecodedFile, options: ListOptions, read: _Read) -> InvalidImportFile:
+    """Return the error for a refused file, after reading its first rows with the columns that it would suggest."""
+    if error.columns is None:
+        return error
+    error.required_options = None
+    if error.diagnostic.code in ("no_faculty", "nothing"):
+        return error
+    tables, _ = select_tables(source, SECTIONS, options.sheets)
+    table = next((table for table in tables if table.sheet == error.diagnostic.sheet), tables[0])
+    table = table._replace(rows=table.rows[:_SAMPLE_ROWS])
+    header = header_of(table, SECTIONS)
+    start = first_full_row(table.rows) if header is None else header.row_index
+    titles, columns = _split(table.rows[start:])
+    if _is_grid(titles, columns):
+        error.diagnostic, error.columns = Diagnostic("grid", sheet=error.diagnostic.sheet), None
+        return error
+    fields = _completed(error.columns.split(","), titles, columns)
+    if error.diagnostic.code == "no_end" and ",".join(fields) == error.columns:
+        return error  # no other column has the end
+    error.columns = ",".join(fields)
+    if error.diagnostic.code == "no_header" and FACULTY in fields:  # guessed merely because its values repeat
+        candidates = [fields, [IGNORED if field == FACULTY else field for field in fields]]
+    else:
+        candidates = [fields]
+    for candidate in candidates:
+        trial_options = replace(options, columns=",".join(candidate), sheets=())
+        outcome = _try(DecodedFile([table]), trial_options, read, may_add_faculties=candidate is candidates[-1])
+        if not isinstance(outcome, Diagnostic):
+            error.columns, error.required_options, error.further_problem = ",".join(candidate), outcome, None
+            break
+        if outcome.code != error.diagnostic.code:
+            error.further_problem = outcome._replace(lines=(), sheet=None)
+    return error
+
+
+def _split(rows: Sequence[Row]) -> tuple[Sequence[str], Sequence[Sequence[str]]]:
+    """Return the cells of the first row, and the filled cells of each column below it."""
+    indexes = range(max(len(row.cells) for row in rows))
+    columns = [
+        [cell for row in rows[1:] or rows if not is_placeholder(cell := cell_at(row, index))] for index in indexes
+    ]
+    return [cell_at(rows[0], index) for index in indexes], columns
+
+
+def _is_grid(titles: Sequence[str], columns: Sequence[Sequence[str]]) -> bool:
+    """Return whether a table is a timetable with the courses in its cells, under days, times or rooms."""
+    if any(map(str.isdigit, titles[0])) or not columns[0]:
+        return False
+    headings = [
+        title for title, cells in zip(titles[1:], columns[1:], strict=True)
+        if title and cells and not mostly_times(cells) and any(len(cell) > 3 for cell in cells)
+    ]  # fmt: skip
+    days = [title for title in headings if field_for_title(title, SECTIONS) in WEEKDAYS or holds_dates([title])]
+    times = [title for title in headings if mostly_times([title])]
+    lists_times = not titles[0] or mostly_times(columns[0]) or are_days(columns[0])
+    rooms = [title for title in headings if lists_times and any(map(str.isdigit, title))]
+    return any(len(kind) >= _GRID_COLUMNS_MIN and 2 * len(kind) > len(headings) for kind in (days, times, rooms))
+
+
+def _completed(fields: Sequence[str], titles: Sequence[str], columns: Sequence[Sequence[str]]) -> list[str]:
+    """Return the fields with the dates, times and course names that the cells of other columns appear to hold."""
+    fields = [*fields, *[IGNORED] * (len(columns) - len(fields))]
+    for index, (title, cells) in enumerate(zip(titles, columns, strict=True)):
+        if not cells or fields[index] in _TIME_FIELDS:
+            continue
+        titled_field = field_for_title(title, SECTIONS)
+        if holds_dates(set(cells)) and (titled_field == DATES or holds_dates_with_times(cells) or DATES not in fields):
+            fields[index] = DATES
+        elif fields[index] == IGNORED or not (titled_field or extra_field_for_title(title)):
+            fields[index] = _time_field(title, cells, fields) or fields[index]
+    if PROGRAM not in fields:
+        names = [index for index, cells in enumerate(columns) if fields[index] == IGNORED and _are_names(cells)]
+        if names:
+            fields[max(names, key=lambda index: len(set(columns[index])))] = PROGRAM
+    return fields
+
+
+def _time_field(title: str, cells: Sequence[str], fields: Sequence[str]) -> str | None:
+    """Return the field of a column with days, times or durations that `fields` still lack, or None."""
+    titled_field = field_for_title(title, SECTIONS)
+    has_start = HOURS in fields or FROM in fields
+    if extra_field_for_title(title) == DURATION or (has_start and all(map(has_unit, cells))):
+        return None if UNTIL in fields or DURATION in fields else DURATION
+    if whole_number(cells[0]) is None and are_days(cells):
+        return None if DAYS in fields else DAYS
+    times = [split_time(cell)[1] or cell for cell in cells]
+    if not mostly_times(times) and not mostly_starts(times):
+        return None
+    if titled_field in _TIME_FIELDS:
+        return titled_field
+    if not is_time(times[0]):
+        return None if has_start else HOURS
+    return next((field for field in (FROM, UNTIL) if field not in fields), None)
+
+
+def _are_names(cells: Sequence[str]) -> bool:
+    return 2 * sum(any(map(str.isalpha, cell)) for cell in cells) > len(cells)
+
+
+def _try(source: DecodedFile, options: ListOptions, read: _Read, *, may_add_faculties: bool) -> list[str] | Diagnostic:
+    """Read a file. Return the further options with which most of its rows are valid, or the reason why they are not."""
+    required_options: list[str] = []
+    while True:
+        unknown_faculties: Mapping[str, int] = {}
+        try:
+            result = read(source, options)
+            reasons = [*result.problems, *(reason for row in result.left_out for reason in row.why)]
+            if not result.problems and len(result.requests) > len(result.left_out):
+                return required_options
+            reason, unknown_faculties = (
+                reasons[0] if reasons else Diagnostic("no_start_and_end"),
+                result.unknown_faculties,
+            )
+        except InvalidImportFile as error:
+            reason = error.diagnostic
+        remedies = _remedies(
+            reason, options, unknown_faculties if may_add_faculties else {}, _first_date(source, options)
+        )
+        remedy = next((remedy for remedy in remedies if remedy[0] not in required_options), None)
+        if remedy is None:
+            return reason
+        required_options.append(remedy[0])
+        options = remedy[1]
+
+
+def _first_date(source: DecodedFile, options: ListOptions) -> date | None:
+    with suppress(InvalidImportFile):
+        table = with_date_columns(find_table(source, SECTIONS, options.columns), None)
+        return min(filter(None, map(RowDates(table).single_date, table.rows)), default=None)
+    return None
+
+
+def _remedies(
+    reason: Diagnostic, options: ListOptions, unknown_faculties: Mapping[str, int], first_date: date | None
+) -> Iterator[tuple[str, ListOptions]]:
+    """Yield the command-line options that may remove an obstacle, each with options that simulate it."""
+    if reason.code == "no_faculty":
+        yield "--faculty ID", replace(options, faculty_id=0)
+    if reason.code == "no_end":
+        yield DURATION_OPTION, replace(options, duration=5)
+    if reason.code == "needs_first_day" and first_date is not None:
+        yield "--from DATE", replace(options, first_day=first_date)
+    if unknown_faculties:
+        new_faculties = dict(enumerate(unknown_faculties, max(options.faculties, default=0) + 1))
+        yield "--add-faculties", replace(options, faculties={**options.faculties, **new_faculties})

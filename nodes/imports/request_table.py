@@ -1,0 +1,115 @@
+"""Find the table of a list of requests, decide what its columns mean, and select its rows."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from nodes.imports.allocations_as_requests import with_counted_rooms
+from nodes.imports.ambiguous_columns import (
+    has_days_without_times,
+    with_course_numbers,
+    with_faculty_column,
+)
+from nodes.imports.columns import (
+    DAYS,
+    FACULTY,
+    FROM,
+    HOURS,
+    IGNORED,
+    LABELS,
+    UNTIL,
+    column_list,
+)
+from nodes.imports.extra_columns import with_detected_extras, with_named_extras
+from nodes.imports.faculty_lookup import FacultyResolver
+from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
+from nodes.imports.files.tables import DecodedFile
+from nodes.imports.list_options import ListOptions
+from nodes.imports.meeting_rows import RowTimesParser
+from nodes.imports.request_row_selection import with_records, without_totals
+from nodes.imports.request_rows import (
+    CRN,
+    DATES,
+    REQUEST_COLUMNS,
+    WEEKDAYS,
+    WEEKS,
+)
+from nodes.imports.schedule_columns import find_ignored_times
+from nodes.imports.sections import find_section_table
+from nodes.imports.table_detection import DetectedTable, find_table
+
+_SECTION_FIELDS: Final = (HOURS, FROM, UNTIL, DAYS, DATES, WEEKS, CRN, *WEEKDAYS)
+"""The fields that only a list with meeting times has."""
+
+
+def find_request_table(source: DecodedFile, options: ListOptions) -> tuple[DetectedTable, bool]:
+    """Return a file's table of requests, and whether its rows have meeting times. Raise `InvalidImportFile`."""
+    is_explicit = options.columns is not None
+    sections = find_section_table(source, options)
+    times_parser = None if sections is None else RowTimesParser(sections)
+    has_hours = times_parser is not None and times_parser.has_hours
+    if sections is not None and has_hours:
+        table = sections if is_explicit else with_course_numbers(sections)
+    else:
+        table = _table_without_times(source, sections, options)
+    table = _with_faculties(
+        table, options.faculties, has_default=options.faculty_id is not None, is_explicit=is_explicit
+    )
+    if not has_hours and not is_explicit and (ignored_times := find_ignored_times(table)):
+        # Each row would get its rooms for the whole week.
+        raise InvalidImportFile(Diagnostic("passed_times", ignored_times), _named_columns(table, sections))
+    table = with_records(with_counted_rooms(table))
+    if not is_explicit:
+        lacks_ends = times_parser is not None and times_parser.lacks_ends
+        table = with_detected_extras(table, has_hours=has_hours, lacks_ends=lacks_ends)
+    return (table if has_hours else without_totals(table)), has_hours
+
+
+def _table_without_times(source: DecodedFile, sections: DetectedTable | None, options: ListOptions) -> DetectedTable:
+    """Return the table of a file in which no meeting times were found. `sections` is its reading as sections."""
+    try:
+        table = with_named_extras(find_table(source, REQUEST_COLUMNS, options.columns, options.sheets))
+    except InvalidImportFile:
+        if sections is None or not (
+            sections.column_indexes(HOURS, DAYS, FROM, UNTIL, DATES) or sections.extra_indexes(DATES)
+        ):
+            raise
+        raise _no_times_error(sections) from None  # the header was recognized, so blame the cells
+    if sections is None:
+        return table
+    if options.columns is not None:
+        if any(map(sections.distinct_cells, sections.column_indexes(HOURS, FROM, UNTIL))):
+            raise _no_times_error(sections)
+        for index in table.column_indexes(LABELS):
+            if table.columns[index].label in _SECTION_FIELDS:  # these words must not be taken for room features
+                table = table.with_field(index, IGNORED)
+    title = has_days_without_times(sections)
+    return table if title is None else table.with_note(Diagnostic("no_times", (title,)))
+
+
+def _no_times_error(sections: DetectedTable) -> InvalidImportFile:
+    error = Diagnostic("no_start_and_end") if sections.rows else Diagnostic("nothing", ("request",))
+    return InvalidImportFile(error, column_list(sections.all_columns))
+
+
+def _named_columns(table: DetectedTable, sections: DetectedTable | None) -> str:
+    """Return the columns of a table without times, with those that its reading as sections has besides."""
+    if sections is None or len(sections.columns) != len(table.columns):
+        return column_list(table.columns)
+    pairs = zip(table.columns, sections.all_columns, strict=True)
+    return column_list(
+        [other if column.field == IGNORED and other.field != FACULTY else column for column, other in pairs]
+    )
+
+
+def _with_faculties(
+    table: DetectedTable, faculties: Mapping[int, str], *, has_default: bool, is_explicit: bool
+) -> DetectedTable:
+    """Choose the faculty column. Raise `InvalidImportFile` if no column, sheet name or default names a faculty."""
+    table = with_faculty_column(table, FacultyResolver(faculties), has_default=has_default, is_explicit=is_explicit)
+    if not has_default and table.column_index(FACULTY) is None and all(row.sheet is None for row in table.rows):
+        error = InvalidImportFile(Diagnostic("no_faculty"), column_list(table.all_columns))
+        error.similar_sheets = table.similar_sheets
+        raise error
+    return table

@@ -1,0 +1,71 @@
+"""Read the dates of a table's rows, from date columns and from times such as `2026-09-07 10:00`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from datetime import date
+
+from nodes.imports.cells import is_placeholder
+from nodes.imports.columns import FROM, HOURS, UNTIL, by_cells, cell_at, field_for_title
+from nodes.imports.date_parser import DateParser, split_time
+from nodes.imports.files.tables import Row
+from nodes.imports.request_rows import DATES, GROUP, PROGRAM, SECTIONS
+from nodes.imports.table_detection import DetectedTable
+from nodes.imports.weekdays import TimeParseError
+
+
+class RowDates:
+    """The dates of a table's rows. `indexes` are the columns that have any."""
+
+    def __init__(self, table: DetectedTable) -> None:
+        self._table = table
+        self._dates = sorted((*table.column_indexes(DATES), *table.extra_indexes(DATES)))
+        self._times = [
+            index for index in table.column_indexes(HOURS, FROM, UNTIL)
+            if any(split_time(cell)[1] for cell in table.distinct_cells(index))
+        ]  # fmt: skip
+        self.indexes = [*self._dates, *self._times]
+        self.cells = by_cells(self.indexes, self._cells)
+        self.dates = by_cells(self.indexes, self._parse)
+        cells = [cell for index in self._dates for cell in table.distinct_cells(index)]
+        cells += [cell for index in self._times for cell in table.distinct_cells(index) if split_time(cell)[1]]
+        self._parser = DateParser(cells)
+
+    @property
+    def has_one_per_row(self) -> bool:
+        """Whether the table has a place for the date of a meeting, rather than for a course's first or last day."""
+        if len(self._dates) != 1:
+            return not self._dates and bool(self._times)
+        words = self._table.columns[self._dates[0]].title.replace("_", " ").split()
+        return not any(field_for_title(word, SECTIONS) in (FROM, UNTIL) for word in words)
+
+    def single_date(self, row: Row) -> date | None:
+        """Return the date of a row that has exactly one, and a valid one."""
+        with suppress(TimeParseError):
+            if len(dates := self.dates(row)) == 1:
+                return next(iter(dates))
+        return None
+
+    def lists_single_meetings(self) -> bool:
+        """Return whether most sections with a single date per row have only one such row, as exams do."""
+        names = self._table.column_indexes(PROGRAM, GROUP)
+        days: dict[tuple[str, ...], set[str]] = {}
+        for row in self._table.rows if self.indexes else ():
+            if self.is_single(row):
+                section = tuple(cell_at(row, index) for index in names)
+                days.setdefault(section, set()).add(split_time(self.cells(row)[0])[0])
+        return 2 * sum(len(section_days) <= 2 for section_days in days.values()) > len(days)
+
+    def is_single(self, row: Row) -> bool:
+        """Return whether a row is for one day, even if its date is ambiguous."""
+        cells = self.cells(row)
+        return len({split_time(cell)[0] for cell in cells}) == 1 and (len(cells) > 1 or self.has_one_per_row)
+
+    def _cells(self, row: Row) -> Sequence[str]:
+        cells = [cell for index in self._dates if not is_placeholder(cell := cell_at(row, index))]
+        return cells + [cell for index in self._times if split_time(cell := cell_at(row, index))[1]]
+
+    def _parse(self, row: Row) -> Mapping[date, str]:
+        """Return a row's dates, each with its cell, or raise `TimeParseError`."""
+        return {self._parser.read(cell): cell for cell in self.cells(row)}

@@ -1,0 +1,195 @@
+"""Decide from their cells which columns hold the days, times and dates of sections."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from itertools import islice
+from typing import Final
+
+from nodes.imports.calendar_names import fold, split_words
+from nodes.imports.cells import is_placeholder, whole_number, word_set, words_in
+from nodes.imports.columns import DAYS, FROM, HOURS, IGNORED, UNTIL, Column, cell_at, field_for_title
+from nodes.imports.date_columns import holds_dates_with_times
+from nodes.imports.date_parser import split_time
+from nodes.imports.files.diagnostics import Diagnostic
+from nodes.imports.meeting_rows import RowTimesParser, weekdays_of
+from nodes.imports.request_rows import (
+    CLASSROOMS,
+    DATES,
+    DEPARTMENT,
+    EXAM_WORDS,
+    GROUP,
+    PROGRAM,
+    SECTIONS,
+    SHIFT,
+    WEEKDAYS,
+    WEEKS,
+)
+from nodes.imports.row_dates import RowDates
+from nodes.imports.table_detection import DetectedTable
+from nodes.imports.time_parser import (
+    are_weekday_initials,
+    is_time,
+    mostly_times,
+)
+from nodes.imports.weekdays import TimeParseError, weekdays_of_titles
+from projections.rooms.domain.meeting_times import (
+    SLOT_MINUTES,
+)
+
+_DIGIT: Final = re.compile(r"\d")
+_ROOM_COUNT_MAX: Final = 10
+"""Rows rarely request more rooms than this, so larger numbers are taken as room names."""
+
+_SAMPLE_CELLS: Final = 100
+"""The number of cells sampled to infer a column's field."""
+
+_WEEK_COUNT: Final = re.compile(r"\d+(?:[.,]0+)?|(?:[6-9]|\d\d)[.,]5")
+"""A number of weeks, such as `15` or `7,5`, as opposed to a list of weeks such as `1,3`."""
+
+
+def with_checked_columns(table: DetectedTable) -> DetectedTable:
+    """Return the table with ambiguous column titles resolved by inspecting the cells."""
+    table = replace(table, columns=_map_weekday_letters(table.columns))
+    table = _map_exam_columns(replace(table, columns=_map_weekday_names(table)))
+    group, shift = table.column_index(GROUP), table.column_index(SHIFT)
+    if group is None or (shift is not None and _shift_names_sections(table, shift, group)):
+        group = shift
+
+    programs = table.column_indexes(PROGRAM)
+    is_numbered = any(_DIGIT.match(cell) for index in programs[:1] for cell in table.distinct_cells(index))
+
+    notes = [*table.notes]
+
+    def resolve(index: int, column: Column) -> str:
+        if column.field in (GROUP, SHIFT):
+            return GROUP if index == group else IGNORED
+        if column.field == IGNORED:
+            return DATES if _names_date_and_time(column.title) and not table.column_indexes(DATES) else IGNORED
+        cells = table.distinct_cells(index)
+        if column.field == DEPARTMENT:
+            return PROGRAM if is_numbered else IGNORED
+        if column.field == HOURS:
+            return HOURS if any(map(_DIGIT.search, cells)) and not all(map(_is_number, cells)) else IGNORED
+        if column.field in (FROM, UNTIL):
+            return column.field if any(split_time(cell)[1] or is_time(cell) for cell in cells) else IGNORED
+        if column.field == WEEKS and all(map(_WEEK_COUNT.fullmatch, cells)):
+            if cells:
+                notes.append(Diagnostic("week_counts", (column.title,)))
+            return IGNORED
+        if column.field == CLASSROOMS:
+            return CLASSROOMS if all(map(_is_count, cells)) else IGNORED
+        return column.field
+
+    columns = [column._replace(field=resolve(index, column)) for index, column in enumerate(table.columns)]
+    return replace(table, columns=columns, notes=notes)
+
+
+def _names_date_and_time(title: str) -> bool:
+    """Return whether a title is like `Date and time` or `Fecha y hora`."""
+    words = words_in(title)
+    fields = [field_for_title(word, SECTIONS) for word in words if word not in ("and", "y", "e", "und", "et")]
+    return fields == [DATES, HOURS] or words == ["datetime"]
+
+
+def without_unusable_dates(table: DetectedTable) -> DetectedTable:
+    """Set aside the date columns, which cannot be converted to weeks unless the term's first day is known."""
+    indexes = table.column_indexes(DATES)
+    for index in indexes:
+        table = table.with_field(index, IGNORED)
+    return replace(table, extra_fields={**table.extra_fields, **dict.fromkeys(indexes, DATES)})
+
+
+def _map_weekday_names(table: DetectedTable) -> Sequence[Column]:
+    """Map columns with titles such as `ma;di;wo;do;vr` to weekdays, in the language that knows the most of them."""
+    titles = {
+        index: fold(column.title)
+        for index, column in enumerate(table.columns)
+        if column.field in (IGNORED, *WEEKDAYS) and split_words(column.title)
+    }
+    if len(titles) < 3 or not (table.column_indexes(*WEEKDAYS) or _may_have_weekday_columns(table, titles)):
+        return table.columns
+    days = weekdays_of_titles(list(titles.values()))
+    return [
+        column._replace(field=WEEKDAYS[days[titles[index]]]) if titles.get(index) in days else column
+        for index, column in enumerate(table.columns)
+    ]
+
+
+def _may_have_weekday_columns(table: DetectedTable, indexes: Iterable[int]) -> bool:
+    """Return whether no column names the days, although one of the given columns contains times."""
+    return not table.column_indexes(DAYS) and any(mostly_times(_sample(table, index)) for index in indexes)
+
+
+def _sample(table: DetectedTable, index: int) -> Sequence[str]:
+    filled = (cell for row in table.rows if not is_placeholder(cell := cell_at(row, index)))
+    return list(islice(filled, _SAMPLE_CELLS))
+
+
+def _map_exam_columns(table: DetectedTable) -> DetectedTable:
+    """Use columns such as `Exam Date`, unless the table lists weekly classes and merely mentions their exams."""
+    exams, exam_words = table, word_set(EXAM_WORDS)
+    for index in table.column_indexes(IGNORED):
+        words = words_in(table.columns[index].title)
+        if not exam_words.isdisjoint(words):
+            field = field_for_title(" ".join(word for word in words if word not in (*exam_words, "final")), SECTIONS)
+            if field in (HOURS, FROM, UNTIL) and table.column_indexes(HOURS, FROM, UNTIL):
+                return table
+            if field in (DATES, DAYS, HOURS, FROM, UNTIL) and table.column_index(field) is None:
+                exams = exams.with_field(index, field)
+    if exams is table:
+        return table
+    classes, dates = RowTimesParser(table, duration=SLOT_MINUTES), RowDates(exams)
+    agreements = Counter[bool]()
+    for row in table.rows:
+        try:
+            days = weekdays_of(classes.hours(row))
+        except TimeParseError:
+            continue
+        if len(days) > 1:
+            return table
+        day = dates.single_date(row)
+        agreements[day is not None and day.weekday() in days] += 1
+    # A few weekdays that contradict their dates are mistakes, which get a warning.
+    return exams if agreements[True] > agreements[False] or not agreements else table
+
+
+def _map_weekday_letters(columns: Sequence[Column]) -> Sequence[Column]:
+    """Map columns with single-letter titles such as `L;M;X;J;V` to weekdays."""
+    indexes = [index for index, column in enumerate(columns) if len(column.title) == 1 and column.title.isalpha()]
+    if not are_weekday_initials("".join(columns[index].title for index in indexes)):
+        return columns
+    days = dict(zip(indexes, WEEKDAYS, strict=False))
+    return [column._replace(field=days.get(index, column.field)) for index, column in enumerate(columns)]
+
+
+def _shift_names_sections(table: DetectedTable, shift: int, group: int) -> bool:
+    """Return whether the `Turno` (shift) column holds section names rather than times of day.
+
+    This is the case in Portuguese files, where `Turma` is a cohort of students.
+    """
+    shifts, groups = ({cell_at(row, index) for row in table.rows} for index in (shift, group))
+    return len(shifts) > len(groups) and any(map(_DIGIT.search, shifts))
+
+
+def _is_number(cell: str) -> bool:
+    return re.fullmatch(r"[\d.,]+", cell) is not None
+
+
+def _is_count(cell: str) -> bool:
+    number = whole_number(cell)
+    return number is not None and number <= _ROOM_COUNT_MAX
+
+
+def find_ignored_times(table: DetectedTable) -> tuple[str, str] | None:
+    """Return the title and a cell of an ignored column that appears to contain meeting times, or None."""
+    for index in table.unused_indexes():
+        field, cells = field_for_title(table.columns[index].title, SECTIONS), _sample(table, index)
+        if (field in (None, HOURS, FROM, UNTIL, DAYS, *WEEKDAYS) and mostly_times(cells)) or holds_dates_with_times(
+            cells
+        ):
+            return table.title(index), cells[0]
+    return None
