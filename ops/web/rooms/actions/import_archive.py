@@ -55,7 +55,9 @@ class FileStore:
         """
         identity = [term, name, sorted(faculty_ids)]
         key = sha256(json.dumps([*identity, file.options.sheets]).encode()).hexdigest()[:32]
-        description = json.dumps([*identity, file.options], default=date.isoformat).encode()
+        # Earlier releases can read the description if it has no duration.
+        options = file.options[:-1] if file.options.duration is None else file.options
+        description = json.dumps([*identity, options], default=date.isoformat).encode()
         with _writing:
             make_directory(self._folder.parent, 0o700)
             make_directory(self._folder, 0o700)
@@ -84,9 +86,9 @@ class FileStore:
         path = self._folder / key
         try:
             with path.open("rb") as file:
-                term, name, faculty_ids, (faculty_id, columns, sheets, first, apart) = json.loads(file.readline())
+                term, name, faculty_ids, (faculty_id, columns, sheets, first, *others) = json.loads(file.readline())
                 data = file.read() if with_data else b""
-            options = ReadOptions(faculty_id, columns, sheets, first and date.fromisoformat(first), apart)
+            options = ReadOptions(faculty_id, columns, sheets, first and date.fromisoformat(first), *others)
             return StoredFile(key, term, name, faculty_ids, path.stat().st_mtime_ns // 1_000), ImportFile(data, options)
         except (OSError, ValueError, TypeError):
             return None

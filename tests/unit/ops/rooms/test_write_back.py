@@ -236,6 +236,14 @@ def test_reimporting_an_annotated_file_is_idempotent_and_prefers_its_listed_room
     assert [room for room, _ in results(following, copy)] == ["A-2", "A-2", "A-2", ""]
 
 
+def test_import_archive_keeps_a_duration_and_reads_files_stored_without_one(tmp_path):
+    store = FileStore(tmp_path)
+    key = store.save("1", "exams.csv", {1}, ImportFile(b"a", ReadOptions(sheets=[], duration=90)))
+    assert store.load(key)[1].options.duration == 90
+    (tmp_path / "web" / "lists" / key).write_bytes(b'["1", "exams.csv", [1], [1, null, [], null, true]]\na')
+    assert store.load(key)[1] == (b"a", ReadOptions(1, sheets=[], apart=True))
+
+
 def test_import_archive_keeps_only_the_newest_files(tmp_path, monkeypatch):
     monkeypatch.setattr(import_archive, "FILES_PER_TERM_MAX", 2)
     monkeypatch.setattr(import_archive, "FILES_MAX", 3)
