@@ -48,7 +48,7 @@ def test_meeting_is_drawn_between_its_hours_and_listed_on_a_phone(visit: Visitor
 
 def test_grid_is_one_tab_stop_and_keeps_the_focus_during_a_live_update(site: Site, visit: Visitor) -> None:
     page = visit(TUESDAY)
-    expect(page.locator(".day-grid a[tabindex='0']")).to_have_count(1)
+    expect(page.locator(".day-grid a:not([tabindex='-1'])")).to_have_count(1)
     page.get_by_role("link", name="A1", exact=True).focus()
     for key in ("ArrowRight", "ArrowDown"):
         page.keyboard.press(key)
@@ -57,7 +57,7 @@ def test_grid_is_one_tab_stop_and_keeps_the_focus_during_a_live_update(site: Sit
     book(site, "Cálculo", "Tu 15-16", "A1")
     expect(page.locator(".day-grid")).to_contain_text("Cálculo")
     expect(slot).to_be_focused()
-    expect(page.locator(".day-grid a[tabindex='0']")).to_have_count(1)
+    expect(page.locator(".day-grid a:not([tabindex='-1'])")).to_have_count(1)
 
 
 def test_free_room_is_found_without_javascript(visit: Visitor) -> None:

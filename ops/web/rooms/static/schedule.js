@@ -25,7 +25,7 @@ let tabStop = null;
 function setTabStop(link) {
   const grid = schedule.querySelector(".day-grid");
   if (!grid) return;
-  tabStop = link ?? document.getElementById(tabStop?.id) ?? grid.querySelector("a");
+  tabStop = link ?? document.getElementById(tabStop?.id) ?? grid.querySelector(".is-wanted a") ?? grid.querySelector("a");
   for (const other of grid.querySelectorAll("a")) {
     const tabIndex = !isWide.matches || other === tabStop ? 0 : -1;
     if (other.tabIndex !== tabIndex) other.tabIndex = tabIndex;
