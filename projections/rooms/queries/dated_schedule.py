@@ -241,12 +241,13 @@ class _TermSchedule:
         if self._calendar is None:
             return
         versions = self._history.versions[row]
-        hours = [(self._history.wishes.values[version.wish].fit or ANY).times for version in versions]
+        requirements = [self._history.wishes.values[version.wish].fit or ANY for version in versions]
+        hours = [version.times for version in requirements]
         seen = set(self._slots(versions[-1].placements, hours[-1], day))
         for index in reversed(range(len(versions) - 1)):
             slots = self._slots(versions[index].placements, hours[index], day)
             for slot in slots:
-                if slot not in seen and self._needs_notice(row, slot, day):
+                if slot not in seen and (_is_single(requirements[index]) or self._needs_notice(row, slot, day)):
                     when = Occurrence(day, slot.start, slot.end)
                     former_rooms = {other.position for other in slots if other.start == slot.start}
                     change = self._change(row, when, hours[index:], former_rooms)
@@ -254,14 +255,12 @@ class _TermSchedule:
             seen.update(slots)
 
     def _needs_notice(self, row: int, slot: _Slot, day: date) -> bool:
-        """Return whether people may still look for a meeting at its former room and time.
+        """Return whether people may still look for a weekly meeting at its former room and time.
 
         That is not so long after a permanent change, or if the section never met there.
         """
         assert self._calendar is not None
         history = self._history
-        if _is_single(history.wish_of(row).fit or ANY):
-            return True
         placements, hours = history.placements(row, self._seq), history.hours(row)
         is_closed = any(self.closures_of(self.catalog.bits[slot.position], day))
         first_week = -self._calendar.week_of(day) if is_closed else -NOTICE_WEEKS

@@ -167,9 +167,9 @@ class BlockBuilder:
     def meeting(self, meeting: ScheduledMeeting, row_room: Room | None = None, rivals: Sequence[str] = ()) -> Block:
         """Describe a meeting. Its room is named unless that is `row_room`, under which it is listed."""
         requirements, translate = meeting.requirements, self.translate
-        label, title = meeting.name, requirements.title
+        label, title = meeting.name, "" if requirements.title == meeting.program else requirements.title
         if meeting.is_single and title:
-            label, title = title, "" if label.startswith(title) else label
+            label, title = title, label
         details = [meeting.room.id if meeting.room and meeting.room != row_room else "", title, *requirements.also]
         if self.schedule.calendar is None and (weeks := requirements.weeks):
             details.insert(0, translate("week.some", count=weeks.bit_count(), weeks=weeks_in_words(weeks)))
@@ -252,8 +252,8 @@ class BlockBuilder:
         room, change = meeting.room.id if meeting.room else "", meeting.change
         if change is not None and change.to is not None:
             return meeting_url(meeting.request, change.to.day, change.to.start, next(iter(change.rooms), ""))
-        if change is not None or meeting.is_held or self.schedule.calendar is None:
-            return url_with(f"/solicitudes/{meeting.request}", {"aula": room if change is None else ""})
+        if meeting.is_held or self.schedule.calendar is None:
+            return url_with(f"/solicitudes/{meeting.request}", {"aula": room})
         return meeting_url(meeting.request, meeting.day, meeting.start, room)
 
     def _closure(self, part: ScheduledClosure, room: Room) -> Block:

@@ -249,6 +249,13 @@ def test_cancelled_and_rescheduled_meetings_are_told_apart(campus, site):
     assert offered_times(site, "/aulas?fecha=2027-03-29", "A1")[0] == "08:00-09:00"
 
 
+def test_cancelled_single_booking_frees_its_room_and_stays_visible(campus, site):
+    campus.book("talk", hours=(), dates=(("2027-03-16", 600, 660),), seats=15)
+    campus.amend("talk", on("2027-03-16"), cancels=True)
+    assert entries(site, "/aulas?fecha=2027-03-16&desde=10:00")["A1"][0].startswith("changed: Sistemas talk")
+    assert "has no room" not in site.text("/aulas?fecha=2027-03-16")
+
+
 def test_permanent_move_is_announced_for_two_weeks(campus, site):
     campus.move("algebra", "A1", "A2", FROM_TODAY)
     assert week(site, "2027-03-08") == ["Monday 8 weekly: Sistemas algebra, 8:00–10:00"]
