@@ -13,7 +13,8 @@ from ops.rooms.services.meeting_changes import MeetingSelection
 from ops.terminal.time_zone import local
 from ops.text.dates import date_in_words
 from ops.text.effects import sentences_of
-from ops.text.requests import reason_in_words, translated_reason
+from ops.text.reasons import translated_reason
+from ops.text.requests import reason_in_words
 from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
