@@ -1,10 +1,11 @@
-"""`python -m tests.bench.throughput` loads a cluster directly and through faculties."""
+"""The throughput and comparison benchmarks run to their end."""
 
 from __future__ import annotations
 
 import json
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -22,3 +23,15 @@ def test_throughput_benchmark_reports_a_positive_transaction_rate(route: str) ->
     assert process.returncode == 0, process.stderr
     [row] = json.loads(process.stdout)
     assert row["in_flight"] == 5 and row["per_second"] > 0 and row["cluster_cpu_us"] > 0
+
+
+@pytest.mark.prove
+@pytest.mark.skipif(not Path("/usr/lib/postgresql").is_dir(), reason="needs PostgreSQL")
+def test_comparison_checks_the_real_job_on_both_systems() -> None:
+    words = ("--workload", "sections", "--rounds", "1", "--requests", "100", "--warm-up", "50", "--alone", "5")
+    process = subprocess.run(
+        [sys.executable, "-m", "tests.bench.comparison", *words],
+        env=environ(), capture_output=True, text=True, timeout=4 * WITHIN_S, check=False,
+    )  # fmt: skip
+    assert process.returncode == 0, process.stderr
+    assert "arrays" in process.stdout and "TLS, prepared" in process.stdout and "Checked" in process.stdout
