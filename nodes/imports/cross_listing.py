@@ -7,15 +7,16 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
-from functools import cache, lru_cache
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from functools import lru_cache, partial
 from operator import attrgetter
 from typing import Final, NamedTuple
 
 from nodes.imports.ambiguous_columns import building_columns, is_place_title, room_columns
 from nodes.imports.cells import is_placeholder, means_no, word_set, words_in
-from nodes.imports.columns import IGNORED, LABELS_WORDS, SEATS_WORDS, cell_at
+from nodes.imports.columns import IGNORED, LABELS_WORDS, SEATS_WORDS, by_cells, cell_at
 from nodes.imports.files.tables import Row
+from nodes.imports.list_options import TermDetails
 from nodes.imports.named_rooms import RoomFinder
 from nodes.imports.request_builder import TransactionIds
 from nodes.imports.request_rows import ParsedRequestRow
@@ -45,10 +46,11 @@ class SectionGroup(NamedTuple):
 
 
 def section_groups(
-    table: DetectedTable, sections: Sequence[ImportedSection], catalog: Catalog | None, room_finder: RoomFinder
+    table: DetectedTable, sections: Sequence[ImportedSection], term: TermDetails, room_finder: RoomFinder
 ) -> list[SectionGroup]:
-    """Return the groups of cross-listed sections. `catalog` has the capacities of the rooms that the file names."""
-    clues, capacities = _CrossListingClues(table, sections, room_finder), _capacities(catalog)
+    """Return the groups of cross-listed sections."""
+    clues = _CrossListingClues(table, sections, _listed_rooms(table, sections, term.cross_listed, room_finder))
+    capacities = _capacities(term.catalog)
     if not any(clues.rooms) and not any(clues.cells):
         return []
     by_times = defaultdict[object, list[int]](list)
@@ -84,7 +86,10 @@ def _capacities(catalog: Catalog | None) -> dict[str, int]:
 
 
 def _listed_rooms(
-    table: DetectedTable, sections: Sequence[ImportedSection], room_finder: RoomFinder
+    table: DetectedTable,
+    sections: Sequence[ImportedSection],
+    already_combined: Collection[str],
+    room_finder: RoomFinder,
 ) -> list[set[tuple[str, str]]]:
     """Return the rooms that the file lists for each section, each as its name and the place in which it lies."""
     titled_rooms = room_columns(table)
@@ -94,37 +99,44 @@ def _listed_rooms(
     has_only_places = places == rooms
     rooms, places = (places, []) if has_only_places else ([index for index in rooms if index not in places], places)
 
-    @cache
-    def is_room(cell: str) -> bool:
-        if has_only_places and not any(map(str.isdigit, cell)):
-            return bool(room_finder.rooms_in(cell))  # a place such as `Main Campus` holds many rooms
-        return names_room(cell)
-
-    def rooms_of(row: Row) -> Iterator[tuple[str, str]]:
+    def rooms_of(row: Row, trusts_places: bool) -> frozenset[tuple[str, str]]:
+        found = set()
         for room in rooms:
-            if is_room(cell_at(row, room)):
-                name = " ".join([cell_at(row, index) for index in (*buildings, room)])
-                yield _key(name), _key(" ".join([cell_at(row, index) for index in places]))
+            cell = cell_at(row, room)
+            # A place such as `Main Campus` holds many rooms.
+            if names_room(cell) and (trusts_places or any(map(str.isdigit, cell)) or room_finder.rooms_in(cell)):
+                name = " ".join(cell_at(row, index) for index in (*buildings, room))
+                found.add((_key(name), _key(" ".join(cell_at(row, index) for index in places))))
+        return frozenset(found)
 
-    return [{room for row in section.rows for room in rooms_of(row)} for section in sections]
+    cached_rooms = by_cells([*buildings, *rooms, *places], partial(rooms_of, trusts_places=not has_only_places))
+    listed_rooms = []
+    for section in sections:
+        # Sections that share a request stay together, whatever their place is called.
+        is_combined = has_only_places and _name(section) in already_combined
+        read = partial(rooms_of, trusts_places=True) if is_combined else cached_rooms
+        listed_rooms.append(set[tuple[str, str]]().union(*map(read, section.rows)) if rooms else set())
+    return listed_rooms
 
 
 class _CrossListingClues:
     """The rooms that the file lists for each section, and its cells in columns of cross-listings."""
 
-    def __init__(self, table: DetectedTable, sections: Sequence[ImportedSection], room_finder: RoomFinder) -> None:
+    def __init__(
+        self, table: DetectedTable, sections: Sequence[ImportedSection], rooms: Sequence[set[tuple[str, str]]]
+    ) -> None:
         self._sections = sections
         columns = [
             index
             for index in table.column_indexes(IGNORED)
             if _TITLE.search(" ".join(words_in(table.columns[index].title)))
         ]
-        self.rooms = _listed_rooms(table, sections, room_finder)
+        self.rooms = rooms
         self.cells = [
             {
                 _key(cell) for row in section.rows for index in columns
                 if not means_no(cell := cell_at(row, index)) and not is_placeholder(cell)
-            } - _MARKS
+            } - _MARKS if columns else set()
             for section in sections
         ]  # fmt: skip
 

@@ -21,10 +21,12 @@ _FULL_DATE: Final = re.compile(
 )
 _MONTH: Final = (
     r"(?:jan(?:uary)?|feb(?:ruary)?|mar(?:ch)?|apr(?:il)?|may|june?|july?|aug(?:ust)?|sep(?:t|tember)?|oct(?:ober)?|"
-    r"nov(?:ember)?|dec(?:ember)?|de [a-z]{4,10})"
+    r"nov(?:ember)?|dec(?:ember)?)"
 )
+_SPANISH_MONTHS: Final = "enero|febrero|marzo|abril|mayo|junio|julio|agosto|septiembre|octubre|noviembre|diciembre"
+_DAY: Final = r"\d\d?(?:st|nd|rd|th)?"
 _WITHOUT_YEAR: Final = re.compile(
-    rf"(?:[^\W\d]+[.,]* )?(?:\d\d?(?:st|nd|rd|th)?[ -]{_MONTH}\.?|{_MONTH}\.? \d\d?(?:st|nd|rd|th)?)", re.IGNORECASE
+    rf"(?:[^\W\d]+[.,]* )?(?:{_DAY}[ -]{_MONTH}\.?|{_MONTH}\.? {_DAY}|\d\d? de (?:{_SPANISH_MONTHS}))", re.IGNORECASE
 )
 _NAMED: Final = re.compile(r"(\D*)(\d{4}|\d\d?)(\D+)(\d{4}|\d\d?)\D*")
 _FILLERS: Final = frozenset(["-", "de", "del", "d", "of", "st", "nd", "rd", "th", "er", "o"])

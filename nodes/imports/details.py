@@ -36,6 +36,8 @@ class DetailsReader:
 
     def read(self, rows: Sequence[Row]) -> NamedTexts:
         """Return the details of a request. Texts that exceed a limit are shortened or dropped, with a note."""
+        if not self._columns:
+            return ()
         texts = {}
         for name, indexes in self._columns:
             # Sorted, so that reordering a section's rows is not a change.

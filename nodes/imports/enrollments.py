@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from functools import lru_cache
 from statistics import median
 from typing import Final
 
@@ -18,8 +19,11 @@ from nodes.imports.table_detection import DetectedTable
 from projections.rooms.domain.catalog import SEATS_MAX
 
 _GROUPED: Final = re.compile(r"[1-9]\d?[,.' \u2019]\d{3}")
-_SIZE_WORDS: Final = ENROLLMENT_WORDS | LIMIT_WORDS | word_set(f"{SEATS_WORDS} size headcount candidates expected")
+_SIZE_WORDS: Final = (
+    ENROLLMENT_WORDS | LIMIT_WORDS | word_set(f"{SEATS_WORDS} size quota headcount candidates expected")
+)
 _NOT_A_LIMIT: Final = ENROLLMENT_WORDS | word_set("actual act")
+_SAMPLE_ROWS: Final = 1_000
 _TYPICAL_CLASS: Final = range(10, 100)
 """The median of a column with an unknown title must lie here. Credits are smaller, and course numbers larger."""
 
@@ -42,11 +46,13 @@ class Enrollments:
     def largest(self, rows: Sequence[Row], seats: int) -> int:
         """Return the enrollment of a request whose first enrollment column says `seats`."""
         for index in self._further:
-            if unreadable_rows := [row for row in rows if _is_unreadable(cell_at(row, index))]:
-                self._notes.add("unread_enrollment", self._table.title(index), rows=unreadable_rows)
-            if (number := _largest(rows, index)) > seats:
-                seats = number
-                self._notes.add("larger_enrollment", self._table.title(index), rows=rows[:1])
+            for row in rows:
+                number = _number(cell := cell_at(row, index))
+                if number is None and not is_placeholder(cell):
+                    self._notes.add("unread_enrollment", self._table.title(index), rows=[row])
+                elif number is not None and number > seats:
+                    seats = number
+                    self._notes.add("larger_enrollment", self._table.title(index), rows=[row])
         for index in self._unused_counts:
             if _largest(rows, index) > seats:
                 self._notes.add("larger_unused", self._table.title(index), rows=rows[:1])
@@ -63,7 +69,7 @@ class Enrollments:
         """Return the unused column that most resembles an enrollment, by its title or else by its numbers."""
         table, by_numbers = self._table, None
         for index in table.unused_indexes():
-            cells = [cell for row in table.rows if not is_placeholder(cell := cell_at(row, index))]
+            cells = [cell for row in table.rows[:_SAMPLE_ROWS] if not is_placeholder(cell := cell_at(row, index))]
             numbers = [number for cell in cells if (number := _number(cell)) is not None]
             if 2 * len(numbers) <= len(cells):
                 continue
@@ -71,7 +77,8 @@ class Enrollments:
                 return index
             is_known = index in id_columns(table) or field_for_title(table.columns[index].title, SECTIONS)
             is_counter = len(numbers) > 2 and numbers == list(range(numbers[0], numbers[0] + len(numbers)))
-            if by_numbers is None and not is_known and not is_counter and int(median(numbers)) in _TYPICAL_CLASS:
+            is_code = is_counter or any(cell.startswith("0") and cell != "0" for cell in cells)
+            if by_numbers is None and not is_known and not is_code and int(median(numbers)) in _TYPICAL_CLASS:
                 by_numbers = index
         return by_numbers
 
@@ -80,6 +87,7 @@ def _is_limit(title_words: set[str]) -> bool:
     return bool(title_words & (LIMIT_WORDS | word_set(SEATS_WORDS)))
 
 
+@lru_cache(maxsize=4_096)
 def _number(cell: str) -> int | None:
     number = whole_number(cell)
     if number is None and _GROUPED.fullmatch(cell):
@@ -89,7 +97,3 @@ def _number(cell: str) -> int | None:
 
 def _largest(rows: Sequence[Row], index: int) -> int:
     return max(_number(cell_at(row, index)) or 0 for row in rows)
-
-
-def _is_unreadable(cell: str) -> bool:
-    return _number(cell) is None and not is_placeholder(cell)

@@ -162,7 +162,8 @@ class RowTimesParser:
         """
         same_day, other_day = set[_Position](), set[_Position]()
         previous_date, dated_count, weeks = None, 0, self._table.column_indexes(WEEKS)
-        for row in self._table.rows if self._dates.has_one_per_row else ():
+        are_dates_needed = self._has_first_day or self._needs_first_day
+        for row in self._table.rows if are_dates_needed and self._dates.has_one_per_row else ():
             hours = self._result(row)
             if self._dates.cells(row):
                 previous_date, dated_count = self._dates.single_date(row), dated_count + 1

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping
-from functools import reduce
+from functools import cache, reduce
 from typing import Final, NamedTuple
 
 from es.name_validation import composed, name_fault
@@ -20,12 +20,14 @@ from nodes.imports.columns import (
     FROM,
     HOURS,
     IGNORED,
+    LABELS,
     LABELS_WORDS,
     ROOM,
     SEATS,
     SEATS_WORDS,
     UNTIL,
     build_vocabulary,
+    by_cells,
     cell_at,
     field_for_title,
 )
@@ -36,7 +38,7 @@ from nodes.imports.table_detection import DetectedTable
 from nodes.imports.time_parser import NAMES
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import ROOMS_PER_REQUEST_MAX
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import Requirements
 
 PROGRAM, CODE, CLASSROOMS, LABS, NEEDS, PREFERENCES = "program", "code", "classrooms", "labs", "needs", "wishes"
 GROUP, SHIFT = "group", "shift"
@@ -160,10 +162,14 @@ class RequestRowParser:
         self._faculty_id = faculty_id
         titles = [column.title for column in table.columns]
         self._programs = sorted(table.column_indexes(PROGRAM), key=lambda index: not is_code_title(titles[index]))
+        self.program = by_cells([*table.column_indexes(CODE), *self._programs], self._program)
+        self._faculty_by_name = cache(self._faculties.number)
+        self._counts = by_cells(table.column_indexes(CLASSROOMS, LABS, SEATS), self._parse_counts)
+        self._labels = by_cells(table.column_indexes(NEEDS, LABELS, PREFERENCES), self._parse_labels)
         self.notes = Diagnostics(table.notes)
         self.unknown_faculties: Counter[str] = Counter()
 
-    def program(self, row: Row) -> str:
+    def _program(self, row: Row) -> str:
         """Return the name of a row's program, prefixed with its code."""
         parts = [self._table.cell(row, CODE), *(cell_at(row, index) for index in self._programs)]
         return reduce(_join_name, map(composed, parts))
@@ -173,13 +179,13 @@ class RequestRowParser:
 
         Return None if the row is skipped, or if it is invalid (recorded in `problems`).
         """
-        if self._table.is_blank(row, CODE, PROGRAM):
+        program = self.program(row)
+        if not program and self._table.is_blank(row, CODE, PROGRAM):
             self.notes.add("no_program", rows=[row])
             return None
         if cell_errors := self._table.damaged_cells(row, FACULTY, CODE, PROGRAM, CLASSROOMS, LABS, SEATS):
             problems.extend(cell_errors)
             return None
-        program = self.program(row)
         if not any(map(str.isalnum, program)):  # a separator such as `-----`
             self.notes.add("no_program", rows=[row])
             return None
@@ -189,12 +195,12 @@ class RequestRowParser:
         if faculty_id is None:
             self.unknown_faculties[self._faculty_name(row)] += 1
             problems.add("bad_faculty", repr(self._faculty_name(row)), self._names, rows=[row])
-        labs = self._table.number(row, LABS, ROOMS_PER_REQUEST_MAX, problems)
-        classrooms = self._table.number(row, CLASSROOMS, ROOMS_PER_REQUEST_MAX, problems)
-        seats = self._table.number(row, SEATS, SEATS_MAX, problems)
+        labs, classrooms, seats = counts = self._counts(row)
+        if -1 in counts:
+            self._parse_counts(row, problems)
         if classrooms is None:
             classrooms = 0 if labs else 1
-        if fault or faculty_id is None or -1 in (classrooms, labs, seats):
+        if fault or faculty_id is None or -1 in counts:
             return None
         if not classrooms and not labs:
             self.notes.add("no_rooms", rows=[row])
@@ -203,17 +209,26 @@ class RequestRowParser:
             further_cells = (cell_at(row, index) for index in self._table.extra_indexes(SEATS))
             if not any(map(whole_number, further_cells)):
                 self.notes.add("no_enrollment", rows=[row])
-        needs = [*labels_in(composed(self._table.cell(row, NEEDS))), *self._table.labels(row)]
-        preferences = labels_in(composed(self._table.cell(row, PREFERENCES)))
-        requirements = Requirements(seats or 0, tuple(needs), tuple(preferences))
-        return ParsedRequestRow(
-            faculty_id, program, classrooms, labs or 0, None if requirements == ANY else requirements
+        needs, preferences = self._labels(row)
+        requirements = (
+            Requirements(seats or 0, needs, preferences, (), "", 0) if seats or needs or preferences else None
         )
+        return ParsedRequestRow(faculty_id, program, classrooms, labs or 0, requirements)
+
+    def _parse_counts(self, row: Row, problems: Diagnostics | None = None) -> tuple[int | None, ...]:
+        """Return a row's labs, classrooms and seats, as `DetectedTable.number` does."""
+        limits = (LABS, ROOMS_PER_REQUEST_MAX), (CLASSROOMS, ROOMS_PER_REQUEST_MAX), (SEATS, SEATS_MAX)
+        return tuple(self._table.number(row, field, maximum, problems or Diagnostics()) for field, maximum in limits)
+
+    def _parse_labels(self, row: Row) -> tuple[tuple[str, ...], tuple[str, ...]]:
+        """Return a row's required features and its preferences."""
+        needs = *labels_in(composed(self._table.cell(row, NEEDS))), *self._table.labels(row)
+        return needs, tuple(labels_in(composed(self._table.cell(row, PREFERENCES))))
 
     def faculty_id(self, row: Row) -> int | None:
         """Return the id of a row's faculty, or None if it is unknown."""
         name = self._faculty_name(row)
-        return self._faculty_id if not name and self._faculty_id is not None else self._faculties.number(name)
+        return self._faculty_id if not name and self._faculty_id is not None else self._faculty_by_name(name)
 
     def _faculty_name(self, row: Row) -> str:
         if self._faculty_id is None and self._table.column_index(FACULTY) is None:

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
 from functools import cache, partial
+from itertools import chain
 from typing import Final, NamedTuple
 
 from nodes.imports.columns import (
@@ -192,7 +193,7 @@ def _read(
     requests, typed_times, source_rows, room_choices = [], {}, {}, {}
     for record in records:
         request = builder.build(record.rows, record.parsed)
-        positions = sorted(position for row in record.rows for position in table.source_rows(row))
+        positions = sorted(chain.from_iterable(map(table.source_rows, record.rows)))
         source_rows[request.transaction_id] = positions
         if has_hours:
             typed_times[request.transaction_id] = record.typed
@@ -216,7 +217,7 @@ def _read(
     )
     if not has_hours or not options.cross_listing:
         return result
-    groups = section_groups(table, sections, options.details.catalog, room_finder)
+    groups = section_groups(table, sections, options.details, room_finder)
     return _with_cross_listings(result, groups, sections, builder, options.details.cross_listed)
 
 
@@ -243,6 +244,7 @@ def _parse_sections(
     term_start = str(first_day or "") if calendar is None else ""
     calendar = counting_calendar(Requirements(term_start=term_start), calendar)
     exact_dates = cache(partial(with_exact_dates, calendar=calendar))  # many sections have the same times
+    weekly_times = cache(lambda hours, weeks, start: Requirements(hours=hours, weeks=weeks, term_start=start))
     schedule_of = by_cells(
         [*times_parser.indexes, *table.column_indexes(WEEKS)],
         lambda row: _row_schedule(row, times_parser, weeks_parser),
@@ -251,9 +253,8 @@ def _parse_sections(
     for section in sections:
         requirements = section.parsed.fit or ANY
         schedules = tuple(map(schedule_of, section.rows))
-        times = Requirements(hours=requirements.hours, weeks=requirements.weeks)
-        if term_start and any(map(times_parser.dates, section.rows)):
-            times = times._replace(term_start=term_start)
+        has_term_start = term_start and any(map(times_parser.dates, section.rows))
+        times = weekly_times(requirements.hours, requirements.weeks, term_start if has_term_start else "")
         times, is_exact = exact_dates(times, schedules)
         if not is_exact:
             row_parser.notes.add("widened_dates", rows=section.rows[:1])

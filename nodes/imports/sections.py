@@ -23,7 +23,7 @@ from nodes.imports.table_detection import DetectedTable, find_table
 from nodes.imports.time_parser import TimeParseError
 from projections.rooms.domain.meeting_times import Hours, Weeks, are_hours, are_weeks, meetings, sorted_hours
 from projections.rooms.domain.name_matching import spelling
-from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.requirements import ANY, Requirements
 
 _NO_ROOM: Final = ("tba", "tbd", "arr", "online", "virtual", "por asignar", "sin asignar")
 
@@ -98,7 +98,7 @@ def read_sections(
         if not times_text and not _has_failed_times(table, row):
             row_parser.notes.add("no_hours", rows=rows)
             continue
-        cell_errors = table.damaged_cells(row) if not table.is_blank(row, PROGRAM) else ()
+        cell_errors = table.damaged_cells(row) and not table.is_blank(row, PROGRAM)
         schedule = ((), 0) if cell_errors or not times_text else _parse_schedule(times_parser, weeks, row, problems)
         parsed_row = row_parser.parse(row, problems)
         if errors := problems.all():
@@ -116,10 +116,9 @@ def read_sections(
                     )
                 )
         elif parsed_row is not None:
-            requirements = (parsed_row.fit or ANY)._replace(hours=schedule[0], group=group, weeks=schedule[1])
-            sections.append(
-                ImportedSection(rows, parsed_row._replace(fit=requirements), times_text, table.cell(row, CRN))
-            )
+            requirements = Requirements(*(parsed_row.fit or ANY)[:3], schedule[0], group, schedule[1])
+            parsed_row = ParsedRequestRow(*parsed_row[:-1], requirements)
+            sections.append(ImportedSection(rows, parsed_row, times_text, table.cell(row, CRN)))
             # A section such as `1-2` that became a date would request a second room. It may also be a real name.
             row_parser.notes.extend(table.damaged_cells(row, GROUP))
             if duplicates := rows[1:]:
@@ -137,12 +136,12 @@ def _group_duplicates(table: DetectedTable, times_parser: RowTimesParser) -> Ite
 
     Rows without a section may be parallel classes, so they must also name the same room, or agree in all cells.
     """
-    used_indexes = [index for index, column in enumerate(table.columns) if column.field != IGNORED]
     times = table.column_indexes(HOURS, DAYS, FROM, UNTIL, *WEEKDAYS)
+    used = [index for index, column in enumerate(table.columns) if column.field != IGNORED and index not in times]
     rooms, buildings, other_columns = room_columns(table), building_columns(table), descriptive_columns(table)
     groups: dict[tuple[object, ...], list[Row]] = {}
     for row in table.rows:
-        key: list[object] = [cell_at(row, index) for index in used_indexes if index not in times]
+        key: list[object] = [cell_at(row, index) for index in used]
         try:  # the same times may be spelled differently
             key += [times_parser.hours(row), *times_parser.dates(row)]
         except TimeParseError:
@@ -213,6 +212,12 @@ def _parse_schedule(
         return (), 0
 
 
+def _without_times(section: ImportedSection) -> tuple[object, ...]:
+    """Return the values in which the rows of one section agree."""
+    fit = section.parsed.fit or ANY
+    return section.parsed[:-1], fit.seats, fit.needs, fit.wishes, fit.group, section.crn
+
+
 def _merge_weeks(sections: Iterable[ImportedSection]) -> list[ImportedSection]:
     """Merge rows that differ only in their weeks into the first such row: some files have one row per date."""
     merged_sections: dict[object, ImportedSection] = {}
@@ -222,7 +227,7 @@ def _merge_weeks(sections: Iterable[ImportedSection]) -> list[ImportedSection]:
             merged_sections[id(section)] = section
             continue
         for variant in count():
-            key = section.parsed._replace(fit=requirements._replace(weeks=0)), section.crn, variant
+            key = _without_times(section), requirements.hours, variant
             first = merged_sections.setdefault(key, section)
             previous_weeks = (first.parsed.fit or ANY).weeks
             if first is section:
@@ -248,7 +253,7 @@ def _merge_meetings(sections: Iterable[ImportedSection], notes: Diagnostics) -> 
             merged_sections[id(section)] = section
             continue
         for variant in count():
-            key = section.parsed._replace(fit=requirements._replace(hours=(), weeks=0)), section.crn, variant
+            key = _without_times(section), variant
             first = merged_sections.get(key)
             if first is None:
                 merged_sections[key] = section

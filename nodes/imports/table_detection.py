@@ -222,7 +222,7 @@ class DetectedTable:
     def source_rows(self, row: Row) -> tuple[SourceRow, ...]:
         """Return the position of a row in the file, followed by those of the rows that were joined to it."""
         sheet = row.sheet or next(iter(self.sheets), None)
-        return tuple(SourceRow(sheet, line) for line in (row.line, *row.continued))
+        return tuple([SourceRow(sheet, line) for line in (row.line, *row.continued)])
 
     def column_index(self, field: str) -> int | None:
         """Return the index of the first column for the field `field`, or None."""

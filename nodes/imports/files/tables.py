@@ -182,6 +182,8 @@ def _decode(data: bytes) -> tuple[str, int | None]:
 
 
 def _split(text: str, separator: str, clean: Callable[[str], str]) -> Table:
+    if separator not in text:
+        return Table((), 0)
     reader = csv.reader(StringIO(text, newline=""), delimiter=separator)
     rows, line = [], 1
     try:

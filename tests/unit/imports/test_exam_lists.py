@@ -150,7 +150,9 @@ def test_date_that_is_not_used_gets_a_warning(titles, row, options, warning):
     assert (len(imported.requests), warnings(imported)[0]) == (1, warning)
 
 
-@pytest.mark.parametrize("cell", ["2030-08-01 14:22:10", "1.2.10", "Room 12 2030", "MATH 10-2030", "Fall 2030"])
+@pytest.mark.parametrize(
+    "cell", ["2030-08-01 14:22:10", "1.2.10", "Room 12 2030", "MATH 10-2030", "Fall 2030", "Procesos de costos 2"]
+)
 def test_timestamps_and_codes_are_not_reported_as_dates(cell):
     assert warnings(read("Hours;Other", f"Mo 9-10;{cell}")) == []
 

@@ -166,6 +166,12 @@ def test_sections_are_cross_listed_only_by_a_common_room(titles, first, second, 
     assert bool(imported.combinable) == is_combined
 
 
+def test_sections_that_already_share_a_request_stay_combined_by_a_place_that_the_term_lacks():
+    term = TermDetails(cross_listed=frozenset(("Art", "Law")))
+    imported = read("Course,Hours,Venue", "Art,Mo 8-10,Great Hall", "Law,Mo 8-10,Great Hall", details=term)
+    assert [request.fit.also for request in imported.requests] == [("Law",)]
+
+
 @pytest.mark.parametrize(
     ("rooms", "titles", "cells", "expected"),
     [
