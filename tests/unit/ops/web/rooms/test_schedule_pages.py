@@ -10,12 +10,14 @@ from urllib.parse import parse_qsl, urlsplit
 import pytest
 
 from ops.cluster.sign_in_codes import new_code
+from ops.rooms.services.correction_effects import exact_amendment
 from ops.web.authentication import UserSessions
 from ops.web.rooms.pages import day as day_module
 from projections.rooms.commands import CloseTerm, PlacementChange, Release
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import hours_of
 from projections.rooms.domain.periods import Period
+from projections.rooms.domain.requested_dates import without_meetings
 from projections.rooms.queries.placements import PlacementQuery
 from tests.unit.ops.web.test_dated_views import DETAILS, Site, set_clock  # noqa: F401
 from tests.unit.rooms.decisions import test_dated_bookings
@@ -56,7 +58,7 @@ def entries(site, url):
 
 def queries(markup, path):
     urls = (urlsplit(unescape(href)) for href in re.findall(r'href="([^"]*)"', markup))
-    return [dict(parse_qsl(url.query)) for url in urls if url.path == path]
+    return [dict(parse_qsl(url.query)) for url in urls if url.path == path and url.query]
 
 
 def offered_times(site, url, room):
@@ -251,7 +253,9 @@ def test_cancelled_and_rescheduled_meetings_are_told_apart(campus, site):
 
 def test_cancelled_single_booking_frees_its_room_and_stays_visible(campus, site):
     campus.book("talk", hours=(), dates=(("2027-03-16", 600, 660),), seats=15)
-    campus.amend("talk", on("2027-03-16"), cancels=True)
+    site.read_log()
+    booked = site.follower.history.wish_of(1).fit
+    campus.correct(amendments=(exact_amendment((1, "talk"), booked, without_meetings(booked)),), exact=True)
     assert entries(site, "/aulas?fecha=2027-03-16&desde=10:00")["A1"][0].startswith("changed: Sistemas talk")
     assert "has no room" not in site.text("/aulas?fecha=2027-03-16")
 
