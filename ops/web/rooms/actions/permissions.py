@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Set
+
 from nodes.rooms import principals
 from nodes.rooms.principals import Principal
 from ops.web.authentication import SignedInUser
@@ -15,6 +17,11 @@ def actor_for(person: SignedInUser | None, faculty_id: int) -> Principal | None:
     """Return the identity with which the user may change a faculty's requests: an operator, the faculty, or None."""
     faculty = principals.faculty(faculty_id)
     return operator_of(person) or (faculty if person is not None and person.may_be(faculty) else None)
+
+
+def actor_for_all(person: SignedInUser | None, faculty_ids: Set[int]) -> Principal | None:
+    """Like `actor_for`, for one command that changes requests of these faculties. A command has only one sender."""
+    return actor_for(person, min(faculty_ids)) if len(faculty_ids) == 1 else operator_of(person)
 
 
 def undo_actor(person: SignedInUser | None, history: RequestHistory, seq: int) -> Principal | None:
@@ -33,9 +40,8 @@ def undo_actor(person: SignedInUser | None, history: RequestHistory, seq: int) -
     if not faculty_ids and "dismissed" in dict(note.body):
         return None  # the log has no way to reverse a dismissal
     term = history.terms[dict(note.body)["term"]]
-    if len(faculty_ids) != 1 or any(change.seq == seq for change in term.closure_changes):
-        return operator_of(person)
-    return actor_for(person, faculty_ids.pop())
+    changes_closures = any(change.seq == seq for change in term.closure_changes)
+    return operator_of(person) if changes_closures else actor_for_all(person, faculty_ids)
 
 
 def may_dismiss(person: SignedInUser | None, history: RequestHistory, lifecycle: RequestLifecycle) -> bool:

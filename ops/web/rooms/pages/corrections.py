@@ -25,9 +25,10 @@ from ops.rooms.services.displaced_sections import return_changes
 from ops.text.corrections import needs_in_words
 from ops.text.dates import dates_in_words
 from ops.text.translations import Translations
-from ops.web.authentication import UserSessions
+from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CHANGED, CLOSE, MOVE, REOPEN, SWAP, CommandSender, displayed_seq, operator_of
+from ops.web.rooms.actions.permissions import actor_for_all
 from ops.web.rooms.actions.unconfirmed_corrections import PATH, CorrectionOrigin, CorrectionPreviews
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.log_follower import LogFollower
@@ -137,9 +138,8 @@ def routes(
 
     async def correct(request: Request) -> Response:
         """Preview the correction if the form has the field `vista`, and otherwise apply it at once."""
-        form, translate, operator = await form_of(request), texts_in(request), operator_of(person_of(request))
-        if operator is None:
-            raise HTTPException(403)
+        form, translate = await form_of(request), texts_in(request)
+        _require_permission(person_of(request), str(form.get("accion", "")))
         room_map = (
             map_builder.plan(str(form.get("periodo", "")))
             if str(form.get("periodo", "")) in map_builder.terms()
@@ -160,7 +160,7 @@ def routes(
             return RedirectResponse(f"{url}&mal=motivo", 303)
         if action_name != MOVE and not form.get("elegida"):
             return RedirectResponse(f"{url}&mal=elegida", 303)
-        base = CorrectPlacements(str(form.get("id") or uuid4()), room_map.term, str(operator), reason)
+        base = CorrectPlacements(str(form.get("id") or uuid4()), room_map.term, "", reason)
         try:
             builder = CorrectionBuilder(history, base, _scope(form, translate), seq)
             command = _command(builder, form, rooms, translate)
@@ -168,6 +168,10 @@ def routes(
             # The form finds the problem again and names it, unless the room has got an occupant since.
             is_stale = error.code in ("unused", "unused_from_today") and seq < history.seq
             return RedirectResponse(f"{url}&rechazo={CHANGED}" if is_stale else url, 303)
+        actor = actor_for_all(person_of(request), {change.faculty_id for change in command.changes})
+        if actor is None:
+            raise HTTPException(403, translate("correct.not_own"))
+        command = command._replace(actor=str(actor))
         if action_name == CLOSE and not form.get("mudar") and (occupants := builder.occupants(rooms)):
             refusal = {
                 "rechazo": IN_USE,
@@ -191,7 +195,7 @@ def routes(
     ) -> Response:
         sessions: UserSessions = request.state.people
         person, action = person_of(request), f"corrected a term: {action_name}"
-        assert person is not None, "only an operator gets here"
+        assert person is not None, "checked by _require_permission"
         note = partial(sessions.note, person, action, term=command.term, rooms=rooms, reason=command.reason)
         answer = await sender.settle(principal(command.actor), correction_request(command), note)
         if answer is None:
@@ -207,6 +211,13 @@ def routes(
         return RedirectResponse(f"/aulas?{urlencode({'periodo': command.term, 'aula': room})}", 303)
 
     return [Route(PATH, choose), Route(PATH, correct, methods=["POST"])]
+
+
+def _require_permission(person: SignedInUser | None, action_name: str) -> None:
+    """Raise a 403 unless the user is an operator, or acts for a faculty and moves or swaps bookings."""
+    is_faculty = person is not None and any(identity.kind == "faculty" for identity in person.speaks_as)
+    if operator_of(person) is None and not (is_faculty and action_name in (MOVE, SWAP)):
+        raise HTTPException(403)
 
 
 def _scope(fields: Mapping[str, object], translate: Translations) -> CorrectionScope:

@@ -23,7 +23,7 @@ from ops.text.requests import in_words, named_rooms, reason_in_words, rooms_in_w
 from ops.text.room_ranges import shortened
 from ops.text.shortfalls import blocked_rows, remedy_in_words
 from ops.text.translations import Translations
-from ops.web.rooms.actions.commands import may_change, operator_of, speaker_for
+from ops.web.rooms.actions.commands import may_change, speaker_for
 from ops.web.rooms.actions.permissions import may_dismiss
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.faculty_order import ordered_faculties
@@ -173,7 +173,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             arrows=list(_arrows(lifecycle, translate)),
             last=last,
             hash=await follower.hash_of(last),
-            may_move=len(lifecycle.rooms) == 1 and operator_of(person_of(request)) is not None,
+            may_move=len(lifecycle.rooms) == 1 and may_change(person_of(request), lifecycle),
             may_release=speaker_for(person_of(request), lifecycle) is not None,
             may_change=may_change(person_of(request), lifecycle),
             may_dismiss=may_dismiss(person_of(request), history, lifecycle),

@@ -1,0 +1,32 @@
+"""The routes of a cluster's pages, so that tests cover those that are added later."""
+
+from __future__ import annotations
+
+import re
+from itertools import product
+
+from starlette.routing import Route
+
+from ops.config.directory import config_in_force
+from ops.web import process, server, sessions
+
+PARAMETER = re.compile(r"\{(\w+)(?::\w+)?\}")
+
+
+def page_routes(directory):
+    return routes_of(process._parts(directory, config_in_force(directory)))
+
+
+def routes_of(parts):
+    """Return the method and path of every HTTP route outside /api."""
+    routes = [*sessions.routes(server.page), *(route for part in parts for route in part.routes)]
+    return sorted(
+        {(method, route.path) for route in routes if isinstance(route, Route) for method in route.methods - {"HEAD"}}
+    )
+
+
+def urls_of(path, values):
+    """Yield a route's path with each combination of the `values` of its parameters."""
+    names = PARAMETER.findall(path)
+    for combination in product(*(values[name] for name in names)):
+        yield PARAMETER.sub(r"{\1}", path).format_map(dict(zip(names, combination, strict=True)))
