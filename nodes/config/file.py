@@ -135,7 +135,12 @@ _PROFILE_KEYS = tuple(
 )
 """The timings in which the profiles differ."""
 
-_UNKNOWN_TO_OLDER_RELEASES = f'application = "{ROOMS}"', "catalog_reserves_rooms = true", "one_round_trip = false"
+_UNKNOWN_TO_OLDER_RELEASES = (
+    f'application = "{ROOMS}"',
+    "catalog_reserves_rooms = true",
+    "one_round_trip = false",
+    "public_timetable = false",
+)
 """Defaults that are not written, because older releases refuse keys that they do not know."""
 
 
@@ -161,7 +166,8 @@ def render(config: ClusterConfig, root: Path, *, for_editing: bool = False) -> s
         breaks = ", ".join(f"[{start}, {end}, {_toml(name, root)}]" for start, end, name in pauses)
         lines += ["", f"[dates.{_toml(term, root)}]", f"first = {first}", f"last = {last}", f"pauses = [{breaks}]"]
     if config.web != WebConfig():
-        lines += ["", "[web]", *pairs(config.web), f"hosts = {_toml_list(config.web.hosts, root)}", "", "[web.people]"]
+        web_entries = [pair for pair in pairs(config.web) if pair not in _UNKNOWN_TO_OLDER_RELEASES]
+        lines += ["", "[web]", *web_entries, f"hosts = {_toml_list(config.web.hosts, root)}", "", "[web.people]"]
         lines += [f"{_toml(name, root)} = {_toml_list(entries, root)}" for name, entries in config.web.people.items()]
     if not config.faculties:
         lines.insert(0, "faculties = []")

@@ -377,6 +377,9 @@ WEB: Mapping[str, ConfigKey] = {
         "table of name = list of principals",
         "the principals that each signed-in user may act as; all other users have read-only access",
     ),
+    "public_timetable": ConfigKey(
+        _flag, "`true`, `false`", "whether anyone can see the timetable at `/horario` without signing in"
+    ),
 }
 ENGINE: Mapping[str, ConfigKey] = {
     "urls": ConfigKey(_nats_urls, "list of `nats://HOST:PORT` or `tls://HOST:PORT`", "the NATS servers; required"),

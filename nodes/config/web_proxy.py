@@ -9,13 +9,15 @@ from pathlib import Path
 
 @dataclass(frozen=True, slots=True)
 class WebConfig:
-    """Settings for the university's authenticating reverse proxy.
+    """Settings for who reaches the web interface, and how.
 
-    socket   the Unix socket that the proxy connects to; None if there is no proxy
-    hosts    the host names under which browsers reach the proxy or the web interface
-    people   the principals that each signed-in user may act as
+    socket             the Unix socket that the university's proxy connects to; None if there is no proxy
+    hosts              the host names under which browsers reach the proxy or the web interface
+    people             the principals that each signed-in user may act as
+    public_timetable   whether /horario is served, without sign-in
     """
 
     socket: Path | None = None
     hosts: tuple[str, ...] = ()
     people: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    public_timetable: bool = False

@@ -57,6 +57,7 @@ class WebApp:
     search       path of a search page that takes `?q=`, linked from error pages
     read_seq     returns the sequence number of the last event that the pages reflect
     own_people   path prefix under which this application does its own authentication
+    public       path under which its pages need no sign-in
     api          serves everything under /api, without sessions
     """
 
@@ -70,6 +71,7 @@ class WebApp:
     search: str | None = None
     own_people: str | None = None
     api: ASGIApp | None = None
+    public: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,6 +101,7 @@ def build(parts: Sequence[WebApp], people: UserSessions, hosts: Iterable[str] = 
     """Return the ASGI application and its live update hub. It accepts the local host names and those in `hosts`."""
     site = SiteContext(parts, people)
     exempt_prefixes = [part.own_people for part in parts if part.own_people]
+    exempt_prefixes += [f"{part.public}/" for part in parts if part.public]
     app = Starlette(
         routes=[
             Route("/", _redirect_home),
@@ -243,12 +246,16 @@ async def _live(websocket: WebSocket) -> None:
         pass
 
 
-async def _http_error(request: Request, error: Exception) -> Response:
+def error_page(request: Request, error: HTTPException, template: str = "refusal.html", **values: Any) -> Response:
     """Render the error page for an HTTPException, with its `detail` if that is a custom message."""
-    assert isinstance(error, HTTPException)
     status = error.status_code if error.status_code in (403, 404, 405, 413, 503) else 400
     custom = error.detail if error.detail != HTTPException(error.status_code).detail else None
-    return page(request, "refusal.html", error.status_code, reason=f"refusal.{status}", sentence=custom)
+    return page(request, template, error.status_code, reason=f"refusal.{status}", sentence=custom, **values)
+
+
+async def _http_error(request: Request, error: Exception) -> Response:
+    assert isinstance(error, HTTPException)
+    return error_page(request, error)
 
 
 async def _server_error(request: Request, _error: Exception) -> Response:

@@ -57,8 +57,8 @@ class LoginRequiredMiddleware:
         connection = HTTPConnection(scope)
         connection.state.people = self._people
         connection.state.person = self._person(connection)
-        path = connection.url.path
-        if connection.state.person is not None or _is_public(path) or path.startswith(self._exempt_prefixes):
+        path = scope["path"]  # what the router matches; `connection.url` also depends on the Host header
+        if connection.state.person is not None or _is_public(path) or f"{path}/".startswith(self._exempt_prefixes):
             await self._app(scope, receive, send)
         elif scope["type"] == "websocket":
             await turn_away(WebSocket(scope, receive, send), LOAD_ANEW)
@@ -135,12 +135,6 @@ def routes(page: Page) -> Sequence[BaseRoute]:
         response.delete_cookie(cookie_name(request))
         return response
 
-    async def choose_language(request: Request) -> Response:
-        form = await form_of(request)
-        response = RedirectResponse(_safe_redirect(str(form.get("to", "/"))), 303)
-        set_cookie(request, response, _LANGUAGE_COOKIE, str(form.get("language", "")), _YEAR_S)
-        return response
-
     return [
         Route(SIGN_IN, show_form),
         Route(LASTS, check_session),
@@ -148,6 +142,13 @@ def routes(page: Page) -> Sequence[BaseRoute]:
         Route(SIGN_OUT, sign_out, methods=["POST"]),
         Route(LANGUAGE, choose_language, methods=["POST"]),
     ]
+
+
+async def choose_language(request: Request) -> Response:
+    form = await form_of(request)
+    response = RedirectResponse(_safe_redirect(str(form.get("to", "/"))), 303)
+    set_cookie(request, response, _LANGUAGE_COOKIE, str(form.get("language", "")), _YEAR_S)
+    return response
 
 
 def _is_public(path: str) -> bool:

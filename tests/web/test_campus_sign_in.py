@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import os
+import ssl
 from base64 import b64encode
 from collections.abc import Iterator
 from contextlib import suppress
+from http.client import HTTPSConnection
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -29,6 +31,7 @@ WEB = f"""
 [web]
 socket = "%s/web.sock"
 hosts = ["{HOST}"]
+public_timetable = true
 
 [web.people]
 "luis@example.edu" = ["faculty:1"]
@@ -167,6 +170,25 @@ def test_the_api_passes_both_proxies_without_sign_in(visitor: Browser, proxy: Ad
         answer = page.goto(f"{proxy.url(port)}/api/rooms")
         assert answer is not None
         assert (answer.status, answer.headers["www-authenticate"]) == (401, "Bearer")
+
+
+def test_public_timetable_passes_both_proxies_and_opens_no_other_page(visitor: Browser, proxy: Addresses) -> None:
+    claims = {"X-Remote-User": "ana@example.edu"}
+    for port in (proxy.service, proxy.passwords):
+        page = visitor.new_context(locale="es-CO", ignore_https_errors=True, extra_http_headers=claims).new_page()
+        replies: dict[str, int] = {}
+        page.on("response", lambda response, replies=replies: replies.update({response.url: response.status}))
+        page.goto(f"{proxy.url(port)}/horario")
+        page.get_by_role("button", name="English").click()
+        page.get_by_role("link", name="Week", exact=True).click()
+        expect(page.locator("h1")).to_have_text("Weekly schedule")
+        assert all("/horario" in url and status < 400 for url, status in replies.items()), replies
+        # nginx matches the last two paths with the block of the timetable, but forwards them as they are.
+        for path in ("/aulas", "/horarios", "/horario/..%2Faulas", "/solicitudes/..%2Fhorario", "/x/..%2Fhorario/"):
+            connection = HTTPSConnection("127.0.0.1", port, context=ssl._create_unverified_context())
+            connection.request("GET", path, headers={"Host": HOST, **claims})
+            assert connection.getresponse().status in (302, 303, 401), path
+            connection.close()
 
 
 def test_identity_headers_sent_by_the_browser_are_ignored(visitor: Browser, proxy: Addresses, directory: Path) -> None:

@@ -32,6 +32,7 @@ from ops.web.rooms.pages import (
     meeting,
     meeting_changes,
     new_request,
+    public_timetable,
     request_actions,
     requests,
     rooms,
@@ -93,6 +94,7 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
             *file_downloads.routes(config, follower, FileStore(directory)),
             *log.routes(follower, map_builder, verifier),
             *sign_in_links.routes(config, follower.history),
+            *(public_timetable.routes(follower, map_builder) if config.web.public_timetable else ()),
             *system_status.routes(follower, ClusterStatusCache(config)),
         ],
         navigation=[
@@ -110,6 +112,7 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
         read_seq=lambda: follower.history.seq,
         search="/aulas",
         own_people=FEED_PATH,
+        public=public_timetable.PATH if config.web.public_timetable else None,
     )
 
 

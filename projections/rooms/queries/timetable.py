@@ -187,15 +187,19 @@ def opening_of(chronicle: RequestHistory, term: str) -> TimetableExtent | None:
 
 def programs_in(chronicle: RequestHistory, term: str) -> Sequence[str]:
     """Return the sorted names of the programs that have rooms in a term, including cross-listed courses."""
-    rows = list(_active_rows(chronicle, term))
-    cross_listed_courses = {name for row in rows for name in _course_names((chronicle.wish_of(row).fit or ANY).also)}
-    return sorted({chronicle.program_of(row) for row in rows} | cross_listed_courses, key=name_sort_key)
+    return _programs_of(chronicle, list(_active_rows(chronicle, term)))
 
 
-def course_titles(history: RequestHistory, term: str) -> dict[str, str]:
+def _programs_of(history: RequestHistory, rows: Sequence[int]) -> list[str]:
+    cross_listed_courses = {name for row in rows for name in _course_names((history.wish_of(row).fit or ANY).also)}
+    return sorted({history.program_of(row) for row in rows} | cross_listed_courses, key=name_sort_key)
+
+
+def course_titles(history: RequestHistory, term: str, *, with_held: bool = True) -> dict[str, str]:
     """Return the programs of `programs_in`, each with a title of one of its sections, or "" if none has one."""
-    titles = dict.fromkeys(programs_in(history, term), "")
-    for row in _active_rows(history, term):
+    rows = [row for row in _active_rows(history, term) if with_held or history.answered[row]]
+    titles = dict.fromkeys(_programs_of(history, rows), "")
+    for row in rows:
         if title := (history.wish_of(row).fit or ANY).title:
             titles[history.program_of(row)] = title
     return titles

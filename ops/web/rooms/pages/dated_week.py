@@ -194,7 +194,8 @@ def _search_page(request: Request, history: RequestHistory, context: ScheduleCon
     rooms = sorted(context.schedule.catalog.offered, key=lambda room: name_sort_key(room.id))
     subjects = [Suggestion(ROOM, room.id) for room in rooms]
     if text:
-        subjects += [Suggestion(PROGRAM, *course) for course in course_titles(history, term).items()]
+        courses = course_titles(history, term, with_held=not audience.is_public)
+        subjects += [Suggestion(PROGRAM, *course) for course in courses.items()]
         subjects += [Suggestion(BUILDING, name) for name in dict.fromkeys(room.building for room in rooms)]
     if text and not audience.is_public:
         subjects += [Suggestion(INSTRUCTOR, name) for name in sorted(instructor_requests(history, term))]

@@ -62,7 +62,7 @@ def routes(config: ClusterConfig, history: RequestHistory) -> Sequence[BaseRoute
         return page(
             request, "rooms/sign_in_links.html", status, rows=rows, faculties=faculties, name_max=NAME_CHARS_MAX,
             link_days=LINK_DAYS, session_days=SESSION_DAYS, is_local=request.url.hostname in (HOST, "localhost", "::1"),
-            **defaults | values,
+            is_timetable_public=config.web.public_timetable, **defaults | values,
         )  # fmt: skip
 
     async def show(request: Request) -> Response:

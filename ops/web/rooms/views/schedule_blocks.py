@@ -57,6 +57,7 @@ class Audience(NamedTuple):
     is_public: bool = False
     layout: str = "base.html"
     may_book: bool = False
+    static: str = "/static"
 
 
 class Block(NamedTuple):

@@ -1,0 +1,255 @@
+"""The public timetable shows titles, times and rooms, and leads to nothing else."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from dataclasses import replace
+from html import unescape
+from typing import NamedTuple
+from urllib.parse import quote, unquote, urlsplit
+
+import pytest
+from starlette.exceptions import HTTPException
+from starlette.responses import Response
+
+from nodes.config.cluster import one_host
+from nodes.config.file import load, render
+from nodes.config.web_proxy import WebConfig
+from ops.cluster.sign_in_codes import new_code
+from ops.web import page_cache
+from ops.web.api import app as api_app
+from ops.web.authentication import UserSessions
+from ops.web.rooms import app as rooms_app
+from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.server import build
+from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange
+from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.requirements import Requirements
+from tests.api.page_routes import routes_of, urls_of
+from tests.unit.rooms.decisions.test_dated_bookings import MONDAY, TERM, TODAY, Campus, on
+
+DAY = "2027-03-15"
+WITHOUT_SIGN_IN = {"/entrar", "/salir", "/idioma", "/calendario/{code}.ics"}
+"""The routes outside /horario that need no session, whether or not the timetable is public."""
+
+
+class Reply(NamedTuple):
+    status: int
+    location: str
+    text: str
+
+
+class PublicSite:
+    """The pages, called in this process by a visitor who has not signed in."""
+
+    def __init__(self, campus, directory, *, is_public=True):
+        config = one_host(directory, cluster_id="campus", faculties=2)
+        config = replace(config, term=TERM, security="none", web=WebConfig(public_timetable=is_public))
+        self.campus, self.follower, self.people = campus, LogFollower(config), UserSessions(config, directory)
+        self.parts = [app.part(config, directory, self.follower) for app in (rooms_app, api_app)]
+        self.app, _ = build(self.parts, self.people)
+
+    def send(self, url, method="GET", body="", **headers):
+        for batch in self.campus.batches:
+            if batch.first_seq > self.follower.history.seq:
+                self.follower.history.apply(batch)
+        path, query = urlsplit(url)[2:4]
+        headers = {"host": "localhost", "accept-language": "en", "sec-fetch-site": "same-origin"} | headers
+        headers["content-type"] = "application/x-www-form-urlencoded"
+        scope = {
+            "type": "http", "method": method, "scheme": "http", "path": unquote(path), "raw_path": path.encode(),
+            "query_string": quote(query, safe="=&%+:").encode(), "server": ("localhost", 80),
+            "headers": [(name.encode(), value.encode()) for name, value in headers.items()],
+        }  # fmt: skip
+        incoming, messages = asyncio.Queue(), []
+        incoming.put_nowait({"type": "http.request", "body": body.encode()})
+
+        async def collect(message):
+            messages.append(message)
+
+        asyncio.run(self.app(scope, incoming.get, collect))
+        text = b"".join(message.get("body", b"") for message in messages).decode()
+        return Reply(messages[0]["status"], dict(messages[0]["headers"]).get(b"location", b"").decode(), text)
+
+
+def campus_with(secret, seats):
+    """Return a campus on which only what visitors must not see depends on the arguments."""
+    campus = Campus()
+
+    def request(name, program, *, accept=True, rooms=1, **fields):
+        details = (("contact", secret), ("instructor", f"Dr {secret}"), ("title", fields.pop("title")))
+        requirements = Requirements(**{"hours": MONDAY, "seats": seats, "details": details} | fields)
+        campus.reserve(
+            f"{secret}-{name}", rooms, 0, term=TERM, faculty=f"School of {secret}", program=program,
+            program_id=len(campus.batches), fit=requirements, accept=accept,
+        )  # fmt: skip
+        return 1, f"{secret}-{name}"
+
+    def correct(**fields):
+        campus.do(CorrectPlacements(f"{secret}-{len(campus.batches)}", TERM, f"operator:{secret}", secret, **fields))
+
+    algebra = request("algebra", "Algebra", title="Rings <i>", group="01")
+    botany = request("botany", "Botany", title="Ferns")
+    for number in range(seats):  # these change the numbers of the later requests
+        request(f"denied-{number}", f"{secret} denied", title=f"{secret} denied", rooms=3)
+    chess = request("chess", "Chess", title="Openings", hours=hours_of(["MO 12:00-13:00"]))
+    drama = request("drama", "Drama", title="Ibsen", hours=hours_of(["MO 14:00-15:00"]))
+    request("talk", "Talk", title="Open day", hours=(), dates=(("2027-03-16", 600, 660),))
+    correct(changes=(PlacementChange(*botany, "A2", "A3"),), **on(DAY))
+    correct(amendments=(Amendment(*chess, cancels=True),), **on(DAY))
+    correct(changes=(PlacementChange(*drama, "A1", ""),), allow_unplaced=True, **on(DAY))
+    correct(closes=("A2",), **on(DAY))
+    if seats > 5:  # too many for any room
+        correct(amendments=(Amendment(*algebra, seats=77),), allow_unplaced=True)
+    request("held", f"{secret} held", title=f"{secret} held", hours=hours_of(["MO 10:00-11:00"]), accept=False)
+    return campus
+
+
+@pytest.fixture(autouse=True)
+def clock(monkeypatch):
+    monkeypatch.setenv("AULARIO_NOW", f"{TODAY} 09:00")
+
+
+@pytest.fixture
+def site(tmp_path):
+    return PublicSite(campus_with("Zebra", 7), tmp_path)
+
+
+def targets_in(reply):
+    """Return the URLs of a page's links, forms and files, or of a redirect."""
+    urls = [reply.location, *re.findall(r'\b(?:href|src|action)="([^"]*)"', reply.text)]
+    return [unescape(url) for url in urls if url and not url.startswith("#")]
+
+
+def crawl(site, urls):
+    """Return the replies to these URLs and to all that they lead to, except for other dates than DAY."""
+    replies, waiting = {}, list(urls)
+    while waiting:
+        url = waiting.pop()
+        if url not in replies and set(re.findall(r"fecha=([\d-]+)", url)) <= {DAY}:
+            replies[url] = site.send(url)
+            waiting += targets_in(replies[url])
+    return replies
+
+
+def test_visitor_sees_courses_titles_times_and_rooms(site):
+    day = unescape(site.send(f"/horario?fecha={DAY}").text)
+    for summary in (
+        "Algebra 01, 8:00–10:00, Rings <i>",
+        "Botany, 8:00–10:00, Moved to A3, Ferns",
+        "Chess, 12:00–13:00, Cancelled, Openings",
+        "Closed, all day",
+    ):
+        assert f'title="{summary}"' in day
+    assert "Open day" in site.send(f"/horario/semana?aula=A1&fecha={DAY}").text
+    assert "programa=Botany" in site.send("/horario/semana?de=fern").text
+    assert site.send("/horario/").text.count("room-row") == site.send("/horario").text.count("room-row") == 3
+
+
+def test_pages_and_searches_do_not_depend_on_hidden_details(site, tmp_path):
+    other = PublicSite(campus_with("Yak", 3), tmp_path / "other")
+    searches = ["Zebra", "Dr Zebra", "School of Zebra", "Zebra held", "Zebra denied", "Zebra-algebra", "77", "e"]
+    probes = [
+        f"{path}?fecha={DAY}&{name}={text}"
+        for path, names in (("/horario", ["q"]), ("/horario/semana", ["de", "programa", "docente"]))
+        for name in names
+        for text in searches
+    ]
+    probes += [f"/horario?fecha={DAY}&{query}" for query in ("", "puestos=7", "desde=8", "desde=10", "vista=mapa")]
+    replies = crawl(site, probes)
+    assert len(replies) > len(probes)
+    for url, reply in replies.items():
+        assert other.send(url) == reply, url
+        assert all(target.startswith("/horario") for target in targets_in(reply)), url
+        assert "Zebra" in url or "zebra" not in reply.text.lower(), url
+
+
+def test_page_is_the_same_for_a_user_who_has_signed_in(site, tmp_path):
+    cookie = f"aulario-http={site.people.sign_in(new_code(tmp_path))}"
+    assert "Dr Zebra" in site.send(f"/aulas?fecha={DAY}", cookie=cookie).text
+    uncached = PublicSite(site.campus, tmp_path)
+    assert site.send(f"/horario?fecha={DAY}", cookie=cookie) == uncached.send(f"/horario?fecha={DAY}")
+
+
+@pytest.mark.parametrize("is_public", [True, False])
+def test_every_other_route_needs_a_sign_in(tmp_path, is_public):
+    site = PublicSite(campus_with("Zebra", 7), tmp_path, is_public=is_public)
+    values = {"number": [3], "seq": [3], "key": ["x"], "code": ["x"]}
+    routes = [(method, path) for method, path in routes_of(site.parts) if not path.startswith("/horario")]
+    assert len(routes) > 50
+    for method, path in [*routes, ("GET", "/"), ("GET", "/horarios")]:
+        for url in () if path in WITHOUT_SIGN_IN else urls_of(path, values):
+            assert site.send(url, method).location.startswith("/entrar?"), (method, url)
+    assert site.send("/api/rooms").status == 401
+
+
+def test_no_timetable_route_answers_unless_the_setting_is_on(site, tmp_path):
+    private = PublicSite(site.campus, tmp_path, is_public=False)
+    routes = set(routes_of(site.parts)) - set(routes_of(private.parts))
+    assert {path for _, path in routes} > {"/horario", "/horario/semana"}
+    for method, path in routes:
+        assert path.startswith("/horario") and (method == "GET" or path == "/horario/idioma")
+        for url in urls_of(path, {"rest": ["static/style.css"]}):
+            reply = private.send(url, method)
+            assert (reply.status, reply.location.startswith("/entrar?"), reply.text) == (303, True, "")
+
+
+def test_odd_addresses_get_a_public_error_page_or_the_sign_in(site):
+    for url, status in (
+        ("/horario/../aulas", 404), ("/horario/%2e%2e/registro", 404), ("/horario/semana.xlsx", 404),
+        ("/horario/static/../../hoy", 404), ("/horario?fecha=2027-02-30", 400), ("/horario?periodo=none", 404),
+    ):  # fmt: skip
+        reply = site.send(url)
+        assert (reply.status, "Back to the timetable" in reply.text) == (status, True), url
+    assert site.send("/aulas", host="localhost:80/horario?").status in (303, 400)
+
+
+def test_files_and_language_choice_are_under_the_same_path(site):
+    page = site.send("/horario")
+    files = [url for url in targets_in(page) if "/static/" in url]
+    assert [site.send(url).status for url in files] == [200] * 4
+    assert site.send("/horario/idioma", "POST", "language=es&to=/horario").location == "/horario"
+    assert '<html lang="es">' in site.send("/horario", cookie="aulario-language=es").text
+
+
+def test_new_booking_appears_at_once(site):
+    assert "Juggling" not in site.send(f"/horario?fecha={DAY}").text
+    site.campus.book("Juggling", hours=hours_of(["MO 16:00-17:00"]))
+    assert "Juggling" in site.send(f"/horario?fecha={DAY}").text
+
+
+def test_term_without_dates_or_meeting_times_has_public_pages_too(tmp_path):
+    campus = Campus()
+    campus.reserve("all-week", 1, 0, term="undated", accept=True)
+    site = PublicSite(campus, tmp_path)
+    for path in ("/horario?", "/horario/semana?aula=A1&", "/horario/semana?programa=Sistemas&"):
+        assert "Sistemas, all day" in site.send(f"{path}periodo=undated").text
+
+
+def test_setting_is_off_by_default_and_written_only_if_it_is_on(tmp_path):
+    """Older releases refuse a file with the key."""
+    file = tmp_path / "aulario.toml"
+    for web, is_public in (('hosts = ["rooms.example.edu"]', False), ("public_timetable = true", True)):
+        file.write_text(f"[web]\n{web}\n")
+        file.write_text(render(load(file, {}, {}), tmp_path))
+        assert load(file, {}, {}).web.public_timetable == ("public_timetable" in file.read_text()) == is_public
+
+
+def test_cache_renders_a_page_once_and_is_bounded(monkeypatch):
+    monkeypatch.setattr(page_cache, "PAGES_MAX", 2)
+    monkeypatch.setattr(page_cache, "WAITING_MAX", 3)
+    cache, rendered = page_cache.ThrottledPageCache(), []
+
+    async def get(*keys):
+        pages = (cache.get(1, key, lambda key=key: rendered.append(key) or Response(key)) for key in keys)
+        return await asyncio.gather(*pages, return_exceptions=True)
+
+    async def scenario():
+        *_, refused = await get("a", "a", "b", "c")
+        assert isinstance(refused, HTTPException) and refused.status_code == 503
+        await get("b", "c")
+        await get("a")
+
+    asyncio.run(scenario())
+    assert rendered == ["a", "b", "c", "a"]
