@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable, Mapping
+from contextlib import suppress
 from datetime import date
 from typing import Final
 
@@ -29,6 +30,7 @@ _WITHOUT_YEAR: Final = re.compile(
     rf"(?:[^\W\d]+[.,]* )?(?:{_DAY}[ -]{_MONTH}\.?|{_MONTH}\.? {_DAY}|\d\d? de (?:{_SPANISH_MONTHS}))", re.IGNORECASE
 )
 _NAMED: Final = re.compile(r"(\D*)(\d{4}|\d\d?)(\D+)(\d{4}|\d\d?)\D*")
+_SERIAL: Final = re.compile(r"[4-6]\d{4}(?:[.,]\d+)?|0[.,]\d{3,}")
 _FILLERS: Final = frozenset(["-", "de", "del", "d", "of", "st", "nd", "rd", "th", "er", "o"])
 
 
@@ -38,6 +40,11 @@ def split_time(cell: str) -> tuple[str, str]:
     if match is None or ":" in match[1] or not re.search(r"\d\D+\d", match[1]) or _MILITARY_RANGE.search(match[1]):
         return cell, ""
     return match[1], match[2]
+
+
+def is_serial(cell: str) -> bool:
+    """Return whether a cell has a date or time as spreadsheets store it: days since 1900, such as `47833.375`."""
+    return _SERIAL.fullmatch(cell) is not None
 
 
 def cells_with_dates(cells: Collection[str], *, needs_year: bool = False) -> set[str]:
@@ -76,6 +83,16 @@ class DateParser:
                 raise TimeParseError("no_date", cell) from None
         return self._cache[cell]
 
+    def readings(self, cell: str) -> set[date]:
+        """Return the dates that a cell may mean: two if its day and month are ambiguous, and none if it is invalid."""
+        with suppress(TimeParseError):
+            return {self.read(cell)}
+        dates = set()
+        for example in ("13/1/2000", "1/13/2000"):
+            with suppress(TimeParseError):
+                dates.add(DateParser([example, cell]).read(cell))
+        return dates
+
     def _parts(self, cell: str) -> tuple[int, int, int]:
         text = fold(split_time(cell)[0])
         if match := _NUMERIC.fullmatch(text):
@@ -86,6 +103,8 @@ class DateParser:
                 raise TimeParseError("unclear_date", cell)
             return (last, second, first) if self._is_day_first else (last, first, second)
         match, months = _NAMED.fullmatch(text), self._months.get(_month_word(text))
+        if is_serial(cell):
+            raise TimeParseError("serial", cell)
         if _WITHOUT_YEAR.fullmatch(split_time(cell)[0]):
             raise TimeParseError("no_year", cell)
         if match is None or not months:

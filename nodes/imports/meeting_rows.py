@@ -18,7 +18,7 @@ from typing import Final
 from es.name_validation import plain
 from nodes.imports.cells import detect_conversion, is_placeholder, means_no, words_in
 from nodes.imports.columns import DAYS, FROM, HOURS, UNTIL, Column, by_cells, cell_at, field_for_title
-from nodes.imports.date_parser import split_time
+from nodes.imports.date_parser import is_serial, split_time
 from nodes.imports.durations import duration_in, is_taken_as_hours
 from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.files.tables import Row
@@ -181,6 +181,8 @@ class RowTimesParser:
     def _hours_or_error(self, row: Row) -> Hours | TimeParseError:
         text = self._text(row)
         try:
+            for cell in filter(is_serial, (cell_at(row, index) for index in chain(*self._times))):
+                raise TimeParseError("serial", cell)
             if any(start_in(time) is not None for time in self._times_in(row, self._weekdays)):
                 self._minutes(row)  # reports an invalid duration
                 raise TimeParseError("no_end")
@@ -268,7 +270,8 @@ def _time_columns(table: DetectedTable) -> Sequence[tuple[int, ...]]:
 
 
 def _holds_starts(table: DetectedTable, index: int) -> bool:
-    return mostly_starts([split_time(cell)[1] or cell for cell in table.distinct_cells(index)])
+    cells = table.distinct_cells(index)
+    return mostly_starts([split_time(cell)[1] or cell for cell in cells]) or any(map(is_serial, cells))
 
 
 def _time_in(row: Row, index: int) -> str:

@@ -308,5 +308,5 @@ def _refuse_missing_column(table: DetectedTable, left_out: Sequence[SkippedRow])
         raise InvalidImportFile(Diagnostic("no_end"), column_list(table.all_columns))
     if RowDates(table).indexes or table.column_indexes(DAYS, *WEEKDAYS):
         return
-    if left_out and all(_ONLY_TIMES.fullmatch(row.typed) for row in left_out):
+    if left_out and all(_ONLY_TIMES.fullmatch(row.typed) and row.why[0].code != "serial" for row in left_out):
         raise InvalidImportFile(Diagnostic("no_days", (shortened(left_out[0].typed),)), column_list(table.all_columns))

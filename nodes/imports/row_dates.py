@@ -47,6 +47,9 @@ class RowDates:
                 return next(iter(dates))
         return None
 
+    def possible_weekdays(self, row: Row) -> set[int]:
+        return {day.weekday() for cell in self.cells(row) for day in self._parser.readings(cell)}
+
     def lists_single_meetings(self) -> bool:
         """Return whether most sections with a single date per row have only one such row, as exams do."""
         names = self._table.column_indexes(PROGRAM, GROUP)

@@ -13,7 +13,7 @@ from nodes.imports.calendar_names import fold, split_words
 from nodes.imports.cells import is_placeholder, whole_number, word_set, words_in
 from nodes.imports.columns import DAYS, FROM, HOURS, IGNORED, UNTIL, Column, cell_at, field_for_title
 from nodes.imports.date_columns import holds_dates_with_times
-from nodes.imports.date_parser import split_time
+from nodes.imports.date_parser import is_serial, split_time
 from nodes.imports.files.diagnostics import Diagnostic
 from nodes.imports.meeting_rows import RowTimesParser, weekdays_of
 from nodes.imports.request_rows import (
@@ -72,6 +72,8 @@ def with_checked_columns(table: DetectedTable) -> DetectedTable:
         cells = table.distinct_cells(index)
         if column.field == DEPARTMENT:
             return PROGRAM if is_numbered else IGNORED
+        if column.field in (HOURS, FROM, UNTIL) and cells and all(map(is_serial, cells)):
+            return column.field  # each row then names the mistake
         if column.field == HOURS:
             return HOURS if any(map(_DIGIT.search, cells)) and not all(map(_is_number, cells)) else IGNORED
         if column.field in (FROM, UNTIL):
@@ -151,8 +153,7 @@ def _map_exam_columns(table: DetectedTable) -> DetectedTable:
             continue
         if len(days) > 1:
             return table
-        day = dates.single_date(row)
-        agreements[day is not None and day.weekday() in days] += 1
+        agreements[days <= dates.possible_weekdays(row)] += 1
     # A few weekdays that contradict their dates are mistakes, which get a warning.
     return exams if agreements[True] > agreements[False] or not agreements else table
 

@@ -237,6 +237,19 @@ def test_missing_columns_are_chosen_without_uploading_the_file_again(visit: Visi
     expect(page.locator("#warnings")).to_have_count(0)
 
 
+def test_duration_is_asked_for_if_the_rows_have_no_end(visit: Visitor, tmp_path: Path) -> None:
+    page, file = visit("/pedir/lista"), tmp_path / "sin-fin.csv"
+    file.write_text("Facultad;Asignatura;Día;Inicio;Docente\nCiencias;Óptica;Sábado;6:00;Vega\n", encoding="utf-8")
+    page.locator("#archivo").set_input_files(file)
+    preview_button = page.get_by_role("button", name="Vista previa")
+    preview_button.click()
+    expect(page.get_by_role("alert")).to_contain_text("falta la hora de fin")
+    expect(page.get_by_label("Docente")).to_have_value("instructor")
+    page.get_by_label("Duración en minutos").fill("50")
+    preview_button.click()
+    expect(page.locator("main")).to_contain_text("6:50")
+
+
 def test_a_section_that_lost_its_leading_zero_is_not_sent_again(site: Site, visit: Visitor, tmp_path: Path) -> None:
     file = tmp_path / "ceros.csv"
     file.write_text("Facultad;Asignatura;Grupo;Horario\nCiencias;Topografía;01;Vi 6-7\n", encoding="utf-8")

@@ -101,6 +101,8 @@ SENTENCES: Final[Mapping[str, str]] = {
     "many_weeks": "more than {0} separate ranges of weeks",
     "no_date": "{0} is not a valid date",
     "no_year": "{0} has no year: write the date as in 2026-08-03",
+    "serial": "{0} is a spreadsheet's number for a date or time: format the column as dates or times, and save it "
+              "again",
     "missing_date": "the date is missing: write it in every row, and import weekly classes from another file",
     "bad_duration": "{0} is not a clear duration: write a form such as 90 min or 1:30",
     "unclear_date": "day and month are ambiguous in {0}: write the year first, as in 2026-08-03",

@@ -157,8 +157,17 @@ def test_timestamps_and_codes_are_not_reported_as_dates(cell):
     assert warnings(read("Hours;Other", f"Mo 9-10;{cell}")) == []
 
 
-def test_date_without_a_year_names_what_is_missing():
-    assert results(read("Date;Time", "Monday, December 16;9-11")) == ["no_year"]
+@pytest.mark.parametrize(
+    ("titles", "row", "code"),
+    [
+        ("Date;Time", "Monday, December 16;9-11", "no_year"),
+        ("Day;Exam Date;Time", "Mon;09/12/2030;9-11", "unclear_date"),
+        ("Date;Time", "47833;9-11", "serial"),
+        ("Start;End", "47833.375;47833.4583", "serial"),
+    ],
+)
+def test_exam_with_an_unreadable_date_is_left_out(titles, row, code):
+    assert results(read(titles, row)) == [code]
 
 
 def test_military_times_before_a_second_meeting_are_not_taken_for_a_date():
