@@ -34,7 +34,7 @@ from projections.rooms.queries.overview import nearest_day
 
 WAITING: Final = f"{BOOKING_PATH}/espera"
 _VALUE_CHARS_MAX: Final = 500
-_TYPED_LAST: Final = "titulo", "aula"
+_CHOSEN_LAST: Final = "titulo", "aula"
 """The fields whose absence is not reported until the form is submitted."""
 
 
@@ -69,13 +69,16 @@ def routes(
         if not values["id"]:
             # The URL carries the transaction id, so submitting twice creates only one booking.
             return _redirect(BOOKING_PATH, _with_defaults(values, calendar) | {"id": str(uuid4())})
+        if suggested := params.get("sugerida"):
+            start, _, end = suggested.partition("-")
+            return _redirect(BOOKING_PATH, values | {"desde": start, "hasta": end})
         faculty_id = next((key for key in faculties if str(key) == values["facultad"]), next(iter(faculties)))
         availability = map_builder.availability(term)
         booking = BookingForm(values, faculty_id, availability, translate)
         errors = {
             name: message
             for name, message in booking.errors.items()
-            if "revisar" in params or values[name] or name not in _TYPED_LAST
+            if "revisar" in params or values[name] or name not in _CHOSEN_LAST
         }
         refusals, until = translate.table("ask.refused"), booking.free_until()
         return page(
@@ -109,7 +112,9 @@ def routes(
         # A repeated submission finds the room taken by its own booking. The servers answer it like the first.
         is_retry = booking.room is not None and bool(follower.requests.with_id(values["id"]))
         if booking.errors.keys() - ({"aula"} if is_retry else set()):
-            return _redirect(BOOKING_PATH, values | {"revisar": "1"})
+            # On a phone, the rooms and their problem are below the other fields.
+            fragment = "#rooms" if booking.errors.keys() == {"aula"} else ""
+            return RedirectResponse(url_with(BOOKING_PATH, values | {"revisar": "1"}) + fragment, 303)
         sessions: UserSessions = request.state.people
         note = partial(sessions.note, person, "asked for rooms", faculty=faculty_id, transaction=values["id"])
         response = await sender.ask(faculty_id, booking.request(term), note)

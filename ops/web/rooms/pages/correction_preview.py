@@ -232,7 +232,7 @@ def _meeting_preview(
         "rooms/meeting_preview.html",
         pending=pending_correction,
         kind=origin.kind,
-        title=translate(f"preview.titles.{origin.kind}", subject=origin.subject),
+        title=translate(f"preview.titles.{origin.kind}", subject=origin.subject, count=len(removed)),
         sentences=[sentence for effect in effects for sentence in sentences_of(effect, translate)],
         is_over_capacity=any(effect.over_capacity for effect in effects),
         removed_count=len(removed),

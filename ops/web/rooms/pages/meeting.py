@@ -10,6 +10,7 @@ from starlette.routing import BaseRoute, Route
 
 from ops.terminal.time_zone import today
 from ops.text.dates import date_in_words, meeting_in_words, requested_in_words
+from ops.text.meeting_times import unbroken
 from ops.web.rooms.actions.commands import may_change
 from ops.web.rooms.actions.permissions import undo_actor
 from ops.web.rooms.live.log_follower import LogFollower
@@ -44,7 +45,7 @@ def routes(follower: LogFollower) -> Sequence[BaseRoute]:
             "rooms/meeting.html",
             selected=selected,
             lifecycle=lifecycle,
-            when=meeting_in_words(selected.meeting, translate) if selected.meeting else "",
+            when=unbroken(meeting_in_words(selected.meeting, translate)) if selected.meeting else "",
             date=date_in_words(day, translate, weekday=True),
             people=booking.requirements.seats_on(day),
             series=requested_in_words(booking.requirements.times, selected.calendar, translate),

@@ -15,6 +15,7 @@ from starlette.routing import BaseRoute, Route
 from nodes.rooms.wire.schema import Res
 from ops.rooms.services.meeting_changes import MeetingSelection
 from ops.text.dates import meeting_in_words
+from ops.text.meeting_times import unbroken
 from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import speaker_for
 from ops.web.rooms.actions.unconfirmed_corrections import (
@@ -157,7 +158,7 @@ def _context(request: Request, change: MeetingChange) -> dict[str, Any]:
         "selected": selected,
         "fields": change.fields,
         "includes_later": selection.includes_later,
-        "when": meeting_in_words(selection.meeting, texts_in(request)),
+        "when": unbroken(meeting_in_words(selection.meeting, texts_in(request))),
         "people": selected.booking.requirements.seats_on(selected.day),
     }
 

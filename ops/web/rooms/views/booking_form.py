@@ -12,15 +12,17 @@ from nodes.rooms.wire.schema import ProgramRequest
 from ops.rooms.services.new_requests import valid_details, with_days
 from ops.terminal.time_zone import today
 from ops.text.dates import date_in_words, meeting_in_words
-from ops.text.meeting_times import listed
+from ops.text.meeting_times import listed, times_in_words
 from ops.text.translations import Translations
-from ops.web.rooms.views.date_fields import InvalidField, date_in_term, time_range
+from ops.web.rooms.views.date_fields import DAY_MINUTES, InvalidField, date_in_term, time_range
+from ops.web.rooms.views.links import clock_time
 from ops.web.rooms.views.room_choice import free_until, room_problems, suitable_rooms
 from projections.rooms.domain.catalog import LAB, SEATS_MAX, Room
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, sorted_hours
 from projections.rooms.domain.name_matching import spelling
-from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.periods import NEVER, Times
+from projections.rooms.domain.requested_dates import resolve_dates, span_on
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import Occurrence, requested_times
 from projections.rooms.queries.availability import Availability
@@ -35,6 +37,8 @@ REPETITIONS: Final = WEEKLY, BIWEEKLY, WORKDAYS
 """The values of the field `repetir`, which is empty for a single meeting."""
 
 _SATURDAY: Final = 5
+_SHORTEST_MINUTES: Final = 30
+_SUGGESTED_STARTS: Final = range(7 * 60, 21 * 60 + 1, 15)
 
 
 class BookingForm:
@@ -48,7 +52,7 @@ class BookingForm:
         self, values: Mapping[str, str], faculty_id: int, availability: Availability, translate: Translations
     ) -> None:
         assert availability.calendar is not None
-        self._values, self._translate = values, translate
+        self._values, self._faculty_id, self._translate = values, faculty_id, translate
         self._availability, self.calendar = availability, availability.calendar
         self.errors: dict[str, str] = {}
         self.room = self._chosen_room()
@@ -63,10 +67,9 @@ class BookingForm:
             self.errors[error.name] = error.message
             return
         hours = resolve_dates(self._requirements, self.calendar).times
-        catalog, times = availability.catalog, requested_times(self.calendar, hours)
+        times = requested_times(self.calendar, hours)
         self.meetings = self.calendar.occurrences(times)
-        free = availability.free_during(times) & catalog.open_to(faculty_id)
-        self.free_rooms = suitable_rooms(catalog, free, self._requirements)
+        self.free_rooms = self._rooms_free_during(times)
         if self.room is not None and self.room not in self.free_rooms:
             problems = room_problems(availability, self.room, times, self._requirements, faculty_id, translate)
             self.errors["aula"] = " ".join(problems)
@@ -78,8 +81,9 @@ class BookingForm:
         details = valid_details([("title", title), ("contact", self._values["contacto"])])
         # Requiring the room makes the servers deny the request, instead of choosing another room, if it was just taken.
         # `planned` decides if a building or a feature has the same name as the room.
+        features = [need for need in self._requirements.needs if spelling(need) != spelling(self.room.id)]
         requirements = self._requirements._replace(
-            needs=(*self._requirements.needs, self.room.id), details=tuple(pair for pair in details if pair[1])
+            needs=(*features, self.room.id), details=tuple(pair for pair in details if pair[1])
         )
         labs = int(self.room.kind == LAB)
         return ProgramRequest(
@@ -102,16 +106,41 @@ class BookingForm:
             notes.append(translate("book.past", day=date_in_words(first_day, translate)))
         if term_break := self.calendar.break_on(first_day):
             notes.append(translate("book.in_break", day=date_in_words(first_day, translate), name=term_break.name))
-        if self._skipped_days:
-            days = [date_in_words(day, translate) for day in self._skipped_days]
-            notes.append(translate("book.skips", dates=listed(days, translate)))
         return notes
+
+    def skipped_dates(self) -> str:
+        """List the dates that a repetition leaves out because they are in a break."""
+        days = [date_in_words(day, self._translate) for day in self._skipped_days]
+        return listed(days, self._translate) if days else ""
 
     def free_until(self) -> int | None:
         """Return when the chosen room is next in use on the day of a single meeting, in minutes since midnight."""
         if self.room is None or len(self.meetings) != 1 or "aula" in self.errors:
             return None
         return free_until(self._availability, self.room, self.meetings[0])
+
+    def other_times(self) -> list[tuple[str, str]]:
+        """Suggest an earlier, a shorter and a later time at which a room is free, each as a field value and a text."""
+        if self.free_rooms or not self.meetings or not self._rooms_free_during(NEVER):
+            return []
+        _, start, end = self.meetings[0]
+        shifted = [(other, other + end - start) for other in _SUGGESTED_STARTS if other + end - start <= DAY_MINUTES]
+        earlier = [times for times in reversed(shifted) if times[0] < start]
+        shorter = [(start, other) for other in reversed(range(start + _SHORTEST_MINUTES, end, SLOT_MINUTES))]
+        later = [times for times in shifted if times[0] > start]
+        suggestions = []
+        for candidates in (earlier, shorter, later):
+            for times in candidates:
+                spans = (span_on(meeting.day, *times, self.calendar) for meeting in self.meetings)
+                if self._rooms_free_during(Times.of_spans(spans)):
+                    suggestions.append(("-".join(map(clock_time, times)), times_in_words(*times)))
+                    break
+        return suggestions
+
+    def _rooms_free_during(self, times: Times) -> list[Room]:
+        catalog = self._availability.catalog
+        free = self._availability.free_during(times) & catalog.open_to(self._faculty_id)
+        return suitable_rooms(catalog, free, self._requirements)
 
     def _chosen_room(self) -> Room | None:
         name, rooms = self._values["aula"], self._availability.catalog.offered

@@ -63,6 +63,15 @@ def test_form_lists_and_counts_the_rooms_that_are_free_for_everything_entered(ca
     assert ("No", "One", "2", "3")[len(rooms)] + " suitable room" in site.text(FORM + query)
 
 
+def test_form_suggests_the_nearest_times_if_no_room_is_free(campus, site):
+    campus.book("large", hours=hours_of(["MO 09:30-12:05"]), seats=60)
+    assert re.findall(r'name="sugerida" value="([^"]+)"', site.get(f"{FORM}&personas=50")) == [
+        "07:30-09:30",
+        "09:00-09:30",
+        "12:15-14:15",
+    ]
+
+
 @pytest.mark.parametrize(
     ("repetition", "days"),
     [
@@ -129,7 +138,7 @@ def test_general_form_counts_a_joined_room_if_its_parts_are_too_small(campus, si
 def test_panel_shows_the_meeting_and_its_history(campus, site):
     campus.move("course", "A1", "A2", on("2027-03-15"))
     campus.amend("course", on("2027-03-29"), cancels=True)
-    text = site.text(panel(campus))
+    text = site.text(panel(campus)).replace("\N{WORD JOINER}", "")
     assert "Sistemas course in A2 Rings" in text
     assert "When Monday, March 15, 8:00–10:00 Room A2, 40 seats People 15" in text
     assert "(5 meetings) Instructor Noether <i>" in text
@@ -141,7 +150,7 @@ def test_panel_shows_the_meeting_and_its_history(campus, site):
 @pytest.mark.parametrize("ending", [Release("course", 1, OPERATOR, "ended", since=TODAY), CloseTerm(TERM, OPERATOR)])
 def test_panel_of_an_ended_booking_shows_past_meetings_and_offers_no_change(campus, site, ending):
     campus.do(ending)
-    text = site.text(panel(campus, "2027-03-08"))
+    text = site.text(panel(campus, "2027-03-08")).replace("\N{WORD JOINER}", "")
     assert "Monday, March 8, 8:00–10:00 Room A1" in text
     assert "Cancel meeting" not in text
     site.get(panel(campus, "2027-03-08", "/cancelar"), 403)
