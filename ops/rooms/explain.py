@@ -257,7 +257,7 @@ def _lines(explanation: ExplainedRequest) -> Iterator[str]:
         if rooms:
             yield f"{title:<12} {len(rooms)}: {shortened(rooms)}"
     if lifecycle.now is not None:
-        yield f"now          {len(lifecycle.now)}: {shortened(lifecycle.now)}"
+        yield f"now          {len(lifecycle.now)}: {shortened(lifecycle.now) or '-'}"
     if (schedule := explanation.schedule).is_split:
         for phrase in placements_in_words(schedule.placements, schedule.unplaced, translate):
             yield f"dates        {printable(phrase)}"

@@ -71,7 +71,8 @@ class MeetingSelection(NamedTuple):
         if self.booking.meetings - self.scope.times:
             return self.amend(base, Amendment(*self.key, cancels=True))
         old = self.booking.requirements
-        return base._replace(amendments=(exact_amendment(self.key, old, without_meetings(old)),), exact=True)
+        amendment = exact_amendment(self.key, old, without_meetings(old, self.calendar))
+        return base._replace(amendments=(amendment,), exact=True)
 
     def move(self, base: CorrectPlacements, destination: str) -> CorrectPlacements:
         return self._limit(base)._replace(changes=(Change(*self.key, self.room, destination),))

@@ -252,11 +252,13 @@ def with_schedule(requirements: Requirements, spans: Iterable[Span], is_series: 
     return requirements._replace(schedule=schedule, skips_breaks=is_series)
 
 
-def without_meetings(requirements: Requirements) -> Requirements:
+def without_meetings(requirements: Requirements, calendar: TermCalendar) -> Requirements:
     """Return the requirements of a booking whose meetings were all cancelled: a schedule that has no weeks."""
     start, end = requirements.hours[:2]
+    days = {day for day, _, _ in listed_dates(calendar, spans_of(requirements.times), is_weekly(requirements.times))}
+    cancelled = tuple(sorted(days.union(requirements.cancelled)))
     # An empty schedule would mean every week. `skips_breaks` tells the times apart from those with `weeks` of 0.
-    return requirements._replace(schedule=((start, end, 0),), skips_breaks=True, dates=())
+    return requirements._replace(schedule=((start, end, 0),), skips_breaks=True, dates=(), cancelled=cancelled)
 
 
 def overlapping_meeting(schedule: Sequence[Span]) -> Span | None:

@@ -45,7 +45,13 @@ from projections.rooms.history.store import (
     RequestHistory,
 )
 from projections.rooms.queries.explanations import reason_of
-from projections.rooms.queries.request_schedules import Schedule, past_placements_of, revisions_of, schedule_of
+from projections.rooms.queries.request_schedules import (
+    Revision,
+    Schedule,
+    past_placements_of,
+    revisions_of,
+    schedule_of,
+)
 from projections.rooms.queries.requests import RequestLifecycle
 from projections.rooms.queries.shortfalls import shortfall_of
 
@@ -177,6 +183,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             may_release=speaker_for(person_of(request), lifecycle) is not None,
             may_change=may_change(person_of(request), lifecycle),
             may_dismiss=may_dismiss(person_of(request), history, lifecycle),
+            cancellation=_cancellation(revisions) if _is_cancelled(lifecycle) else None,
             left_s=_left_s(request, lifecycle),
             ask_again=_prefilled_form_url(lifecycle) if lifecycle.result in (DENIED, REJECTED, EXPIRED) else None,
         )
@@ -239,6 +246,11 @@ def _row(history: RequestHistory, lifecycle: RequestLifecycle, translate: Transl
 
 def _is_cancelled(lifecycle: RequestLifecycle) -> bool:
     return lifecycle.result == CONFIRMED and (lifecycle.fit or ANY).is_cancelled
+
+
+def _cancellation(revisions: Sequence[Revision]) -> int:
+    """Return the event that cancelled a booking's last meetings."""
+    return max(revision.seq for revision in revisions if not revision.before.is_cancelled)
 
 
 def _meetings(

@@ -75,7 +75,12 @@ class Site:
         asyncio.run(self.app(scope, asyncio.Queue().get, send))
         text = b"".join(message.get("body", b"") for message in messages).decode()
         assert messages[0]["status"] == status, text
+        self.response_headers = dict(messages[0]["headers"])
         return text
+
+    def redirect(self, url):
+        self.get(url, 303)
+        return self.response_headers[b"location"].decode()
 
     def api(self, url, status=200):
         return json.loads(self.get(f"/api{url}", status))

@@ -6,7 +6,9 @@ import re
 
 import pytest
 
+from ops.cluster.sign_in_codes import new_code
 from ops.text.translations import texts_of
+from ops.web.authentication import UserSessions
 from ops.web.rooms.views.booking_form import FIELDS, BookingForm
 from projections.rooms.commands import CloseTerm, OpenTerm, Release
 from projections.rooms.domain.catalog import Room
@@ -192,3 +194,30 @@ def test_booking_without_meetings_is_shown_as_cancelled_and_needs_no_decision(ca
     for path in ("/solicitudes", f"/solicitudes/{number}"):
         assert "ancelled" in site.text(path)
         assert "no room" not in site.text(path)
+    assert f"/registro/{site.follower.history.seq}/deshacer" in site.get(f"/solicitudes/{number}")
+    assert "cancelled" in site.text("/aulas?fecha=2027-03-15").lower()
+
+
+@pytest.mark.parametrize(("person", "offers_changes"), [("faculty:1", True), ("program:1/*", False)])
+def test_changes_are_offered_only_with_the_key_of_the_faculty(campus, site, person, offers_changes):
+    campus.move("course", "A1", "A2", on("2027-03-29"))
+    code = new_code(site.directory, person)
+    site.headers["cookie"] = f"aulario-http={UserSessions(site.config, site.directory).sign_in(code)}"
+    text = site.text(panel(campus))
+    assert ("Cancel meeting" in text, "Undo" in text) == (offers_changes, offers_changes)
+    site.get(panel(campus, step="/mover"), 200 if offers_changes else 403)
+    site.get(panel(campus, step="/horario"), 200 if offers_changes else 403)
+
+
+def test_navigation_opens_the_short_form_only_in_a_term_with_meeting_times(campus, site, tmp_path):
+    assert '<a href="/pedir/aula"' in site.get("/hoy")
+    assert site.redirect("/pedir/aula").startswith("/pedir/aula?fecha=2027-03-10&desde=10:00&hasta=11:00&id=")
+    (tmp_path / "empty").mkdir()
+    assert Site(Campus(), tmp_path / "empty").redirect("/pedir/aula") == "/pedir"
+
+
+def test_link_to_a_term_without_dates_fills_in_the_general_form(campus, site):
+    campus.do(OpenTerm("open", "fall", (Room("J1", "classroom", "J", 30),), OPERATOR))
+    url = site.redirect("/pedir/aula?periodo=fall&aula=J1&fecha=2027-03-16&desde=14:00&hasta=15:00")
+    assert "necesita=J1" in url
+    assert "Every week: Tue 14:00–15:00" in site.text(f"{url.replace('+', ' ')}&id=1")
