@@ -22,7 +22,7 @@ class TermDetails(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class ListOptions:
-    """The arguments of `read_requests`."""
+    """The arguments of `read_requests`. `by_room` keeps apart the meetings that a section has in different rooms."""
 
     term: str
     faculties: Mapping[int, str]
@@ -34,3 +34,4 @@ class ListOptions:
     duration: int | None
     details: TermDetails
     cross_listing: bool
+    by_room: bool = False

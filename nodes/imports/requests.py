@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
 from functools import cache, partial
@@ -61,7 +61,8 @@ class RequestImport:
     `sheets` are the sheets that were read. `similar_sheets` have the same columns, but were not read.
     `unknown_faculties` counts how often each unknown faculty is named.
     `combined` are the cross-listed sections that are one request in `requests`; `combinable` are still separate.
-    `room_choices` maps transaction ids to the term's rooms that the rows name.
+    `room_choices` maps transaction ids to the term's rooms that the rows name. If a section's rows name different
+    ones, `read_by_room` reads the file again with a request for each room.
     """
 
     columns: Sequence[Column]
@@ -77,6 +78,7 @@ class RequestImport:
     combined: Sequence[CrossListing] = ()
     combinable: Sequence[CrossListing] = ()
     room_choices: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    read_by_room: Callable[[], RequestImport] | None = field(default=None, compare=False, repr=False)
 
     @property
     def has_hours(self) -> bool:
@@ -89,7 +91,19 @@ class RequestImport:
         return sum(request.transaction_id in self.room_choices for request in self.requests)
 
     def with_named_rooms(self) -> RequestImport:
-        """Return the import with the rooms that the rows name as first preference. Transaction ids stay the same."""
+        """Return the import with the rooms that the rows name as first preference.
+
+        Transaction ids stay the same, except that a section that meets in several rooms becomes one request for each.
+        """
+        if self.read_by_room is not None:
+            by_room = self.read_by_room()
+            names = {name for _, request in self.combined for name in names_of(request.program, request.fit)}
+            combines_all = bool(names) and not self.combinable
+            groups = [
+                group for group in by_room.combinable
+                if combines_all or names & names_of(group.request.program, group.request.fit)
+            ]  # fmt: skip
+            return by_room.with_combined(groups).with_named_rooms()
 
         def preferring(request: ImportedRequest) -> ImportedRequest:
             if rooms := self.room_choices.get(request.transaction_id):
@@ -173,9 +187,12 @@ def _read(
     problems = Diagnostics()
     sections: Sequence[ImportedSection] = ()
     left_out: Sequence[SkippedRow] = ()
+    times_parser = RowTimesParser(table, options.first_day, options.duration)
+    has_dates = has_hours and (times_parser.has_dates or bool(table.column_indexes(WEEKS)))
+    room_finder = RoomFinder(options.details.catalog)
+    builder = RequestBuilder(table, options.term, room_finder, row_parser.notes, has_dates=has_dates)
     if has_hours:
-        times_parser = RowTimesParser(table, options.first_day, options.duration)
-        sections, left_out = _parse_sections(table, row_parser, times_parser, options)
+        sections, left_out = _parse_sections(table, row_parser, times_parser, builder, options)
         if any(previous_rooms.values()):
             row_parser.notes.add("previous_rooms", TITLES[0])
         records = [_Record(section.rows, section.parsed, section.typed) for section in sections]
@@ -187,9 +204,6 @@ def _read(
         raise InvalidImportFile(Diagnostic("nothing", ("request",)))
     _note_repeated(records, row_parser.notes)
 
-    room_finder = RoomFinder(options.details.catalog)
-    has_dates = has_hours and (times_parser.has_dates or bool(table.column_indexes(WEEKS)))
-    builder = RequestBuilder(table, options.term, room_finder, row_parser.notes, has_dates=has_dates)
     requests, typed_times, source_rows, room_choices = [], {}, {}, {}
     for record in records:
         request = builder.build(record.rows, record.parsed)
@@ -215,6 +229,8 @@ def _read(
         unknown_faculties=row_parser.unknown_faculties,
         room_choices=room_choices,
     )
+    if room_choices and not options.by_room and _has_several_rooms(sections, builder):
+        result = replace(result, read_by_room=partial(_read, source, replace(options, by_room=True), previous_rooms))
     if not has_hours or not options.cross_listing:
         return result
     groups = section_groups(table, sections, options.details, room_finder)
@@ -230,7 +246,11 @@ class _Record(NamedTuple):
 
 
 def _parse_sections(
-    table: DetectedTable, row_parser: RequestRowParser, times_parser: RowTimesParser, options: ListOptions
+    table: DetectedTable,
+    row_parser: RequestRowParser,
+    times_parser: RowTimesParser,
+    builder: RequestBuilder,
+    options: ListOptions,
 ) -> tuple[Sequence[ImportedSection], Sequence[SkippedRow]]:
     """Return the sections of a table with meeting times, and its excluded rows."""
     first_day, calendar = options.first_day, options.details.calendar
@@ -238,7 +258,10 @@ def _parse_sections(
     row_parser.notes.extend(times_parser.remarks())
     if times_parser.lacks_ends and (ignored_times := find_ignored_times(table)):
         row_parser.notes.add("unused_times", *ignored_times)
-    sections, left_out = read_sections(table, times_parser, weeks_parser, row_parser, apart=options.apart)
+    rooms_of = builder.named_rooms if options.by_room else None
+    sections, left_out = read_sections(
+        table, times_parser, weeks_parser, row_parser, apart=options.apart, rooms_of=rooms_of
+    )
     if not sections:
         _refuse_missing_column(table, left_out)
     term_start = str(first_day or "") if calendar is None else ""
@@ -265,6 +288,12 @@ def _parse_sections(
             section = section._replace(parsed=section.parsed._replace(fit=requirements))
         dated_sections.append(section)
     return dated_sections, left_out
+
+
+def _has_several_rooms(sections: Sequence[ImportedSection], builder: RequestBuilder) -> bool:
+    """Return whether the rows of any section name different rooms."""
+    merged_rows = (section.rows for section in sections if len(section.rows) > 1)
+    return any(len({builder.named_rooms([row]) for row in rows}) > 1 for rows in merged_rows)
 
 
 def _row_schedule(row: Row, times_parser: RowTimesParser, weeks_parser: RowWeeksParser) -> RowSchedule:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain, count
 from operator import attrgetter
 from typing import Final, NamedTuple
@@ -34,12 +34,14 @@ class ImportedSection(NamedTuple):
     rows: All of its rows, including duplicates. The first one is the row at which the section is listed.
     typed: The original text of its meeting times.
     crn: Its registration number, if the file has a column for those.
+    rooms: The rooms that its rows name, if rows in different rooms are kept apart.
     """
 
     rows: tuple[Row, ...]
     parsed: ParsedRequestRow
     typed: str
     crn: str = ""
+    rooms: Sequence[str] = ()
 
     @property
     def row(self) -> Row:
@@ -85,11 +87,12 @@ def read_sections(
     row_parser: RequestRowParser,
     *,
     apart: bool,
+    rooms_of: Callable[[Sequence[Row]], Sequence[str]] | None = None,
 ) -> tuple[Sequence[ImportedSection], Sequence[SkippedRow]]:
     """Return a table's section requests and its excluded rows.
 
     If one row of a section is invalid or ambiguous, the whole section is excluded. With `apart`, the meetings of a
-    section are neither merged nor excluded together.
+    section are neither merged nor excluded together. With `rooms_of`, only meetings in the same rooms are merged.
     """
     sections, left_out = list[ImportedSection](), list[SkippedRow]()
     for rows in [(row,) for row in table.rows] if apart else _group_duplicates(table, times_parser):
@@ -118,7 +121,8 @@ def read_sections(
         elif parsed_row is not None:
             requirements = Requirements(*(parsed_row.fit or ANY)[:3], schedule[0], group, schedule[1])
             parsed_row = ParsedRequestRow(*parsed_row[:-1], requirements)
-            sections.append(ImportedSection(rows, parsed_row, times_text, table.cell(row, CRN)))
+            rooms = () if rooms_of is None else rooms_of(rows)
+            sections.append(ImportedSection(rows, parsed_row, times_text, table.cell(row, CRN), rooms))
             # A section such as `1-2` that became a date would request a second room. It may also be a real name.
             row_parser.notes.extend(table.damaged_cells(row, GROUP))
             if duplicates := rows[1:]:
@@ -215,7 +219,7 @@ def _parse_schedule(
 def _without_times(section: ImportedSection) -> tuple[object, ...]:
     """Return the values in which the rows of one section agree."""
     fit = section.parsed.fit or ANY
-    return section.parsed[:-1], fit.seats, fit.needs, fit.wishes, fit.group, section.crn
+    return section.parsed[:-1], fit.seats, fit.needs, fit.wishes, fit.group, section.crn, section.rooms
 
 
 def _merge_weeks(sections: Iterable[ImportedSection]) -> list[ImportedSection]:
@@ -269,7 +273,9 @@ def _merge_meetings(sections: Iterable[ImportedSection], notes: Diagnostics) -> 
                     fit=requirements._replace(hours=hours, weeks=previous_requirements.weeks | requirements.weeks)
                 )
                 times_text = f"{first.typed}; {section.typed}"
-                merged_sections[key] = ImportedSection(first.rows + section.rows, parsed_row, times_text, first.crn)
+                merged_sections[key] = first._replace(
+                    rows=first.rows + section.rows, parsed=parsed_row, typed=times_text
+                )
                 break
     return list(merged_sections.values())
 

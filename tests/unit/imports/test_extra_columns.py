@@ -203,6 +203,20 @@ def test_named_rooms_are_kept_whether_sections_are_combined_before_or_after():
     assert (imported.named_rooms, before.named_rooms, before.requests[0].fit.wishes) == (2, 1, ("NORTH 102",))
 
 
+def test_section_that_meets_in_two_rooms_is_split_only_to_keep_them():
+    imported = read(
+        "Course,Section,Hours,Room",
+        "Art,A,Mo 8-10,NORTH 101", "Art,A,We 8-10,NORTH 101", "Art,A,Fr 8-10,SOUTH 101",
+        "Law,A,Tu 8-10,NORTH 102", "Bio,A,Tu 8-10,NORTH 102",
+    )  # fmt: skip
+    imported = imported.with_combined(imported.combinable)
+    kept = imported.with_named_rooms()
+    assert [(row.program, kept.typed[row.transaction_id], *row.fit.wishes) for row in kept.requests] == [
+        ("Art", "Mo 8-10; We 8-10", "NORTH 101"), ("Art", "Fr 8-10", "SOUTH 101"), ("Bio", "Tu 8-10", "NORTH 102")
+    ]  # fmt: skip
+    assert (len(imported.requests), ids(imported)[-1]) == (2, ids(kept)[-1])
+
+
 @pytest.mark.parametrize("columns", ["wishes,wishes", "building,wishes"])
 def test_building_and_room_are_joined_as_a_preference(columns):
     imported = read("Course,Hours,Bldg,Room", "Art,Mo 8-10,NORTH,102", columns=f"program,hours,{columns}")
