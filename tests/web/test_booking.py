@@ -37,7 +37,7 @@ def rooms_of(site: Site, program: str) -> list[list[str]]:
 
 def test_event_is_booked_cancelled_and_restored(site: Site, visit: Visitor) -> None:
     page = visit("/hoy")
-    page.locator("nav a[href^='/pedir']").click()
+    page.locator("nav a[href='/pedir/aula']").click()
     for name, value in {"titulo": "Defensa <b>", "fecha": "2026-10-20", "desde": "11:00", "personas": "30"}.items():
         page.locator(f"#{name}").fill(value)
     expect(page.locator("#hasta")).to_have_value("12:00")

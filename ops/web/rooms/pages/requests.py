@@ -27,6 +27,7 @@ from ops.web.rooms.actions.commands import may_change, speaker_for
 from ops.web.rooms.actions.permissions import may_dismiss
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.faculty_order import ordered_faculties
+from ops.web.rooms.views.links import meeting_url, undo_url
 from ops.web.rooms.views.request_meetings import meeting_rows, room_rows
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
@@ -183,7 +184,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             may_release=speaker_for(person_of(request), lifecycle) is not None,
             may_change=may_change(person_of(request), lifecycle),
             may_dismiss=may_dismiss(person_of(request), history, lifecycle),
-            cancellation=_cancellation(revisions) if _is_cancelled(lifecycle) else None,
+            restore_url=_restore_url(history, revisions) if _is_cancelled(lifecycle) else "",
             left_s=_left_s(request, lifecycle),
             ask_again=_prefilled_form_url(lifecycle) if lifecycle.result in (DENIED, REJECTED, EXPIRED) else None,
         )
@@ -248,9 +249,12 @@ def _is_cancelled(lifecycle: RequestLifecycle) -> bool:
     return lifecycle.result == CONFIRMED and (lifecycle.fit or ANY).is_cancelled
 
 
-def _cancellation(revisions: Sequence[Revision]) -> int:
-    """Return the event that cancelled a booking's last meetings."""
-    return max(revision.seq for revision in revisions if not revision.before.is_cancelled)
+def _restore_url(history: RequestHistory, revisions: Sequence[Revision]) -> str:
+    """Return the URL that undoes the cancellation of a booking's last meetings, and leads to the first of them."""
+    cancellation = [revision for revision in revisions if not revision.before.is_cancelled][-1]
+    number, seq = cancellation.request, cancellation.seq
+    meetings = schedule_of(history, number, seq - 1).when.occurrences()
+    return undo_url(seq, meeting_url(number, meetings[0].day, meetings[0].start) if meetings else "")
 
 
 def _meetings(

@@ -194,7 +194,7 @@ def test_booking_without_meetings_is_shown_as_cancelled_and_needs_no_decision(ca
     for path in ("/solicitudes", f"/solicitudes/{number}"):
         assert "ancelled" in site.text(path)
         assert "no room" not in site.text(path)
-    assert f"/registro/{site.follower.history.seq}/deshacer" in site.get(f"/solicitudes/{number}")
+    assert f"/registro/{site.follower.history.seq}/deshacer?volver=%2Freunion" in site.get(f"/solicitudes/{number}")
     assert "cancelled" in site.text("/aulas?fecha=2027-03-15").lower()
 
 
