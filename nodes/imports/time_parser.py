@@ -145,7 +145,7 @@ class MeetingTimeParser:
             raise TimeParseError("half_day", afternoon_range, f"{as_typed} am")
         if not match[3] and (match[4], match[6]) == ("12", "am") and int(match[1]) < 12 and end == 2 * _NOON:
             # People often write noon as 12 am.
-            raise TimeParseError("am_or_pm", _format_minutes(start, end), _format_minutes(start - _NOON, _NOON))
+            raise TimeParseError("twelve_am", _format_minutes(start - _NOON, _NOON))
         if (match[3] or match[6]) and end - start > _NOON:
             has_12_am = any(int(match[hour]) == 12 and match[hour + 2] == "am" for hour in (1, 4))
             if has_12_am or not self._is_typed:

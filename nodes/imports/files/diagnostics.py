@@ -122,6 +122,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     "half_day": "the meeting may be in the morning or in the evening: write {0} or {1}",
     "too_early": "the meeting starts before 06:00: write {0} or, if it is at night, a form such as MO {1}",
     "am_or_pm": "am or pm may be wrong (noon is 12 pm): this means {0}; write {1}, or use the 24-hour clock",
+    "twelve_am": "12 am is midnight: write {0} if the meeting ends at noon, or use the 24-hour clock",
     "ends_first": "the meeting must end after it starts, and by midnight",
     "same_time": "two of these meetings overlap",
     "unclear_group": "another row of this group is unclear",

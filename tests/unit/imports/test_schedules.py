@@ -164,8 +164,8 @@ def test_weeks_begin_on_sunday_if_the_term_does(first_day, expected):
     [
         ("We 12:00 AM - 1:00 PM", "am_or_pm"),
         ("Th 11:00 AM - 12:00 AM", "am_or_pm"),
-        ("Fr 10:00-12:00 AM", "am_or_pm"),
-        ("Fr 9-12am", "am_or_pm"),
+        ("Fr 10:00-12:00 AM", "twelve_am"),
+        ("Fr 9-12am", "twelve_am"),
         ("Mo 8am - 10pm", "am_or_pm"),
         ("Mo 1:30 AM - 2:50 PM", "am_or_pm"),
         ("Fr 3:30 AM - 4:50 AM", "too_early"),
