@@ -280,7 +280,6 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
         "Freshness": "FollowerStatus",
     },
     "ops.web.rooms.live.log_verification": {"Proof": "LogVerification", "Proofs": "LogVerifier"},
-    "ops.web.rooms.pages.imports": {"Row": "ImportRow"},
     "ops.web.rooms.pages.log": {"Moment": "RoomsAtEvent", "Told": "DescribedEvent"},
     "ops.web.rooms.pages.requests": {"Arrow": "SequenceArrow", "Given": "RoomsInBuilding", "Row": "RequestListRow"},
     "ops.web.rooms.pages.rooms": {"Detail": "RoomDetail"},

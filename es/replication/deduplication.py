@@ -6,6 +6,7 @@ table may hold a million results, so keys and values are plain bytes to save mem
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
 from es.codec import Plain
@@ -47,6 +48,10 @@ class SessionTable:
     def values_in(self, scope: int, prefix: bytes) -> list[bytes]:
         """Return the results in a scope whose keys start with `prefix`, in no defined order."""
         return [self._values[key] for key in self._keys[scope] if key.startswith(prefix)]
+
+    def items_in(self, scope: int) -> Iterator[tuple[bytes, bytes]]:
+        """Yield the keys and results of a scope, in no defined order."""
+        return ((key, self._values[key]) for key in self._keys.get(scope, ()))
 
     def add(self, scope: int, key: bytes, value: bytes) -> None:
         """Store the result of a finished transaction. The key must be new (I5)."""

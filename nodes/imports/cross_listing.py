@@ -18,13 +18,13 @@ from nodes.imports.columns import IGNORED, LABELS_WORDS, SEATS_WORDS, by_cells, 
 from nodes.imports.files.tables import Row
 from nodes.imports.list_options import TermDetails
 from nodes.imports.named_rooms import RoomFinder
-from nodes.imports.request_builder import TransactionIds
 from nodes.imports.request_rows import ParsedRequestRow
 from nodes.imports.sections import ImportedSection, names_room
 from nodes.imports.table_detection import DetectedTable
 from projections.rooms.domain.catalog import SEATS_MAX, Catalog
 from projections.rooms.domain.name_matching import spelling
 from projections.rooms.domain.requirements import ANY, FURTHER_NAMES_MAX, Requirements, section_name
+from projections.rooms.planning.import_ids import TransactionIds
 from projections.rooms.planning.imported_request import ImportedRequest
 
 _TITLE: Final = re.compile(r"\b(?:(?:x|cross) ?li?st|xl\b|(?:taught|meets|combined) with|(?:junto|dictad[oa]) con)")
@@ -69,6 +69,13 @@ def section_groups(
                     capacity = max((capacities.get(name, 0) for name, _ in common_rooms), default=0)
                     groups.append(SectionGroup(members, capacity))
     return sorted(groups, key=lambda group: min(group.members))
+
+
+def cross_listing_columns(table: DetectedTable) -> list[int]:
+    return [
+        index for index in table.column_indexes(IGNORED)
+        if _TITLE.search(" ".join(words_in(table.columns[index].title)))
+    ]  # fmt: skip
 
 
 def _name(section: ImportedSection) -> str:
@@ -126,11 +133,7 @@ class _CrossListingClues:
         self, table: DetectedTable, sections: Sequence[ImportedSection], rooms: Sequence[set[tuple[str, str]]]
     ) -> None:
         self._sections = sections
-        columns = [
-            index
-            for index in table.column_indexes(IGNORED)
-            if _TITLE.search(" ".join(words_in(table.columns[index].title)))
-        ]
+        columns = cross_listing_columns(table)
         self.rooms = rooms
         self.cells = [
             {
@@ -193,7 +196,10 @@ def combined_request(
     all_requirements = [member.fit or ANY for member in members]
     sizes = [requirements.seats for requirements in all_requirements]
     seats = max(min(sum(sizes), capacity or SEATS_MAX), min(students, SEATS_MAX), *sizes)
-    names = dict.fromkeys(section_name(member.program, (member.fit or ANY).group) for member in members)
+    names: dict[str, tuple[int, int]] = {}
+    for member, size in zip(members, sizes, strict=True):
+        faculty_id, earlier_size = names.get(member.names[0], (member.faculty_id, 0))
+        names[member.names[0]] = faculty_id, earlier_size + size
     fit = _with_all_dates(all_requirements)._replace(
         seats=seats,
         needs=tuple(dict.fromkeys(need for requirements in all_requirements for need in requirements.needs)),
@@ -208,6 +214,7 @@ def combined_request(
         transaction_id=transaction_id,
         fit=fit._replace(wishes=tuple(preferences)),
         stated=frozenset(name for member in members for name in member.stated or ()),
+        members=tuple(names.values()),
     )
 
 

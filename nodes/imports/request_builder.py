@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import json
-from collections import Counter
 from collections.abc import Sequence
 from typing import Final
-from uuid import UUID, uuid5
 
 from nodes.imports.ambiguous_columns import is_place_title
 from nodes.imports.columns import BUILDING, LABELS, ROOM, cell_at
+from nodes.imports.cross_listing import cross_listing_columns
 from nodes.imports.details import DetailsReader
 from nodes.imports.enrollments import Enrollments
 from nodes.imports.files.diagnostics import Diagnostics
@@ -17,33 +15,11 @@ from nodes.imports.files.tables import Row
 from nodes.imports.named_rooms import RoomFinder
 from nodes.imports.request_rows import CLASSROOMS, CRN, LABS, NEEDS, PREFERENCES, ROW_ID, ParsedRequestRow
 from nodes.imports.table_detection import DetectedTable
-from projections.rooms.domain.requirements import ANY, FLAT_FIELDS
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.planning.import_ids import TransactionIds
 from projections.rooms.planning.imported_request import ImportedRequest
 
-_ID_NAMESPACE: Final = UUID("5a4f9f1c-6d0e-5d0e-9a55-0f3f2f1f7c11")
-"""The UUIDv5 namespace of the transaction ids."""
-
 _STATED_BY: Final = {"needs": (NEEDS, LABELS), "wishes": (PREFERENCES,), "rooms": (CLASSROOMS, LABS)}
-_encode: Final = json.JSONEncoder(ensure_ascii=False).encode
-
-
-class TransactionIds:
-    """Derive transaction ids for one term. A request gets the same id every time its file is read."""
-
-    def __init__(self, term: str) -> None:
-        self._term = term
-        self._occurrences: Counter[str] = Counter()
-
-    def id_of(self, parsed_row: ParsedRequestRow) -> str:
-        # Ids must not change between releases. Dates and later fields are therefore left out, and so is the section
-        # of a row without meeting times.
-        requirements: tuple[object, ...] | None = None
-        if parsed_row.fit is not None and any(parsed_row.fit[:FLAT_FIELDS]):
-            length = 7 if parsed_row.fit.also else 6
-            requirements = parsed_row.fit[: length if parsed_row.fit.hours else 3]
-        content = _encode([self._term, *parsed_row[:-1], requirements])
-        self._occurrences[content] += 1
-        return str(uuid5(_ID_NAMESPACE, f"{self._occurrences[content]} {content}"))
 
 
 class RequestBuilder:
@@ -66,6 +42,8 @@ class RequestBuilder:
         ]  # fmt: skip
         stated = {name for name, fields in _STATED_BY.items() if table.column_indexes(*fields)}
         stated |= {f"details.{name}" for name in self._details.names}
+        if cross_listing_columns(table):
+            stated.add("cross_listing")
         self._stated = frozenset(stated | {"dates"} if has_dates else stated)
         self._stated_with_seats = self._stated | {"seats"}
 

@@ -27,7 +27,6 @@ from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser
 from nodes.imports.named_rooms import RoomFinder
 from nodes.imports.refusals import diagnosed
 from nodes.imports.request_builder import RequestBuilder
-from nodes.imports.request_builder import TransactionIds as TransactionIds
 from nodes.imports.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
 from nodes.imports.request_rows import WEEKDAYS, WEEKS, ParsedRequestRow, RequestRowParser
 from nodes.imports.request_table import find_request_table
@@ -40,6 +39,7 @@ from nodes.imports.table_detection import DetectedTable
 from projections.rooms.domain.requested_dates import counting_calendar
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.planning.changed_rows import names_of
+from projections.rooms.planning.import_ids import TransactionIds as TransactionIds
 from projections.rooms.planning.imported_request import ImportedRequest
 
 _ONLY_TIMES: Final = re.compile(r"(?:[\d\W]|[ap]\.? ?m|h|uhr|\b(?:a|to|bis)\b)+", re.IGNORECASE)

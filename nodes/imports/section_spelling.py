@@ -6,20 +6,17 @@ of a row, so such a file would otherwise request every room a second time.
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Sequence
-from typing import Final, TypeAlias
+from typing import TypeAlias
 
-from nodes.imports.request_builder import TransactionIds
 from nodes.imports.request_rows import ParsedRequestRow
-from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.name_matching import name_key, without_optional_zeros
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.transaction_ids import request_id_of
-from projections.rooms.planning.preview import ImportedRequest
+from projections.rooms.planning.import_ids import TransactionIds
+from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.state.write_model import WriteModel
-
-_OPTIONAL_ZEROS: Final = re.compile(r"(?<![\d.,])0+(?=\d)|(?<=\d)[.,]0+(?!\d)")
 
 _Name: TypeAlias = tuple[str, str]
 """A program and a section, exactly as written."""
@@ -29,12 +26,7 @@ _Key: TypeAlias = tuple[int, str, str]
 
 def _key(faculty_id: int, program: str, group: str) -> _Key:
     """Return a key that ignores zeros in a program's name, and also case and accents in a section's."""
-    return faculty_id, _OPTIONAL_ZEROS.sub("", program), _OPTIONAL_ZEROS.sub("", spelling(group))
-
-
-def name_key(name: str) -> str:
-    """Return a key for a section's full name that ignores zeros, case and accents."""
-    return _OPTIONAL_ZEROS.sub("", spelling(name.strip()))
+    return faculty_id, without_optional_zeros(program), name_key(group)
 
 
 def with_known_spellings(

@@ -1,47 +1,54 @@
-"""Print the plan, the progress and the results of `aulario request --file`."""
+"""Print the preview of `aulario request --file` as a difference, and its progress and results."""
 
 from __future__ import annotations
 
 import sys
 import time
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from shutil import get_terminal_size
 from typing import Final
 
 import click
 
-from nodes.imports.requests import RequestImport
+from nodes.imports.requests import CrossListing, RequestImport
+from nodes.rooms.wire import res_of
+from nodes.rooms.wire.messages import Receipt
 from nodes.rooms.wire.schema import Res, fields_of
 from ops.rooms.services.bulk_submit import BulkSubmission, outcome_of
+from ops.rooms.services.import_results import PENDING, ImportReport, RowKind, RowResult
 from ops.rooms.services.preview_mismatches import MismatchCause, PreviewMismatch
-from ops.terminal.output import JSON, count, print_json, print_table, printable
+from ops.terminal.output import count, print_json, print_table, printable
 from ops.terminal.wrapping import echo
-from ops.text.changed_rows import changes_in_words, cross_listing_in_words, notable_changes
 from ops.text.dates import requested_in_words
+from ops.text.diagnostics import SHOWN_LINES
 from ops.text.import_plans import (
     FullSlotText,
-    cause_in_words,
     could_moves_help,
     first_day_in_words,
     full_slots_in_words,
     gain_of_ignoring_order,
-    other_times_in_words,
     outcome_in_words,
     quality_in_words,
     section_name,
 )
+from ops.text.room_ranges import shortened
+from ops.text.row_changes import cross_listing_in_words
 from ops.text.translations import texts_of
-from projections.rooms.commands import ACCEPTED, DENIED
+from projections.rooms.commands import ACCEPTED, CANCELED, CONFLICT, DENIED, INVALID, RELEASED, Result
 from projections.rooms.domain.meeting_times import hours_in_short, in_weeks, weeks_in
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.planning.preview import ImportedRequest, ListPreview
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.planning.preview_results import ListPreview
 
 LANGUAGE: Final = "en"
 
 NAMED_MAX: Final = 12
 """If more sections than this compete for a time slot, they are listed by line number."""
+
+REPEATED_MAX: Final = 3
+"""How many sections are listed that had no room in the last import either."""
 
 PROGRESS_INTERVAL_S: Final = 0.2
 
@@ -67,8 +74,53 @@ class ProgressLine:
                 click.echo("\r\x1b[K", err=True, nl=False)
 
 
-def print_plan(preview: ListPreview) -> None:
-    """Print what needs a decision: the outcome, the moves, the full time slots and the sections without a room."""
+def print_difference(report: ImportReport, preview: ListPreview) -> None:
+    """Print the counts, and then each row that changes a booking, conflicts with one or has left the list."""
+    translate, rows = texts_of(LANGUAGE), report.by_kind
+    echo(", ".join(translate(f"imports.counts.{kind}", count=number) for kind, number in report.counts.items()))
+    for kind in (RowKind.CONFLICTING, RowKind.CHANGED, RowKind.MISSING):
+        if rows[kind]:
+            echo(f"\n{_heading(kind, preview)}:")
+        for row in rows[kind]:
+            _print_change(row, preview)
+    if rows[RowKind.CONFLICTING] or rows[RowKind.CHANGED] or rows[RowKind.MISSING]:
+        click.echo()
+
+
+def _heading(kind: RowKind, preview: ListPreview) -> str:
+    if kind == RowKind.MISSING:
+        effect = "to be released" if preview.withdrawn else "kept; --release-missing releases them"
+        return f"Missing from the list ({effect})"
+    if kind == RowKind.CHANGED:
+        return "Changed"
+    is_decidable = any(row.conflict and row.conflict.can_be_overruled for row in preview.rows)
+    return "Conflicting (--replace lets the list win)" if is_decidable else "Conflicting"
+
+
+def _print_change(row: RowResult, preview: ListPreview) -> None:
+    parts = [f"{change.label} {change.before} → {change.after}" for change in row.changes]
+    if row.kind == RowKind.MISSING:
+        parts = [_description(row, preview.calendar), shortened(row.former_rooms) or "no room"]
+    elif set(row.rooms) != set(row.former_rooms):
+        parts.append(f"room {shortened(row.former_rooms) or 'none'} → {shortened(row.rooms) or 'none'}")
+    elif row.rooms and row.kind == RowKind.CHANGED:
+        parts.append(f"keeps {shortened(row.rooms)}")
+    echo(printable(f"  {f'line {row.line}: ' if row.line else ''}{row.name}: {'; '.join(parts)}".removesuffix(": ")))
+    for text in filter(None, (row.reason, *row.notes)):
+        echo(printable(f"    {text}"))
+
+
+def _description(row: RowResult, calendar: TermCalendar | None) -> str:
+    assert row.request is not None
+    requirements = row.request.fit or ANY
+    times = requirements.times
+    times_text = requested_in_words(times, calendar, texts_of(LANGUAGE)) if weeks_in(times) else hours_in_short(times)
+    seats = [count(requirements.seats, "seat")] if requirements.seats else []
+    return ", ".join(filter(None, (*seats, *requirements.needs, times_text))) or "all week"
+
+
+def print_plan(report: ImportReport, preview: ListPreview) -> None:
+    """Print what else needs a decision: the outcome, the moves, the full time slots and the sections without a room."""
     translate = texts_of(LANGUAGE)
     echo(printable(" ".join((outcome_in_words(preview, translate), *quality_in_words(preview, translate)))))
     if first_day := first_day_in_words(preview, translate):
@@ -77,17 +129,11 @@ def print_plan(preview: ListPreview) -> None:
         echo(f"--ignore-order would assign {gain} more, but some earlier rows would lose their rooms.")
     if could_moves_help(preview):
         echo("--move may assign more by moving existing allocations to other rooms.")
-    if denied_count := sum(row.is_known and row.result.status != ACCEPTED for row in preview.rows):
-        echo(f"{count(denied_count, 'row')} got no room when sent before; --again tries again.")
     print_moves(preview)
-    if changes := changes_in_words(preview, translate):
-        echo(f"\n{changes}")
-    for change in notable_changes(preview, translate):
-        echo(f"  {printable(change)}")
-    slots = list(full_slots_in_words(preview, translate))
+    slots, unplaced = list(full_slots_in_words(preview, translate)), report.by_kind[RowKind.UNPLACED]
     _print_full_slots(slots)
-    _print_unassigned(preview)
-    if preview.moves or changes or slots or not all(row.has_room for row in preview.rows):
+    _print_unplaced(unplaced, preview)
+    if preview.moves or slots or unplaced:
         click.echo()
 
 
@@ -102,37 +148,50 @@ def _print_full_slots(slots: Sequence[FullSlotText]) -> None:
         click.echo(click.wrap_text(printable(lines if rows[NAMED_MAX:] else names), width, "    ", "    "))
 
 
-def _print_unassigned(preview: ListPreview) -> None:
+def _print_unplaced(rows: Sequence[RowResult], preview: ListPreview) -> None:
     """Print each section without a room, the cause, and the other times at which a room is free."""
-    translate, shortages = texts_of(LANGUAGE), preview.unassigned
-    rows = [(row, shortages.get(index)) for index, row in enumerate(preview.rows) if not row.has_room]
+    repeated = [row for row in rows if row.is_repeated]
     if rows:
         echo(f"\n{count(len(rows), 'section')} without a room:")
-    for row, shortage in rows:
-        requirements = row.wish.fit or ANY
-        times = requirements.times
-        times_text = (
-            requested_in_words(times, preview.calendar, translate) if weeks_in(times) else hours_in_short(times)
-        )
-        seats = [count(requirements.seats, "seat")] if requirements.seats else []
-        description = ", ".join((*seats, *requirements.needs, times_text))
-        echo(printable(f"  line {row.wish.line}: {section_name(row.wish.program, requirements)} ({description})"))
-        cause = cause_in_words(row, shortage, translate) or outcome_of(row.result)
-        echo(printable(f"    {cause}"))
-        if other_times := other_times_in_words(shortage, translate, preview.calendar):
-            echo(printable(f"    {translate('plan.other_times')} {'; '.join(other_times)}"))
+    for row in (*(row for row in rows if not row.is_repeated), *repeated[:REPEATED_MAX]):
+        if row.former_rooms:
+            _print_change(row, preview)
+            continue
+        echo(printable(f"  line {row.line}: {row.name} ({_description(row, preview.calendar)})"))
+        echo(printable(f"    {row.reason}"))
+        if row.other_times:
+            echo(printable(f"    {texts_of(LANGUAGE)('plan.other_times')} {'; '.join(row.other_times)}"))
+    if repeated[REPEATED_MAX:]:
+        echo(f"  and {len(repeated) - REPEATED_MAX} more that had no room before either; see aulario today")
+    if not preview.options.again and (denied_count := sum(row.status != INVALID for row in repeated)):
+        echo(f"{count(denied_count, 'row')} got no room when sent before; --again tries again.")
 
 
-def print_cross_listings(parsed_file: RequestImport) -> None:
-    """Print the cross-listed sections that are combined, and offer to combine any others."""
+def print_notes(report: ImportReport) -> None:
+    """Print the notes on the rows that `print_difference` does not show, with the lines that each concerns."""
+    for note, rows in report.notes_of(RowKind.NEW, RowKind.UNCHANGED, RowKind.UNPLACED).items():
+        lines = ", ".join(str(row.line) for row in rows[:SHOWN_LINES]) + ("…" if rows[SHOWN_LINES:] else "")
+        echo(printable(f"note     {'lines' if rows[1:] else 'line'} {lines}: {note}"))
+
+
+def print_offers(parsed_file: RequestImport, *, offers_rooms: bool) -> None:
+    """Print the cross-listed sections that are combined, and offer to combine others and to keep the file's rooms."""
     translate = texts_of(LANGUAGE)
-    if parsed_file.combined:
-        echo(translate("cross_listed.combined", count=len(parsed_file.combined)))
-        echo("".join(f"  {printable(cross_listing_in_words(group, translate))}\n" for group in parsed_file.combined))
+    if offers_rooms and parsed_file.named_rooms:
+        echo(
+            f"The file names a room for {count(parsed_file.named_rooms, 'section')}; --keep-rooms prefers those rooms."
+        )
     if groups := parsed_file.combinable:
         sections, example = sum(len(group.members) for group in groups), cross_listing_in_words(groups[0], translate)
         echo(f"{sections} sections appear to be taught together, such as {printable(example)}.")
         echo(f"--cross-listed would combine them into {count(len(groups), 'request')}.\n")
+
+
+def print_combined(groups: Sequence[CrossListing]) -> None:
+    if groups:
+        translate = texts_of(LANGUAGE)
+        echo(translate("cross_listed.combined", count=len(groups)))
+        echo("".join(f"  {printable(cross_listing_in_words(group, translate))}\n" for group in groups))
 
 
 def print_moves(preview: ListPreview) -> None:
@@ -160,36 +219,52 @@ def print_mismatches(mismatches: Sequence[PreviewMismatch], causes: Sequence[Mis
         echo(printable(f"line {request.line}: {section_name(request.program, request.fit)} {difference}"), err=True)
 
 
-def _as_amended(response: Res, request: ImportedRequest) -> Res:
-    """Return a result with the row's requirements and current classrooms, since servers repeat the original ones."""
-    if response.status != ACCEPTED:
-        return response
-    if response.now is not None and not request.labs:
-        response = response._replace(classrooms=response.now, now=None)
-    return response._replace(fit=request.fit)
+def print_json_results(report: ImportReport, receipts: Mapping[str, Receipt]) -> None:
+    """Print one object for each request that has a result, in file order. `receipts` are for those not sent."""
+    for row in report.rows:
+        if row.result is None or row.request is None:
+            continue
+        response = (
+            res_of(row.result, receipts.get(row.result.transaction_id))
+            if isinstance(row.result, Result)
+            else row.result
+        )
+        if row.status != response.status or row.kind == RowKind.CONFLICTING:
+            status, code = (CANCELED, RELEASED) if row.status == CANCELED else (DENIED, CONFLICT)
+            response = Res(response.transaction_id, status, code, row.reason)
+        elif row.kind == RowKind.CHANGED and row.status == ACCEPTED:  # servers repeat the original request
+            if response.now is not None and not row.request.labs:
+                response = response._replace(classrooms=response.now, now=None)
+            response = response._replace(fit=row.request.fit)
+        print_json(
+            {
+                "line": row.line, "faculty_id": row.request.faculty_id, **fields_of(response), "change": row.kind,
+                "rooms": list(row.rooms), "changes": [change.fields() for change in row.changes],
+                "notes": list(row.notes),
+            }
+        )  # fmt: skip
 
 
-def print_results(
-    submission: BulkSubmission, requests: Sequence[ImportedRequest], output: str, elapsed_s: float
-) -> None:
-    """Print the results in file order as JSON, or their totals and the rows that got no rooms."""
-    results = [(request, submission.results.get(request.transaction_id)) for request in requests]
-    if output == JSON:
-        for request, response in results:
-            if response is not None:
-                response = _as_amended(response, request) if request.transaction_id in submission.amended else response
-                print_json({"line": request.line, "faculty_id": request.faculty_id, **fields_of(response)})
-        return
-    counts = Counter("not asked" if response is None else response.status for _, response in results)
+def print_results(report: ImportReport, submission: BulkSubmission, elapsed_s: float) -> None:
+    """Print the totals, and the rows that were sent and got no rooms."""
+    counts = Counter(row.status or "not asked" for row in report.rows)
+    effects = [
+        f"{count(number, noun)} {effect}"
+        for number, noun, effect in (
+            (len(submission.moved), "allocation", "moved"),
+            (len(submission.amended), "request", "changed"),
+            (len(submission.withdrawn), "missing row", "released"),
+        )
+        if number
+    ]
     summary = ", ".join(f"{number} {status}" for status, number in counts.most_common())
-    moved_text = f"; {count(len(submission.moved), 'allocation')} moved" if submission.moved else ""
-    amended_text = f"; {count(len(submission.amended), 'request')} changed" if submission.amended else ""
-    echo(f"{summary} in {elapsed_s:.1f} s{moved_text}{amended_text}")
+    echo("; ".join((f"{summary} in {elapsed_s:.1f} s", *effects)))
     rows = [
-        {"line": request.line, "program": section_name(request.program, request.fit), "why": outcome_of(response)}
-        for request, response in results if response is not None and response.status != ACCEPTED
-    ]  # fmt: skip
+        {"line": row.line, "program": row.name, "why": f"{row.status}: {row.reason}"}
+        for row in report.rows
+        if row.status not in (ACCEPTED, PENDING) and not row.is_repeated
+    ]
     if rows:
         print_table(rows, ("line", "program", "why"))
-    if counts[DENIED]:
+    if any(row.status == DENIED for row in report.by_kind[RowKind.UNPLACED]):
         echo("To see who has the rooms and what would help, run: aulario explain PROGRAM")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 import sys
 import time
 from collections.abc import Mapping, Sequence
@@ -17,13 +16,18 @@ from es.replication.fold import Fold
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.imports.sections import SkippedRow
 from nodes.rooms.catalog_file import rooms_of
+from nodes.rooms.wire.messages import Receipt
 from ops.log.most_recent_log import from_longest_log
 from ops.rooms.import_output import (
     LANGUAGE,
     ProgressLine,
-    print_cross_listings,
+    print_combined,
+    print_difference,
+    print_json_results,
     print_mismatches,
     print_moves,
+    print_notes,
+    print_offers,
     print_plan,
     print_results,
 )
@@ -34,32 +38,33 @@ from ops.rooms.options.unknown_faculties import FacultiesToAdd
 from ops.rooms.services.bulk_submit import (
     BulkSubmission,
     ImportTarget,
-    outcome_of,
-    preview_import,
     rooms_now,
 )
 from ops.rooms.services.import_limits import exceeded_limit
+from ops.rooms.services.import_preview import preview_import, unclear_names
+from ops.rooms.services.import_results import PENDING, ImportReport, RowKind, RowResult
+from ops.rooms.services.import_sending import send_import
 from ops.rooms.services.new_requests import booked_times, default_start
-from ops.rooms.services.preview_mismatches import MismatchCause, PreviewMismatch, cause_of
-from ops.rooms.services.replanning import prepare_replan
+from ops.rooms.services.preview_mismatches import MismatchCause, cause_of
 from ops.rooms.services.submit import FOR_WHOLE_WEEK
-from ops.rooms.services.term_for_import import term_details
+from ops.rooms.services.term_for_import import import_history, stored_receipts, term_details
 from ops.terminal.confirmation import confirmed
 from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.listing import print_listing
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import JSON, count, print_table, printable
 from ops.terminal.wrapping import echo
-from ops.text.changed_rows import difference_in_words
-from ops.text.import_plans import import_notes, section_name
-from ops.text.room_ranges import room_list
+from ops.text.import_plans import section_name
+from ops.text.room_ranges import room_list, shortened
 from ops.text.translations import texts_of
-from projections.rooms.commands import ACCEPTED
 from projections.rooms.domain.meeting_times import hours_in_short, week_texts, weeks_in
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ListPreview, PreviewRow
+from projections.rooms.planning.import_options import ListContext
+from projections.rooms.planning.plan_types import Phase
+from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ListPreview
+from projections.rooms.planning.term_bookings import ImportHistory
 
 COLUMNS: Final = (
     "line", "faculty", "program", "group", "classrooms", "labs", "seats", "hours", "weeks", "needs", "wishes",
@@ -88,48 +93,47 @@ def request_all(
     new_faculties = FacultiesToAdd(
         cluster, target.config, options.add_faculties, options.confirmed_faculties, yes=assume_yes
     )
+    details, history = _from_history(target)
     read = partial(
         read_requests, term=target.term, faculty_id=faculty_id, columns=options.columns, sheets=options.sheets,
-        apart=options.apart, first_day=options.first and options.first.date(), details=_term_details(target),
+        apart=options.apart, first_day=options.first and options.first.date(), details=details,
         duration=options.duration,
     )  # fmt: skip
     parsed_file = read_list(file, partial(new_faculties.read, read), ask=not assume_yes)
     target = target._replace(config=new_faculties.config)
     if options.cross_listed:
         parsed_file = parsed_file.with_combined(parsed_file.combinable)
-    preview = _first_preview(parsed_file, target, options)
+    if options.keep_rooms:
+        parsed_file = parsed_file.with_named_rooms()
+    terminal = _Terminal(parsed_file, target, ListContext(history, unclear_names(parsed_file)), yes=assume_yes)
+    is_previewable = parsed_file.requests and not parsed_file.problems
+    preview = terminal.preview(_import_options(options, target)) if is_previewable else None
     if output != JSON:
-        _print_preview(file, parsed_file, preview, target.config.faculty_names())
+        _print_preview(file, parsed_file, preview, target.config.faculty_names(), keeps_rooms=options.keep_rooms)
     elif preview is not None:
         with redirect_stdout(sys.stderr):
+            if preview.changed or preview.missing or any(row.conflict for row in preview.rows):
+                print_difference(ImportReport(parsed_file, preview, _SAY), preview)
             print_moves(preview)
     new_faculties.print_offer()
     _require_sendable(file, parsed_file, preview)
-    summary = f"{count(len(parsed_file.requests), 'request')} for term {printable(target.term)}"
-    confirmed(
-        f"{new_faculties.question} {summary}{_consequences(preview) if parsed_file.has_hours else ''}?", assume_yes
-    )
-    new_faculties.add()
-    requests = parsed_file.requests if preview is None else preview.wishes
-    exit_code = _send_all(requests, target, preview, yes=assume_yes, output=output)
+    if preview is None or preview.pending or preview.withdrawn:
+        requests = count(len(parsed_file.requests if preview is None else preview.pending), "request")
+        consequences = _consequences(preview) if parsed_file.has_hours else ""
+        confirmed(f"{new_faculties.question} {requests} for term {printable(target.term)}{consequences}?", assume_yes)
+        new_faculties.add()
+    exit_code = _send_all(terminal, preview, output)
     if parsed_file.left_out:
         rows = count(len(parsed_file.left_out), "row")
         echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
     raise click.exceptions.Exit(exit_code or (REFUSED if parsed_file.left_out else OK))
 
 
-def _first_preview(parsed_file: RequestImport, target: ImportTarget, options: FileOptions) -> ListPreview | None:
-    """Preview a file that has no problems, and ask what to do with its changed rows unless the options say so."""
-    if not parsed_file.requests or parsed_file.problems:
-        return None
-    plan_options = ImportOptions(options.again, options.replaces, options.in_order, options.ignore_order, options.move)
-    plan_options = plan_options._replace(since=target.since)
-    preview = _dry_run(parsed_file.requests, target, plan_options)
-    if preview is None or options.replaces is not None or not any(row.former for row in preview.rows):
-        return preview
-    if _asks_to_replace(preview, yes=options.yes):
-        return preview
-    return _dry_run(parsed_file.requests, target, plan_options._replace(replaces=False))
+def _import_options(options: FileOptions, target: ImportTarget) -> ImportOptions:
+    return ImportOptions(
+        options.again, options.replaces, options.in_order, options.ignore_order, options.move, since=target.since,
+        list_name=options.list_name or "", adopts=bool(options.replaces), releases_missing=options.release_missing,
+    )  # fmt: skip
 
 
 def _require_sendable(file: Path, parsed_file: RequestImport, preview: ListPreview | None) -> None:
@@ -142,134 +146,117 @@ def _require_sendable(file: Path, parsed_file: RequestImport, preview: ListPrevi
         raise CommandExit(f"{file}: {limit}; nothing was sent", REFUSED)
 
 
-def _term_details(target: ImportTarget) -> TermDetails:
-    details = partial(term_details, config=target.config, term=target.term)
+def _from_history(target: ImportTarget) -> tuple[TermDetails, ImportHistory]:
+    def read(history: RequestHistory | None) -> tuple[TermDetails, ImportHistory]:
+        return term_details(history, target.config, target.term), import_history(history, target.term)
+
     try:
-        return from_longest_log(target.cluster, RequestHistory(), details, quiet=True)
+        return from_longest_log(target.cluster, RequestHistory(), read, quiet=True)
     except CommandExit:  # no log on this machine, which the dry run reports
-        return details(None)
+        return read(None)
 
 
-def _asks_to_replace(preview: ListPreview, *, yes: bool) -> bool:
-    """Ask whether the changed rows should change the allocations that their sections already have.
+class _Terminal:
+    """The terminal's part of sending an import (`ImportFrontEnd`)."""
 
-    Raise CommandExit if the user cannot be asked, because `yes` is set or there is no terminal.
-    """
-    for row in preview.changed:
-        name, difference = (
-            section_name(row.wish.program, row.wish.fit),
-            difference_in_words(row, preview.calendar, _SAY),
-        )
-        echo(printable(f"line {row.wish.line}: {name} has {difference}"), err=True)
-    sections = f"{count(len(preview.changed), 'section')} of changed rows already had rooms"
-    if yes or not sys.stdin.isatty():
-        raise CommandExit(f"{sections}: pass --replace to change the requests, or --add to make new ones", REFUSED)
-    question = f"{sections}: replace them, or add the new ones?"
-    choice: str = click.prompt(question, type=click.Choice(["replace", "add"]), err=True)
-    return choice == "replace"
+    def __init__(self, parsed_file: RequestImport, target: ImportTarget, context: ListContext, *, yes: bool) -> None:
+        self.parsed_file, self.target, self._context, self.yes = parsed_file, target, context, yes
+        self.line = ProgressLine()
+        self.mismatch_count = 0
 
+    def preview(self, options: ImportOptions, earlier: ListPreview | None = None) -> ListPreview | None:
+        """Plan and dry-run the requests against the newest local log. Return None if this machine has no log."""
+        target, line = self.target, ProgressLine()
 
-def _dry_run(
-    requests: Sequence[ImportedRequest],
-    target: ImportTarget,
-    options: ImportOptions,
-    earlier: ListPreview | None = None,
-) -> ListPreview | None:
-    """Plan and dry-run the requests against the newest local log. Return None if this machine has no log."""
-    line = ProgressLine()
+        def show(phase: Phase, assigned_count: int) -> None:
+            line.show(_SAY(f"plan.phases.{phase}", count=assigned_count))
 
-    def preview(state: Fold) -> ListPreview:
-        with line.erased_afterwards():
-            return preview_import(
-                state, requests, target.config, target.term, options,
-                lambda phase, assigned_count: line.show(_SAY(f"plan.phases.{phase}", count=assigned_count)), earlier,
+        def preview(state: Fold) -> ListPreview:
+            with line.erased_afterwards():
+                requests = self.parsed_file.requests
+                return preview_import(
+                    state, requests, target.config, target.term, options, show, earlier, self._context
+                )
+
+        try:
+            return from_longest_log(target.cluster, Fold([rooms_of(target.config)]), preview, quiet=True)
+        except CommandExit as error:
+            if options.again or options.ignore_order or options.move or options.list_name or options.releases_missing:
+                raise
+            echo(f"cannot preview the results, so rows are decided in file order: {error}", err=True)
+            return None
+
+    def send(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
+        with self.line.erased_afterwards():
+            submission.send()
+        mismatches, causes = submission.mismatches, []
+        if mismatches:
+            causes = from_longest_log(
+                self.target.cluster, RequestHistory(),
+                lambda history: [cause_of(history, mismatch) for mismatch in mismatches], quiet=True,
             )  # fmt: skip
+        print_mismatches(mismatches, causes)
+        self.mismatch_count += len(mismatches)
+        if submission.moves_refused is not None:
+            echo(f"could not change existing allocations: {printable(submission.moves_refused)}", err=True)
+        return causes
 
-    try:
-        return from_longest_log(target.cluster, Fold([rooms_of(target.config)]), preview, quiet=True)
-    except CommandExit as error:
-        if options.again or options.ignore_order or options.move:
-            raise
-        echo(f"cannot preview the results, so rows are decided in file order: {error}", err=True)
-        return None
+    def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
+        """Preview the unsent requests again, print what changes for them, and ask whether to send them."""
+        preview = self.preview(options, earlier)
+        if preview is None:
+            return None
+        for row, earlier_row in zip(preview.rows, earlier.rows, strict=True):
+            if not row.seq and rooms_now(row.result) != rooms_now(earlier_row.result):
+                new, old = (room_list(rooms_now(one.result), err=True) or "nothing" for one in (row, earlier_row))
+                name = section_name(row.wish.program, row.wish.fit)
+                echo(printable(f"line {row.wish.line}: {name} now gets {new} instead of {old}"), err=True)
+        with redirect_stdout(sys.stderr):
+            print_moves(preview)
+        requests = count(len(preview.pending), "request")
+        question = f"Rooms have changed since the list was shown. Send the other {requests}, too?"
+        return preview if self.yes or click.confirm(question, err=True) else None
 
 
 def _consequences(preview: ListPreview | None) -> str:
     """Repeat the outcome for the confirmation prompt, since a long preview scrolls its first lines away."""
     if preview is None:
         return ""
-    moves = f", {count(len(preview.moves), 'move')}" if preview.moves else ""
-    if changed_count := sum(not row.is_refused for row in preview.changed):
-        moves += f", {count(changed_count, 'change')}"
-    return f" ({preview.assigned} with a room, {len(preview.rows) - preview.assigned} without{moves})"
+    with_room = sum(row.has_room for row in preview.pending)
+    effects = [f"{with_room} with a room", f"{len(preview.pending) - with_room} without"]
+    changed_count = sum(not row.is_refused for row in preview.changed)
+    numbers = (len(preview.moves), "move"), (changed_count, "change"), (len(preview.withdrawn), "release")
+    effects += [count(number, noun) for number, noun in numbers if number]
+    return f" ({', '.join(effects)})"
 
 
-def _send_all(
-    requests: Sequence[ImportedRequest], target: ImportTarget, preview: ListPreview | None, *, yes: bool, output: str
-) -> int:
+def _send_all(terminal: _Terminal, preview: ListPreview | None, output: str) -> int:
     """Submit all requests, print the results and return the exit status."""
-    line, start_s = ProgressLine(), time.monotonic()
-    submission = BulkSubmission(
-        requests, target, preview, pauses_on_mismatch=not yes or bool(preview and preview.plan), operator=OPERATOR,
-        progress=lambda sent_count: line.show(f"Sent {sent_count} of {len(requests)}"),
+    parsed_file, start_s = terminal.parsed_file, time.monotonic()
+    submission: BulkSubmission = BulkSubmission(
+        parsed_file.requests, terminal.target, preview, operator=OPERATOR,
+        pauses_on_mismatch=not terminal.yes or bool(preview and preview.plan),
+        progress=lambda sent_count: terminal.line.show(f"Sent {sent_count} of {submission.total}"),
     )  # fmt: skip
-    mismatch_count = 0
-    for attempt in itertools.count(1):
-        with line.erased_afterwards():
-            submission.send()
-        causes = _causes(submission.mismatches, target)
-        print_mismatches(submission.mismatches, causes)
-        mismatch_count += len(submission.mismatches)
-        if submission.moves_refused is not None:
-            echo(f"could not change existing allocations: {printable(submission.moves_refused)}", err=True)
-        replaces = bool(preview and preview.changed)
-        options = prepare_replan(submission, causes, attempt, replaces=replaces, is_unattended=yes)
-        if options is None or not _confirm_remaining(submission, target, options, yes=yes):
-            break
-    print_results(submission, submission.requests, output, time.monotonic() - start_s)
-    if mismatch_count:
-        echo(f"{count(mismatch_count, 'request')} did not get the previewed result", err=True)
-    return _exit_status(submission)
+    send_import(submission, terminal, is_unattended=terminal.yes)
+    report = ImportReport(parsed_file, preview, _SAY, submission)
+    if output == JSON:
+        print_json_results(report, _receipts(submission.preview, terminal.target))
+    else:
+        print_results(report, submission, time.monotonic() - start_s)
+    if terminal.mismatch_count:
+        echo(f"{count(terminal.mismatch_count, 'request')} did not get the previewed result", err=True)
+    return _exit_status(submission, report)
 
 
-def _causes(mismatches: Sequence[PreviewMismatch], target: ImportTarget) -> Sequence[MismatchCause]:
-    if not mismatches:
-        return ()
-    return from_longest_log(
-        target.cluster,
-        RequestHistory(),
-        lambda history: [cause_of(history, mismatch) for mismatch in mismatches],
-        quiet=True,
-    )
+def _receipts(preview: ListPreview, target: ImportTarget) -> Mapping[str, Receipt]:
+    if not any(row.seq for row in preview.rows):
+        return {}
+    return from_longest_log(target.cluster, RequestHistory(), partial(stored_receipts, preview=preview), quiet=True)
 
 
-def _confirm_remaining(submission: BulkSubmission, target: ImportTarget, options: ImportOptions, *, yes: bool) -> bool:
-    """Preview the unsent requests again, print what changes for them, and ask whether to send them."""
-    preview = _dry_run(submission.requests, target, options, submission.preview)
-    unresolved_ids = {request.transaction_id for request in submission.unresolved}
-    if preview is None:
-        return False
-    for request, result, *_ in preview.rows:
-        if request.transaction_id in unresolved_ids and rooms_now(result) != (
-            old_rooms := rooms_now(submission.previewed_results[request.transaction_id])
-        ):
-            new, old = (room_list(rooms, err=True) or "nothing" for rooms in (rooms_now(result), old_rooms))
-            change = f"now gets {new} instead of {old}"
-            echo(printable(f"line {request.line}: {section_name(request.program, request.fit)} {change}"), err=True)
-    with redirect_stdout(sys.stderr):
-        print_moves(preview)
-    question = (
-        f"Rooms have changed since the list was shown. Send the other {count(len(unresolved_ids), 'request')}, too?"
-    )
-    if not yes and not click.confirm(question, err=True):
-        return False
-    submission.follow(preview)
-    return True
-
-
-def _exit_status(submission: BulkSubmission) -> int:
+def _exit_status(submission: BulkSubmission, report: ImportReport) -> int:
     """Return the exit status, after printing a note on ignored requirements and on unanswered requests."""
-    results = [(request, submission.results.get(request.transaction_id)) for request in submission.requests]
     if submission.takes_whole_week:
         echo(FOR_WHOLE_WEEK, err=True)
     else:
@@ -284,41 +271,50 @@ def _exit_status(submission: BulkSubmission) -> int:
         if submission.is_halted:
             is_refused = submission.takes_whole_week or submission.mismatches or submission.moves_refused is not None
             return REFUSED if is_refused else UNREACHABLE
-        return INTERRUPTED if any(response is None for _, response in results) else UNREACHABLE
-    return OK if all(response is not None and response.status == ACCEPTED for _, response in results) else REFUSED
+        return INTERRUPTED if any(row.status == PENDING for row in report.rows) else UNREACHABLE
+    has_problems = report.by_kind[RowKind.UNPLACED] or report.by_kind[RowKind.CONFLICTING] or submission.is_halted
+    return REFUSED if has_problems else OK
 
 
 def _print_preview(
-    file: Path, parsed_file: RequestImport, preview: ListPreview | None, faculties: Mapping[int, str]
-) -> None:
+    file: Path, parsed_file: RequestImport, preview: ListPreview | None, faculties: Mapping[int, str], *,
+    keeps_rooms: bool,
+) -> None:  # fmt: skip
+    report = ImportReport(parsed_file, preview, _SAY)
     echo(f"{file}: {count(len(parsed_file.requests), 'request')}")
-    if preview is not None and parsed_file.has_hours:
-        print_plan(preview)
-    print_cross_listings(parsed_file)
+    if preview is not None:
+        print_difference(report, preview)
+        if parsed_file.has_hours:
+            print_plan(report, preview)
+    new_ids = {
+        request.transaction_id
+        for request, row in zip(parsed_file.requests, report.rows, strict=True) if row.kind != RowKind.UNCHANGED
+    }  # fmt: skip
+    print_combined([group for group in parsed_file.combined if group.request.transaction_id in new_ids])
+    print_offers(parsed_file, offers_rooms=not keeps_rooms and bool(report.by_kind[RowKind.NEW]))
     print_columns(parsed_file.columns)
     if parsed_file.left_out:
         echo(f"{count(len(parsed_file.left_out), 'row')} left out:")
-        print_table(list(map(_skipped_row, parsed_file.left_out)), ("line", "program", "group", "hours", "why"))
-    _print_requests(parsed_file, preview, faculties)
-    preview_rows = () if preview is None else preview.rows
-    print_remarks(import_notes(parsed_file, preview_rows), parsed_file.problems)
-    for program, similar_names in {row.wish.program: row.alike for row in preview_rows if row.alike}.items():
-        echo(f"note     {printable(program)} may be the same program as {printable(', '.join(similar_names))}")
+        rows = list(map(_skipped_row, parsed_file.left_out, report.unclear))
+        kept = ["keeps"] if any(row.rooms for row in report.unclear) else []
+        print_table(rows, ("line", "program", "group", "hours", *kept, "why"))
+    _print_requests(parsed_file, report, preview, faculties)
+    print_remarks(parsed_file.notes, parsed_file.problems)
+    print_notes(report)
 
 
-def _print_requests(parsed_file: RequestImport, preview: ListPreview | None, faculties: Mapping[int, str]) -> None:
-    """Print the table of requests, without the sections that the plan has already listed as lacking a room."""
-    booked_requests, calendar = (parsed_file.requests, None) if preview is None else (preview.wishes, preview.calendar)
-    rows = [
-        _row(request, faculties, _dates(booked_request.fit, calendar))
-        for request, booked_request in zip(parsed_file.requests, booked_requests, strict=True)
-    ]
-    if preview is not None:
-        rows = [
-            {**row, "current": preview_row.had, "room": _previewed_result(preview_row)}
-            for row, preview_row in zip(rows, preview.rows, strict=True)
-            if (preview_row.has_room and not preview_row.is_refused) or not parsed_file.has_hours
-        ]
+def _print_requests(
+    parsed_file: RequestImport, report: ImportReport, preview: ListPreview | None, faculties: Mapping[int, str]
+) -> None:
+    """Print the table of new requests. Sections without a room are listed with the plan instead."""
+    kinds = (RowKind.NEW,) if parsed_file.has_hours else (RowKind.NEW, RowKind.UNPLACED)
+    rows = []
+    for index, (request, result) in enumerate(zip(parsed_file.requests, report.rows, strict=True)):
+        if result.kind in kinds:
+            rows.append(_row(request, faculties, _dates((result.request or request).fit, report.calendar)))
+            if preview is not None:
+                room = shortened(result.rooms) or f"{result.status}: {result.reason}"
+                rows[-1] |= {"current": preview.rows[index].had, "room": room}
     columns = [column for column in COLUMNS if any(row.get(column) is not None for row in rows)]
     if parsed_file.has_hours and all((request.classrooms, request.labs) == (1, 0) for request in parsed_file.requests):
         columns = [column for column in columns if column not in _SAME_FOR_ALL]
@@ -327,9 +323,11 @@ def _print_requests(parsed_file: RequestImport, preview: ListPreview | None, fac
         print_listing(rows, columns, keep=required_columns, optional=("needs", "wishes", "current", "also"))
 
 
-def _skipped_row(row: SkippedRow) -> Mapping[str, Any]:
-    reasons = "; ".join(str(remark._replace(lines=(), sheet=None)) for remark in row.why)
-    return {"line": row.row.line, "program": row.program, "group": row.group, "hours": row.typed, "why": reasons}
+def _skipped_row(row: SkippedRow, result: RowResult) -> Mapping[str, Any]:
+    return {
+        "line": result.line, "program": row.program, "group": row.group, "hours": row.typed,
+        "keeps": shortened(result.rooms), "why": result.reason,
+    }  # fmt: skip
 
 
 def _row(request: ImportedRequest, faculties: Mapping[int, str], dates: str) -> dict[str, Any]:
@@ -349,7 +347,3 @@ def _dates(requirements: Requirements | None, calendar: TermCalendar | None) -> 
     times = booked_times(requirements, calendar) if weeks_in((requirements or ANY).times) else None
     days = list(dict.fromkeys(str(meeting.day) for meeting in times.occurrences())) if times else []
     return ", ".join(days) if len(days) <= _LISTED_DATES_MAX else f"{days[0]}..{days[-1]}"
-
-
-def _previewed_result(preview_row: PreviewRow) -> str:
-    return f"{'before: ' if preview_row.is_known else ''}{outcome_of(preview_row.result)}"

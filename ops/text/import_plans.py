@@ -5,12 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
-from nodes.imports.requests import RequestImport
 from ops.text.dates import date_in_words, requested_in_words
 from ops.text.meeting_times import days_in_words, listed
 from ops.text.translations import Translations
-from projections.rooms.commands import ACCEPTED, DENIED
 from projections.rooms.domain.meeting_times import weeks_in
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -71,25 +68,17 @@ def _optimality_in_words(preview: ListPreview, plan: Plan, translate: Translatio
     if preview.first or any(row.is_known and not row.has_room for row in preview.rows):
         yield translate("plan.partial", count=len(preview.sections))
     if not plan.is_optimal:
-        yield translate("plan.bound", count=preview.assigned + plan.upper_bound - plan.assigned)
+        # The bound holds only under the same rules as the plan.
+        key = "plan.bound" if preview.options.ignore_order else "plan.bound_in_order"
+        yield translate(key, count=preview.assigned + plan.upper_bound - plan.assigned)
+        if preview.may_move and not preview.options.move:
+            yield translate("plan.unmoved")
     elif plan.assigned_ignoring_order > plan.assigned:
         yield translate("plan.optimal_in_order")
     elif preview.may_move and not preview.options.move:
         yield translate("plan.optimal_unmoved")
     else:
         yield translate("plan.optimal")
-
-
-def import_notes(parsed_file: RequestImport, preview_rows: Sequence[PreviewRow]) -> Sequence[Diagnostic]:
-    """Return the notes on how a file was read, and those that its preview adds."""
-    notes = Diagnostics(parsed_file.notes)
-    for row in preview_rows:
-        notes.extend(Diagnostic("gone", (label,), (row.wish.line,)) for label in row.gone)
-        if row.has_other_features:
-            notes.extend([Diagnostic("other_features", (), (row.wish.line,))])
-        if row.has_other_times and row.is_known:
-            notes.extend([Diagnostic("rounded_dates", (), (row.wish.line,))])
-    return notes.all()
 
 
 def gain_of_ignoring_order(preview: ListPreview) -> int:
@@ -116,13 +105,6 @@ def full_slots_in_words(preview: ListPreview, translate: Translations) -> Iterat
         if slot.allocated:
             sentence += " " + translate("plan.allocated", count=slot.allocated)
         yield FullSlotText(sentence, [preview.rows[preview.sections[index]] for index in slot.sections])
-
-
-def cause_in_words(row: PreviewRow, shortage: Unassigned | None, translate: Translations) -> str | None:
-    """Say why a row has no room. Return None if it has one, or if its result's own reason says it best."""
-    if row.result.status == ACCEPTED and not row.has_room:
-        return translate("plan.causes.released")
-    return translate(f"plan.causes.{shortage.cause}") if shortage is not None and row.result.status == DENIED else None
 
 
 def other_times_in_words(

@@ -10,10 +10,11 @@ from projections.rooms.events import SAMPLES_REPLACED
 ROW_CHANGED: Final = "its row in the list was changed"
 HOURS_CHANGED: Final = "its hours were changed"
 """Found only in logs written before requests could be amended."""
+ROW_MISSING: Final = "its row is no longer in the list"
 MOVED_FOR_LIST: Final = "to make room for the sections of a list"
 _OWN_REASONS: Final = {
     SAMPLES_REPLACED: "story.samples_replaced", ROW_CHANGED: "story.row_changed", HOURS_CHANGED: "story.hours_changed",
-    MOVED_FOR_LIST: "story.moved_for_list",
+    ROW_MISSING: "story.row_missing", MOVED_FOR_LIST: "story.moved_for_list",
 }  # fmt: skip
 """The translation key of each reason."""
 

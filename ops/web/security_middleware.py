@@ -18,7 +18,7 @@ HOSTS: Final = ("localhost",)
 """Host names that are always accepted, besides IP addresses. Unknown names are rejected to prevent DNS rebinding."""
 
 API_PATH: Final = "/api"
-BODY_BYTES_MAX: Final = 5_000_000
+BODY_BYTES_MAX: Final = 16_000_000
 _IP_HOST: Final = re.compile(r"(?:(?P<ipv4>[0-9.]+)|\[(?P<ipv6>[0-9a-f]*:[0-9a-f:.]+)\])(?::(?P<port>[0-9]{1,5}))?")
 _PORT_MAX: Final = 65_535
 _SAFE_METHODS: Final = ("GET", "HEAD", "OPTIONS")

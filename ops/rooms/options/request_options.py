@@ -156,7 +156,7 @@ def _calendar(cluster: ClusterOptions, term: str | None) -> TermCalendar | None:
 
 
 class FileOptions(NamedTuple):
-    """The options of --file. `replaces` says whether changed rows amend their requests; None asks the user."""
+    """The options of --file. `replaces` is as in `ImportOptions`."""
 
     columns: str | None
     sheets: tuple[str, ...]
@@ -167,6 +167,9 @@ class FileOptions(NamedTuple):
     first: datetime | None
     whole_term: bool
     replaces: bool | None
+    release_missing: bool
+    list_name: str | None
+    keep_rooms: bool
     in_order: bool
     ignore_order: bool
     move: bool
@@ -184,6 +187,8 @@ class FileOptions(NamedTuple):
         if has_values or self.sheets or self.again or self.apart or self.yes:
             options = "--columns, --sheet, --all-sheets, --again, --apart, --replace, --add and --yes"
             raise click.UsageError(f"{options} require --file")
+        if self.release_missing or self.list_name or self.keep_rooms:
+            raise click.UsageError("--release-missing, --list and --keep-rooms require --file")
         if self.in_order or self.ignore_order or self.move:
             raise click.UsageError("--in-order, --ignore-order and --move require --file")
         if self.add_faculties or self.confirmed_faculties:

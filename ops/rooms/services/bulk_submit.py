@@ -5,17 +5,14 @@ Changed rows amend their requests. Where that is impossible, the new rooms are r
 
 from __future__ import annotations
 
-import time
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Sequence
 from functools import cache
 from itertools import groupby
 from typing import Final, NamedTuple
 from uuid import uuid4
 
-from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig, FacultyConfig
-from nodes.imports.section_spelling import with_known_spellings
 from nodes.rooms import principals
 from nodes.rooms.clients import concurrent_requests
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
@@ -23,7 +20,6 @@ from nodes.rooms.clients.operator_client import RegistrarRequest, correction_req
 from nodes.rooms.clients.ordered_requests import ask_in_order
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire import res_of
 from nodes.rooms.wire.messages import NOT_RETRIED, TermChangeReply
 from nodes.rooms.wire.older_releases import ignored_fields
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res
@@ -34,29 +30,25 @@ from ops.rooms.services.server_requests import ask_primary, is_unanswered
 from ops.rooms.services.submit import PAST_CHANGED, ask_faculty, ignored_note, lacks_hours
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import ClusterOptions
-from ops.text.reasons import MOVED_FOR_LIST, ROW_CHANGED
+from ops.text.reasons import MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
 from ops.text.room_ranges import shortened
 from projections.rooms.commands import ACCEPTED, RELEASED, UNAVAILABLE, CorrectPlacements, Result
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.machine import NAME, RoomsMachine
-from projections.rooms.planning.planner import Progress
+from projections.rooms.planning.dry_run import as_sent
 from projections.rooms.planning.preview import (
     ImportedRequest,
     ImportOptions,
-    ImportPreview,
     ListPreview,
     PreviewMove,
-    as_sent,
 )
+from projections.rooms.planning.preview_results import PreviewRow
+from projections.rooms.planning.term_bookings import SupersededAllocation
 
 AT_ONCE_MAX: Final = 50
 """The maximum number of requests in flight: enough to keep a cluster busy without being rate-limited."""
 
 SILENT_MAX: Final = 8
 """Stop sending after this many consecutive requests without a definite result."""
-
-PLANNING_LIMIT_S: Final = 10
-"""The processor time after which the planner returns its best plan so far."""
 
 
 class ImportTarget(NamedTuple):
@@ -126,7 +118,8 @@ class BulkSubmission:
         """The transaction ids of the requests that have been amended."""
         self.amendment_seqs: list[int] = []
         """The events that amended them."""
-        self._refused_ids: Sequence[str] = ()
+        self.withdrawn: set[str] = set()
+        """The transaction ids of the missing rows that have been released or dismissed."""
         self.moves_refused: str | None = None
         """Why the servers refused moves or amendments. Nothing more is sent; preview the import again."""
         self.is_halted = False
@@ -136,12 +129,23 @@ class BulkSubmission:
         if preview is None:
             self._since = target.since
             self._requests, self._steps = {request.transaction_id: request for request in requests}, [requests]
+            self.total = len(requests)
 
     def follow(self, preview: ListPreview) -> None:
         """Send the remaining requests as in this preview, which must cover the whole import."""
-        requests, self.preview = preview.wishes, preview
-        self._requests = {request.transaction_id: request for request in requests}
-        self._steps = [[requests[index] for index in step] for step in (preview.first, preview.planned, preview.last)]
+        rows, self.preview = preview.rows, preview
+        self._steps = [
+            [rows[index].wish for index in step if not rows[index].seq]
+            for step in (preview.first, preview.planned, preview.last)
+        ]
+        self._requests = {row.wish.transaction_id: row.wish for row in rows if not (row.seq or row.is_refused)}
+        self._rows_by_former = defaultdict[SupersededAllocation, list[PreviewRow]](list)
+        for row in rows:
+            for allocation in row.former:
+                self._rows_by_former[allocation].append(row)
+        self.total = len(self._requests.keys() | self.results.keys())
+        """The number of requests that have been sent or are to be sent."""
+        self._withdrawals = deque(preview.withdrawn)
         self._since, self._first_day = preview.since, str(preview.first_day or "")
         self._planned_rooms = preview.planned_rooms
         self.previewed_results = {row.wish.transaction_id: row.result for row in preview.rows}
@@ -149,15 +153,10 @@ class BulkSubmission:
         self._originals = {row.wish.transaction_id: row.original for row in preview.rows if row.original}
         self._amendments = {str(uuid4()): tuple(batch) for batch in preview.amendments}
         self._replacements = deque(preview.replacements)
-        for transaction_id in self._refused_ids:
-            self.results.pop(transaction_id, None)
-        refusals = {row.wish.transaction_id: res_of(row.result, None) for row in preview.rows if row.is_refused}
-        self._refused_ids = list(refusals)
-        self.results |= refusals
 
     @property
     def requests(self) -> Sequence[ImportedRequest]:
-        """All requests, in file order."""
+        """The requests to send, in file order. Rows whose results are already known are not sent."""
         return list(self._requests.values())
 
     @property
@@ -168,9 +167,12 @@ class BulkSubmission:
     @property
     def last_seq(self) -> int:
         """The newest event that a reply has named, or 0."""
-        return max(
-            self._changed_seq, *(response.receipt.seq for response in self.results.values() if response.receipt), 0
-        )
+        receipts = (response.receipt for response in self.results.values())
+        return max([self._changed_seq, *(receipt.seq for receipt in receipts if receipt)])
+
+    @property
+    def is_complete(self) -> bool:
+        return not (self.is_halted or self.unresolved)
 
     def _unresolved(self, requests: Iterable[ImportedRequest]) -> Sequence[ImportedRequest]:
         return [request for request in requests if _is_unresolved(self.results.get(request.transaction_id))]
@@ -188,15 +190,8 @@ class BulkSubmission:
         """
         self._unanswered_count, self.is_halted, self.moves_refused = 0, False, None
         self.mismatches.clear()
-        for faculty_id in {
-            request.faculty_id for request in self.unresolved
-        }:  # a missing key must fail before anything changes
-            self._security(faculty_id)
-        if self._moves:
-            security_of(self._target.config, self._mover)
-        for faculty_id in {allocation.faculty_id for row in self.preview.changed for allocation in row.former}:
-            security_of(self._target.config, self._principal_for(faculty_id))
-        if not (self._amend() and self._replace_allocations(stops_on_signals)):
+        self._require_keys()
+        if not (self._withdraw() and self._amend() and self._replace_allocations(stops_on_signals)):
             self.is_halted = True
             return
         is_stalled = False
@@ -212,6 +207,15 @@ class BulkSubmission:
                 self._move(stops_on_signals)
         self.is_halted = (self._should_halt or is_stalled) and bool(self.unresolved)
 
+    def _require_keys(self) -> None:
+        """Raise KeysError before anything changes if a key is missing."""
+        for faculty_id in {request.faculty_id for request in self.unresolved}:
+            self._security(faculty_id)
+        if self._moves:
+            security_of(self._target.config, self._mover)
+        for faculty_id in self.preview.changed_faculties:
+            security_of(self._target.config, self._principal_for(faculty_id))
+
     def _principal_for(self, faculty_id: int) -> Principal:
         return self._operator or principals.faculty(faculty_id)
 
@@ -224,6 +228,26 @@ class BulkSubmission:
             self.ignored_notes[request.transaction_id] = PAST_CHANGED
         self._changed_seq = max(self._changed_seq, answer.receipt.seq if answer.receipt else 0)
         return answer
+
+    def _withdraw(self) -> bool:
+        """Release the missing rows' bookings and dismiss their denials. Return whether all of that was accepted."""
+        with context() as sockets:
+            while self._withdrawals:
+                transaction_id, faculty_id, *_, is_denied = self._withdrawals[0]
+                if is_denied:
+                    principal = self._principal_for(faculty_id)
+                    command = CorrectPlacements(
+                        str(uuid4()), self._target.term, str(principal), ROW_MISSING,
+                        dismisses=((faculty_id, transaction_id),),
+                    )  # fmt: skip
+                    answer = self._ask_primary(correction_request(command), principal, sockets)
+                    if isinstance(answer, Res):
+                        self.moves_refused = answer.reason or answer.status
+                        return False
+                else:
+                    self._release(transaction_id, faculty_id, ROW_MISSING, sockets)
+                self.withdrawn.add(self._withdrawals.popleft().transaction_id)
+        return True
 
     def _amend(self) -> bool:
         """Send the remaining amendments, and return whether all were applied."""
@@ -247,20 +271,24 @@ class BulkSubmission:
         rows = self.preview.rows
         while self._replacements and not self._should_halt:
             index, replaced_allocations = self._replacements[0]
-            self._send(self._unresolved([rows[index].wish]), stops_on_signals)
-            if self._unresolved([rows[index].wish]):
+            requests = [] if rows[index].seq else [rows[index].wish]
+            self._send(self._unresolved(requests), stops_on_signals)
+            if self._unresolved(requests):
                 return False
             for allocation in replaced_allocations:
-                successors = [self.results.get(row.wish.transaction_id) for row in rows if allocation in row.former]
+                successors = [
+                    row.result if row.seq else self.results.get(row.wish.transaction_id)
+                    for row in self._rows_by_former[allocation]
+                ]
                 if all(response is not None and response.status == ACCEPTED for response in successors):
-                    self._release(allocation.transaction_id, allocation.faculty_id)
+                    with context() as sockets:
+                        self._release(allocation.transaction_id, allocation.faculty_id, ROW_CHANGED, sockets)
             self._replacements.popleft()
         return not self._replacements
 
-    def _release(self, transaction_id: str, faculty_id: int) -> None:
-        request = ReleaseRequest(transaction_id, faculty_id, ROW_CHANGED, since=self._first_day)
-        with context() as sockets:
-            answer = self._ask_primary(request, self._principal_for(faculty_id), sockets)
+    def _release(self, transaction_id: str, faculty_id: int, reason: str, sockets: Context) -> None:
+        request = ReleaseRequest(transaction_id, faculty_id, reason, since=self._first_day, by_import=True)
+        answer = self._ask_primary(request, self._principal_for(faculty_id), sockets)
         if not isinstance(answer, Res) or answer.code != RELEASED:
             raise CommandExit(f"could not release {transaction_id}: {answer}", REFUSED)
 
@@ -282,7 +310,11 @@ class BulkSubmission:
             return
         self.moved += self._moves
         self._moves = ()
-        outdated_ids = [change.transaction_id for change in changes if change.transaction_id in self.results]
+        outdated_ids = [
+            change.transaction_id
+            for change in changes
+            if change.transaction_id in self.results and change.transaction_id in self._requests
+        ]
         self._send([self._requests[transaction_id] for transaction_id in outdated_ids], stops_on_signals)
 
     def _send(self, unresolved: Sequence[ImportedRequest], stops_on_signals: bool) -> None:
@@ -378,22 +410,3 @@ def _is_unresolved(response: Res | None) -> bool:
         or response.status == UNKNOWN
         or (response.status == UNAVAILABLE and response.code not in NOT_RETRIED)
     )
-
-
-def preview_import(
-    state: Fold,
-    requests: Sequence[ImportedRequest],
-    config: ClusterConfig,
-    term: str,
-    options: ImportOptions,
-    progress: Progress = lambda _phase, _assigned: None,
-    earlier_preview: ListPreview | None = None,
-) -> ListPreview:
-    """Plan and dry-run the requests against `state`, the state rebuilt from the log. See `ImportPreview.run`."""
-    machine = state.machines[NAME]
-    assert isinstance(machine, RoomsMachine)
-    requests = with_known_spellings(requests, machine.inventory, term)
-    faculties = {faculty.id: faculty.name for faculty in config.faculties}
-    preview = ImportPreview(machine, state.seq, time.time_ns() // 1_000, faculties)
-    deadline_s = time.process_time() + PLANNING_LIMIT_S
-    return preview.run(requests, term, options, lambda: time.process_time() > deadline_s, progress, earlier_preview)

@@ -10,9 +10,9 @@ from collections.abc import Callable, Mapping, Sequence
 from datetime import date
 from typing import Final, NamedTuple
 
-from nodes.imports.section_spelling import name_key
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import do_meet
+from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.term_calendar import InvalidDates

@@ -1,14 +1,25 @@
-"""Look up what the reading of an import file depends on: the term's dates, rooms and cross-listed sections."""
+"""Look up what an import needs from a term's history, to read its file and to compare it with earlier imports."""
 
 from __future__ import annotations
 
+from typing import Final
+
+from es.replication.events import EpochStarted, InSyncChanged
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import TermDetails
 from nodes.rooms.catalog_file import configured_calendars, configured_catalog
+from nodes.rooms.wire.messages import Receipt
 from ops.terminal.time_zone import configured_zone
-from projections.rooms.history.store import RequestHistory
+from ops.text.reasons import HOURS_CHANGED, ROW_CHANGED, ROW_MISSING
+from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.history.store import NOTE, RELEASED, RESULTS, RequestHistory
+from projections.rooms.planning.preview_results import ListPreview
+from projections.rooms.planning.term_bookings import ImportHistory
 from projections.rooms.queries.pending_decisions import names_of_row, open_denials
 from projections.rooms.queries.placements import PlacementQuery
+
+_RELEASED: Final = RESULTS.index(RELEASED)
+_IMPORT_REASONS: Final = ROW_CHANGED, ROW_MISSING, HOURS_CHANGED
 
 
 def term_details(history: RequestHistory | None, config: ClusterConfig, term: str) -> TermDetails:
@@ -22,3 +33,52 @@ def term_details(history: RequestHistory | None, config: ClusterConfig, term: st
     requests += [names_of_row(history, row) for row in open_denials(history, term)]
     names = frozenset(name for names in requests if len(names) > 1 for name in names)
     return TermDetails(query.calendar, history.terms[term].catalog, names, configured_zone())
+
+
+def import_history(history: RequestHistory | None, term: str) -> ImportHistory:
+    """Return which of a term's requests an import withdrew or amended, and which were dismissed by hand."""
+    if history is None or term not in history.terms:
+        return ImportHistory(amended={})
+    withdrawn, dismissed, amended = set[int](), set[int](), {}
+    for row in range(history.rows_until(history.terms[term].opened_seq), len(history.result)):
+        if history.result[row] == _RELEASED and history.release(row).reason in _IMPORT_REASONS:
+            withdrawn.add(history.answered[row])
+    for row, seq in history.dismissed.items():
+        (withdrawn if _reason(history, seq) in _IMPORT_REASONS else dismissed).add(history.answered[row])
+    for row in history.versions:
+        parameters = history.wish_of(row)
+        has_no_origin = parameters.term == term and not (parameters.fit or ANY).origin
+        if has_no_origin and (requirements := _imported_values(history, row)) is not None:
+            amended[history.answered[row]] = requirements
+    return ImportHistory(withdrawn, dismissed, amended)
+
+
+def _reason(history: RequestHistory, seq: int) -> str:
+    note = history.note(seq)
+    return "" if note is None else str(dict(note.body)["reason"])
+
+
+def _imported_values(history: RequestHistory, row: int) -> Requirements | None:
+    """Return a request's first requirements with the changes that imports made, or None if they made none."""
+    imported = None
+    for version in history.versions[row][1:]:
+        if _reason(history, version.seq) == ROW_CHANGED:
+            old, new = (history.wish_at(row, seq).fit or ANY for seq in (version.seq - 1, version.seq))
+            changes = {name: value for name, value in new._asdict().items() if value != getattr(old, name)}
+            imported = (imported or history.wish_at(row, 0).fit or ANY)._replace(**changes)
+    return imported
+
+
+def stored_receipts(history: RequestHistory, preview: ListPreview) -> dict[str, Receipt]:
+    """Return, by transaction id, the receipt that a retry would get for each row that need not be sent."""
+    copies, end = 1, history.seq
+    while (end := history.kinds.rfind(NOTE, 0, end)) >= 0:
+        note = history.note(end + 1)
+        if note is not None and note.type in (EpochStarted.__name__, InSyncChanged.__name__):
+            copies = len(dict(note.body)["in_sync"])
+            break
+    return {
+        row.wish.transaction_id: Receipt(history.epoch(row.seq), row.seq, history.hash_of(row.seq).hex(), copies)
+        for row in preview.rows
+        if 0 < row.seq <= history.seq
+    }

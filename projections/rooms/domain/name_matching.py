@@ -21,6 +21,7 @@ from es.name_validation import plain
 from projections.rooms.domain.catalog import Catalog, Room
 
 _DASH: Final = re.compile(r" *[-\u2010-\u2015\u2212\u2e3a\u2e3b\u30a0] *")
+_OPTIONAL_ZEROS: Final = re.compile(r"(?<![\d.,])0+(?=\d)|(?<=\d)[.,]0+(?!\d)")
 _LEADING_ZEROS: Final = re.compile(r"(?<![\d.,])0+(?=\d)")
 """Zeros after a decimal separator are kept: room 2.05 is not room 2.5."""
 
@@ -38,6 +39,16 @@ def spelling(name: str) -> str:
     """Normalize a name, removing differences in case, accents, spacing, dash characters and leading zeros."""
     words = " ".join(plain(normalize("NFKC", name)).split())
     return _LEADING_ZEROS.sub("", _DASH.sub("-", words))
+
+
+def without_optional_zeros(name: str) -> str:
+    """Remove the zeros that a spreadsheet drops or adds, as in `01` and `1.0`."""
+    return _OPTIONAL_ZEROS.sub("", name)
+
+
+def name_key(name: str) -> str:
+    """Return a key for a section's name that ignores zeros, case and accents."""
+    return without_optional_zeros(spelling(name.strip()))
 
 
 @lru_cache(maxsize=8_192)

@@ -4,19 +4,20 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.tuple_compatibility import added_fields
 
 
-@added_fields("row_id", "stated")
+@added_fields("row_id", "stated", "members")
 class ImportedRequest(NamedTuple):
     """A request read from an import file.
 
     - `transaction_id`: derived from the term and the row's content, so that importing a file again is idempotent
     - `row_id`: the row's own id, such as a registration number; empty if it has none
     - `stated`: the fields that the list has a column for, among `seats`, `needs`, `wishes`, `rooms` (the numbers of
-      classrooms and labs), `dates` (weeks or dates) and `details.NAME`; None if that is unknown. An empty cell states
-      that there is no value, except for `seats`, where it means that the enrollment is not known
+      classrooms and labs), `dates` (weeks or dates), `cross_listing` and `details.NAME`; None if that is unknown. An
+      empty cell states that there is no value, except for `seats`, where it means that the enrollment is not known
+    - `members`: for a cross-listed class, the faculty id and enrollment of each section, in the order of `names`
     """
 
     line: int
@@ -28,6 +29,7 @@ class ImportedRequest(NamedTuple):
     fit: Requirements | None = None
     row_id: str = ""
     stated: frozenset[str] | None = None
+    members: tuple[tuple[int, int], ...] = ()
 
     @property
     def key(self) -> tuple[int, str]:
@@ -36,3 +38,16 @@ class ImportedRequest(NamedTuple):
     @property
     def course(self) -> tuple[int, str]:
         return self.faculty_id, self.program
+
+    @property
+    def room_counts(self) -> tuple[int, int]:
+        return self.classrooms, self.labs
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The name of its section, such as `CHEM 3400 A`, followed by those of cross-listed sections."""
+        requirements = self.fit or ANY
+        return section_name(self.program, requirements.group), *requirements.also
+
+    def states(self, field: str) -> bool:
+        return self.stated is None or field in self.stated

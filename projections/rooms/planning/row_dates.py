@@ -7,35 +7,23 @@ from functools import lru_cache
 
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.limits import EXAM_WEEKS_MAX
+from projections.rooms.domain.origin import stated_times
 from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.requested_dates import counting_calendar, has_met, resolve_dates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, is_weekly, requested_times
 
 
-def has_same_times(
-    row: Requirements, current: Requirements, original: Requirements, calendar: TermCalendar | None, since: str
-) -> bool:
-    """Return whether a request has a row's meetings from `since` on. `original` is the request as it was first sent.
+def is_event(requirements: Requirements) -> bool:
+    """Return whether a request is for an exam or another short event, rather than for a section's classes."""
+    return 0 < requirements.weeks.bit_count() <= EXAM_WEEKS_MAX
 
-    Meetings that were cancelled or moved by hand, and a start that was merely the day of the import, do not count.
-    """
-    row, is_series = _storable(row, current, calendar), is_weekly(current.times)
-    if current.dates and not (is_series or original.dates or row.dates):
-        current = original  # an event whose dates were changed by hand
-    if not row.dates and (row.hours, row.weeks) != (current.hours, current.weeks):
-        return False
-    if not (row.is_extended or current.is_extended):
-        return True
-    calendar, days = counting_calendar(current, calendar), date_scope(calendar, since).times
-    if row.dates:
-        return _stated_times(_times_only(row), calendar) & days == requested_times(calendar, current.times) & days
-    stated_requirements = _times_only(current)
-    if is_series:
-        stated_requirements = stated_requirements._replace(
-            dates=(), last=current.last if row.last or original.last else ""
-        )
-    return _stated_times(_times_only(row), calendar) & days == _stated_times(stated_requirements, calendar) & days
+
+def remaining_meetings(times: Requirements, current: Requirements, calendar: TermCalendar | None, since: str) -> Times:
+    """Return the meetings from `since` on that `stated_times` would mean for the request that now has `current`."""
+    meetings = _meetings(_storable(times, current, calendar), counting_calendar(current, calendar))
+    return meetings & date_scope(calendar, since).times
 
 
 def was_rounded(row: Requirements, current: Requirements) -> bool:
@@ -85,19 +73,12 @@ def _storable(row: Requirements, current: Requirements, calendar: TermCalendar |
 
 
 def _meets_from(row: Requirements, calendar: TermCalendar, day: date) -> bool:
-    return _stated_times(_times_only(row), calendar).overlaps(calendar.days(day))
-
-
-def _times_only(requirements: Requirements) -> Requirements:
-    return Requirements(
-        hours=requirements.hours, weeks=requirements.weeks, skips_breaks=is_weekly(requirements.times),
-        first=requirements.first, last=requirements.last, dates=requirements.dates,
-    )  # fmt: skip
+    return _meetings(stated_times(row), calendar).overlaps(calendar.days(day))
 
 
 @lru_cache(maxsize=4_096)
-def _stated_times(requirements: Requirements, calendar: TermCalendar | None) -> Times:
+def _meetings(times: Requirements, calendar: TermCalendar | None) -> Times:
     try:
-        return requested_times(calendar, resolve_dates(requirements, calendar).times)
+        return requested_times(calendar, resolve_dates(times, calendar).times)
     except InvalidDates:
         return NEVER

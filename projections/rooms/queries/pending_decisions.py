@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 from es.name_validation import plain
 from projections.rooms.domain.catalog import LAB, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, Times, union
 from projections.rooms.domain.placements import whole_meetings
 from projections.rooms.domain.requested_dates import enrollments
@@ -130,12 +131,15 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
     It must be for the same weeks and kind of room, so that an exam or a lab does not hide a lecture without a room.
     """
     denials = defaultdict[tuple[int, str, int, bool], list[int]](list)
+    replaced_seqs = set[int]()
     first_denial = history.result.find(_DENIED, history.rows_until(history.terms[term].opened_seq))
     for row in _rows_that_may_replace_denials(history, first_denial) if first_denial >= 0 else ():
         result, parameters = history.result[row], history.wish_at(row, 0)
         if parameters.term != term or (result != _DENIED and result not in _GRANTED_RESULTS):
             continue
         requirements, faculty_id = parameters.fit or ANY, history.asker_of(row).faculty_id
+        if origin := Origin.from_stored(requirements.origin):
+            replaced_seqs.update(origin.replaces)
         keys = [
             (faculty_id, plain(name), requirements.weeks, parameters.classrooms > 0)
             for name in names_of_row(history, row)
@@ -145,7 +149,8 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
             denials[key] = [denial for denial in denials[key] if denial not in replaced_denials]
         if result == _DENIED:
             denials[keys[0]].append(row)
-    return [row for rows in denials.values() for row in rows if row not in history.dismissed]
+    open_rows = (row for rows in denials.values() for row in rows if row not in history.dismissed)
+    return [row for row in open_rows if history.decided[row] not in replaced_seqs]
 
 
 def names_of_row(history: RequestHistory, row: int) -> tuple[str, ...]:
@@ -157,17 +162,20 @@ def names_of_row(history: RequestHistory, row: int) -> tuple[str, ...]:
 def _replaced_denials(history: RequestHistory, denials: Sequence[int], row: int) -> Sequence[int]:
     """Return those of a section's denials that a request replaces: the ones at its times, or else the latest one.
 
-    An import can request each meeting of a section separately, and those requests do not replace each other.
+    An import can request each meeting of a section separately, and those requests do not replace each other. If it
+    recorded an origin, that names the requests at other times that it replaces.
     """
     times = {
         request_row: Times.of((history.wish_at(request_row, 0).fit or ANY).times) for request_row in (*denials, row)
     }
     overlapping_denials = [denial for denial in denials if times[denial].overlaps(times[row])]
+    if (history.wish_at(row, 0).fit or ANY).origin:
+        return overlapping_denials
     return overlapping_denials or [denial for denial in denials if not _are_of_one_import(history, denial, row)][-1:]
 
 
 def _are_of_one_import(history: RequestHistory, earlier_row: int, later_row: int) -> bool:
-    """Estimate whether two requests were imported together. The log does not record imports."""
+    """Estimate whether two requests without an origin were imported together."""
     gap_us = history.ts_us(history.decided[later_row]) - history.ts_us(history.decided[earlier_row])
     ids = map(history.transaction_id, (earlier_row, later_row))
     return gap_us < _IMPORT_US and all(map(_IMPORTED_ID.fullmatch, ids))

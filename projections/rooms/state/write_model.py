@@ -26,7 +26,7 @@ from projections.rooms.domain.periods import ALWAYS, Times
 from projections.rooms.domain.placements import Placements, initial_placements, remaining_after_release, selection_of
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly
-from projections.rooms.domain.transaction_ids import ACT_KEY_PREFIX, act_key, session_key, taker_of
+from projections.rooms.domain.transaction_ids import ACT_KEY_PREFIX, act_key, has_digest, session_key, taker_of
 from projections.rooms.policies.base import RoomSelection
 from projections.rooms.policies.base import corrected as corrected
 from projections.rooms.state import outcomes
@@ -174,6 +174,12 @@ class WriteModel:
                 assert outcome is not None, "an allocation in an open term has no stored outcome"
                 if not outcome.released_seq:
                     yield transaction, outcome
+
+    def finished_in(self, term: Term) -> Iterator[tuple[TransactionKey, TransactionOutcome]]:
+        """Yield a term's finished transactions, in no defined order. Those with long ids count only if confirmed."""
+        for key, packed_bytes in self.sessions.items_in(term.number):
+            if not key.startswith(ACT_KEY_PREFIX) and (not has_digest(key) or key in term.long_ids):
+                yield taker_of(key, term.long_ids), outcomes.unpack(packed_bytes)
 
     def without_rooms(self, term: Term) -> Iterator[tuple[TransactionKey, TransactionOutcome]]:
         """Yield the unreleased transactions that corrections have left without any room, which `confirmed` omits."""

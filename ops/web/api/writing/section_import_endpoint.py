@@ -34,6 +34,10 @@ class ImportParameters(Input):
     term: Name
     keep: Annotated[bool, Meta(description="Keep the requests of changed rows, and add new ones.")] = False
     whole_term: Annotated[bool, Meta(description="In a running term, include the days that are over.")] = False
+    release_missing: Annotated[bool, Meta(description="Release the imported sections that the list lacks.")] = False
+    list_name: Annotated[Name | None, Meta(description="Keeps lists with the same sections apart.")] = msgspec.field(
+        default=None, name="list"
+    )
     plan: Annotated[bool, Meta(description="Only preview the results.")] = False
 
 
@@ -62,6 +66,8 @@ async def import_sections(call: Call, parameters: ImportParameters, body: Sectio
         keeps=parameters.keep,
         is_preview=parameters.plan,
         whole_term=parameters.whole_term,
+        releases_missing=parameters.release_missing,
+        list_name=parameters.list_name or "",
     )
     return await api.service(RunningImports).result(key, job)
 

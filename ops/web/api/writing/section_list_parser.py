@@ -3,27 +3,35 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from datetime import date
+from functools import lru_cache
 from typing import Annotated, Final, NamedTuple
 
 import msgspec
-from msgspec import Meta
+from msgspec import UNSET, Meta, UnsetType
 
 from es.name_validation import without_invisible
+from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import WARNINGS, Diagnostic, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row, Table
 from nodes.imports.files.workbook import ROWS_MAX
 from nodes.imports.request_rows import DATES
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
+from nodes.imports.sections import SkippedRow
+from ops.rooms.services.new_requests import valid_details
 from ops.web.api.endpoints import INTEGER_MAX, Input
 from ops.web.api.problems import bad_field
+from projections.rooms.domain.limits import DATES_MAX
+from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.planning.imported_request import ImportedRequest
 
 CELL_CHARS_MAX: Final = 1_000
 
-_FIELDS: Final = ("faculty", "program", "group", "seats", "hours", "weeks", "needs", "wishes")
-_SKIPPED: Final = ("no_hours", "no_program")
+_FIELDS: Final = ("faculty", "program", "group", "seats", "hours", "weeks", "needs", "wishes", "classrooms", "labs")
+_SKIPPED: Final = ("no_hours", "no_program", "no_rooms")
 
 _Cell = Annotated[str, Meta(max_length=CELL_CHARS_MAX)]
 _Integer = Annotated[int, Meta(ge=0, le=INTEGER_MAX)]
@@ -34,18 +42,30 @@ class Section(Input):
 
     faculty: Annotated[_Integer | _Cell, Meta(description="The faculty's number or name.")]
     program: Annotated[_Cell, Meta(description="The course.")]
-    hours: Annotated[_Cell | None, Meta(description="The weekly meetings, such as `Mo We 8-10`.")]
+    hours: Annotated[_Cell | None, Meta(description="The weekly meetings, such as `Mo We 8-10`.")] = None
     id: Annotated[_Integer | _Cell | None, Meta(description="The caller's key for the row, returned unchanged.")] = None
     group: Annotated[_Integer | _Cell | None, Meta(description="The section.")] = None
     seats: Annotated[float | _Cell | None, Meta(description="The enrollment.")] = None
-    weeks: Annotated[_Cell | None, Meta(description="Weeks of the term, such as `1-7, 9`.")] = None
+    weeks: Annotated[_Cell | None, Meta(description="Weeks of the term, such as `1-7, 9`.")] | UnsetType = UNSET
     first: Annotated[date | None, Meta(description="The first day.")] = msgspec.field(default=None, name="from")
     until: Annotated[date | None, Meta(description="The last day.")] = None
     on: Annotated[date | None, Meta(description="The only date, as for an exam.")] = None
-    needs: Annotated[_Cell | None, Meta(description="Required features, separated by commas.")] = None
+    needs: Annotated[_Cell | None, Meta(description="Required features, separated by commas.")] | UnsetType = UNSET
     wishes: Annotated[_Cell | None, Meta(description="Preferred features, buildings or rooms.")] = None
-    cross_list: Annotated[
-        _Integer | _Cell | None, Meta(description="Rows with the same value and meeting times share one room.")
+    cross_list: (
+        Annotated[
+            _Integer | _Cell | None, Meta(description="Rows with the same value and meeting times share one room.")
+        ]
+        | UnsetType
+    ) = UNSET
+    classrooms: Annotated[_Integer | None, Meta(description="1 by default, or 0 if there are labs.")] = None
+    labs: _Integer | None = None
+    dates: Annotated[
+        list[_Cell] | None,
+        Meta(max_length=DATES_MAX, description="Meetings such as `2026-10-16 10:00-12:00`, instead of `hours`."),
+    ] = None
+    details: Annotated[
+        dict[str, str] | None, Meta(description="Texts such as `title` and `instructor`. An empty text removes one.")
     ] = None
 
 
@@ -54,68 +74,129 @@ class SectionList(Input):
 
 
 class ParsedList(NamedTuple):
-    """The requests of a section list. The mappings are by row index.
+    """The requests of a section list. Each row without one is in `parsed_file.left_out`, with its index as line - 1.
 
-    - `request_of`: the index of a row's request in `parsed_file.requests`
-    - `unclear`: why a row has no request
-    - `notes`: warnings about a row
+    - `request_of`: by row index, the index of its request in `parsed_file.requests`
+    - `notes`: by row index, warnings about it
     """
 
     parsed_file: RequestImport
     request_of: Mapping[int, int]
-    unclear: Mapping[int, str]
     notes: Mapping[int, Sequence[str]]
 
 
 def cell_text(value: object) -> str:
     if isinstance(value, float) and value.is_integer():
         value = int(value)
-    return "" if value is None else without_invisible(str(value))
+    return "" if value is None or value is UNSET else without_invisible(str(value))
 
 
 def parse_list(rows: Sequence[Section], term: str, faculties: Mapping[int, str], details: TermDetails) -> ParsedList:
-    """Read the rows like `request --file --columns … --cross-listed`."""
+    """Read the rows like `request --file --columns … --cross-listed`. Raises ApiError."""
+    problems: dict[int, Sequence[Diagnostic]] = {}
     try:
         parsed_file = _read(rows, term, faculties, details)
     except InvalidImportFile as error:
         # No row is usable, and the reader's message is about a file's columns.
         code = "no_program" if error.diagnostic.code == "nothing" else "no_hours_there"
-        reasons = (_text(Diagnostic(code if _has_times(row) else "no_hours")) for row in rows)
-        return ParsedList(RequestImport((), (), (), ()), {}, dict(enumerate(reasons)), {})
-    request_of = {
-        source.line - 1: index
-        for index, request in enumerate(parsed_file.requests)
-        for source in parsed_file.source_rows[request.transaction_id]
-    }
-    problems = {
-        skipped_row.row.line - 1: "; ".join(map(_text, skipped_row.why)) for skipped_row in parsed_file.left_out
-    }
+        problems = {index: [Diagnostic(code if _has_times(row) else "no_hours")] for index, row in enumerate(rows)}
+        parsed_file = RequestImport((), (), (), ())
+    problems |= {skipped_row.row.line - 1: skipped_row.why for skipped_row in parsed_file.left_out}
     notes = defaultdict[int, list[str]](list)
     for note in parsed_file.notes:
         for line in note.lines:
             if note.code in _SKIPPED:
-                problems[line - 1] = _text(note)
+                problems[line - 1] = [note]
             elif note.code in WARNINGS:
-                notes[line - 1].append(_text(note))
-    for index in range(len(rows)):
-        if index not in request_of:  # the reader lists only the first row of a section that it excludes as a whole
-            problems.setdefault(index, _text(Diagnostic("unclear_group")))
-    return ParsedList(parsed_file, request_of, problems, notes)
+                notes[line - 1].append(str(note._replace(lines=())))
+    request_of, requests = dict[int, int](), []
+    list_fields = frozenset(_list_fields(rows))
+    for index, request in enumerate(parsed_file.requests):
+        indexes = [source.line - 1 for source in parsed_file.source_rows[request.transaction_id]]
+        request_of |= dict.fromkeys(indexes, index)
+        requests.append(_completed(request, {index: rows[index] for index in indexes}, list_fields))
+    # The reader lists only the first row of a section that it excludes as a whole.
+    resolver, other_row = FacultyResolver(faculties), [Diagnostic("unclear_group")]
+    left_out = [
+        SkippedRow(
+            Row(index + 1, []), cell_text(row.program), cell_text(row.group), "", "", problems.get(index, other_row),
+            resolver.number(cell_text(row.faculty)),
+        )
+        for index, row in enumerate(rows) if index not in request_of
+    ]  # fmt: skip
+    return ParsedList(replace(parsed_file, requests=requests, left_out=left_out), request_of, notes)
+
+
+def _list_fields(rows: Sequence[Section]) -> Iterator[str]:
+    """Yield the fields that all rows state if any has them, as with a file's columns."""
+    if any(row.weeks is not UNSET or row.first or row.until or row.on or row.dates for row in rows):
+        yield "dates"
+    if any(row.cross_list is not UNSET for row in rows):
+        yield "cross_listing"
+
+
+def _completed(request: ImportedRequest, rows: Mapping[int, Section], list_fields: frozenset[str]) -> ImportedRequest:
+    """Add the id and details of a request's rows, and which of their fields were given."""
+    stated = {*list_fields, *(request.stated or frozenset()) & {"seats"}}
+    own_rows = rows
+    if (requirements := request.fit or ANY).also:  # a class has the id and details of the section that names it
+        own_rows = {
+            index: row
+            for index, row in rows.items()
+            if cell_text(row.program).split() == request.program.split()
+            and cell_text(row.group).strip() == requirements.group
+        }
+    details: dict[str, str] = {}
+    for index, row in own_rows.items():
+        try:
+            details = dict(valid_details((row.details or {}).items())) | details
+        except ValueError as error:
+            raise bad_field(f"sections[{index}].details", str(error)) from None
+    for row in rows.values():
+        stated |= {"rooms"} if row.classrooms is not None or row.labs is not None else set()
+        stated |= {"needs"} if row.needs is not UNSET else set()
+        stated |= {"wishes"} if row.wishes is not None else set()
+    if details:
+        stated.update(f"details.{name}" for name in details)
+        requirements = requirements._replace(details=tuple(sorted(pair for pair in details.items() if pair[1])))
+    row_id = next((cell_text(row.id) for row in own_rows.values()), "")
+    return ImportedRequest(*request[:6], requirements, row_id, _shared(frozenset(stated)), request.members)
+
+
+@lru_cache(maxsize=256)
+def _shared(fields: frozenset[str]) -> frozenset[str]:
+    """Return one object for all equal sets, which saves memory in a long list."""
+    return fields
 
 
 def _read(rows: Sequence[Section], term: str, faculties: Mapping[int, str], details: TermDetails) -> RequestImport:
     if not any(map(_has_times, rows)):
         raise InvalidImportFile(Diagnostic("no_hours"))  # a file without times would request rooms for the whole week
     titles, columns = [*_FIELDS, "cross list"], [*_FIELDS, "-"]
-    cells = [[cell_text(getattr(row, field)) for field in (*_FIELDS, "cross_list")] for row in rows]
-    if any(row.first or row.until or row.on for row in rows):
+    has_dates = any(row.first or row.until or row.on or row.dates for row in rows)
+    if has_dates:
         titles, columns = [*titles, "first date", "last date"], [*columns, DATES, DATES]
-        for index, row in enumerate(rows):
-            cells[index] += _days(index, row, details.calendar)
-    table = [Row(line, row_cells) for line, row_cells in enumerate([titles, *cells])]
+    table = [Row(0, titles)]
+    for index, row in enumerate(rows):
+        for part in _by_date(index, row) if row.dates else (row,):
+            cells = [cell_text(getattr(part, field)) for field in (*_FIELDS, "cross_list")]
+            table.append(Row(index + 1, [*cells, *_days(index, part, details.calendar)] if has_dates else cells))
     source = DecodedFile([Table(table, len(table))])
     parsed_file = read_requests(source, term, faculties, columns=",".join(columns), details=details)
     return parsed_file.with_combined(parsed_file.combinable)
+
+
+def _by_date(index: int, row: Section) -> Iterator[Section]:
+    """Yield one row for each of a row's `dates`. Raises ApiError."""
+    field = f"sections[{index}].dates"
+    if row.hours or row.weeks or row.first or row.until or row.on:
+        raise bad_field(field, "cannot be combined with hours, weeks, from, until or on")
+    for text in row.dates or ():
+        day, _, hours = text.partition(" ")
+        try:
+            yield msgspec.structs.replace(row, on=date.fromisoformat(day), hours=hours, dates=None)
+        except ValueError:
+            raise bad_field(field, "must be a list of meetings such as 2026-10-16 10:00-12:00") from None
 
 
 def _days(index: int, row: Section, calendar: TermCalendar | None) -> tuple[str, str]:
@@ -136,8 +217,4 @@ def _days(index: int, row: Section, calendar: TermCalendar | None) -> tuple[str,
 
 
 def _has_times(row: Section) -> bool:
-    return any(map(str.isdecimal, row.hours or ""))
-
-
-def _text(diagnostic: Diagnostic) -> str:
-    return str(diagnostic._replace(lines=())).removeprefix("skipped: ")
+    return bool(row.dates) or any(map(str.isdecimal, row.hours or ""))

@@ -3,33 +3,40 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import cache
 from typing import Annotated, Literal, cast
 
 import msgspec
 from msgspec import Meta
 
-from nodes.imports.faculty_lookup import FacultyResolver
-from nodes.imports.files.diagnostics import Diagnostic
-from nodes.imports.section_spelling import name_key
-from nodes.rooms.wire import res_of
+from nodes.rooms.wire import messages
 from nodes.rooms.wire.schema import Res
-from ops.rooms.services.bulk_submit import rooms_now
-from ops.rooms.services.new_requests import booked_times
-from ops.text.changed_rows import change_in_words
+from ops.rooms.services.import_results import ImportReport, RowKind
 from ops.text.effects import summary_of
 from ops.text.translations import texts_of
-from ops.web.api.writing.replies import Receipt, reason_of, receipt_of
-from ops.web.api.writing.section_list_parser import ParsedList, Section, cell_text
-from projections.rooms.commands import ACCEPTED
+from ops.web.api.writing.replies import Receipt, receipt_of
+from ops.web.api.writing.section_list_parser import ParsedList, Section
+from projections.rooms.commands import CANCELED
+from projections.rooms.domain.dated_times import DatedTimes
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requested_dates import counting_calendar
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.planning.changed_rows import names_of
-from projections.rooms.planning.preview import ListPreview, PreviewRow
-from projections.rooms.queries.placements import PlacedSection
+from projections.rooms.planning.preview import ListPreview
+from projections.rooms.planning.preview_results import UnpairedBooking
 
 _Status = Literal["ACCEPTED", "DENIED", "CANCELED", "INVALID", "UNCLEAR"]
+
+
+class ChangedValue(msgspec.Struct):
+    """A value in which a row differs from its booking, in words."""
+
+    field: Annotated[str, Meta(description="`seats`, `times`, `rooms`, `needs`, `sections`, `list` or `details.NAME`.")]
+    before: str
+    after: str
+    conflict: Annotated[bool, Meta(description="Whether the booking keeps its value.")]
 
 
 class SectionResult(msgspec.Struct):
@@ -43,131 +50,69 @@ class SectionResult(msgspec.Struct):
     receipt: Receipt | None
     notes: Annotated[list[str], Meta(description="Warnings for people, such as a room that is too small.")]
     dates: Annotated[str | None, Meta(description="The section's meetings in words, if the term has dates.")] = None
+    change: Annotated[RowKind, Meta(description="What the import does with the row.")] = RowKind.UNCLEAR
+    changes: list[ChangedValue] = []
 
 
 class MissingSection(msgspec.Struct):
-    """An allocated section of the list's faculties that the list lacks. It is not released."""
+    """An allocated section of the list's faculties that the list lacks."""
 
     faculty_id: int
     transaction_id: str
     program: str
     group: str | None
     rooms: list[str]
+    imported: Annotated[bool, Meta(description="Whether this list made it, so that `release_missing` releases it.")]
+    released: bool
 
 
 class ImportResult(msgspec.Struct):
     counts: Annotated[dict[str, int], Meta(description="The number of rows with each status that occurs.")]
     missing: list[MissingSection]
     sections: list[SectionResult]
+    changes: Annotated[dict[str, int], Meta(description="The number of rows with each `change`, and of missing ones.")]
 
 
 def import_result(
-    rows: Sequence[Section], parsed_list: ParsedList, previews: Sequence[ListPreview], results: Mapping[str, Res],
-    missing: list[MissingSection],
+    rows: Sequence[Section], parsed_list: ParsedList, report: ImportReport, preview: ListPreview,
+    receipts: Mapping[str, messages.Receipt],
 ) -> ImportResult:  # fmt: skip
-    """Return each row's entry in `results` or, if it was not sent, its previewed result.
-
-    `previews` has the first plan and any later ones, which no longer know what the first one changed.
-    """
+    """Return an entry for each row. `receipts` are those of the requests that were not sent again."""
+    unclear = {result.line - 1: result for result in report.unclear}
+    describe = cache(_dates_in_words)
     entries = []
     for index, row in enumerate(rows):
-        if (request := parsed_list.request_of.get(index)) is None:
-            entries.append(SectionResult(row.id, "UNCLEAR", None, [], parsed_list.unclear[index], None, []))
-            continue
-        calendar, preview_row = previews[-1].calendar, previews[-1].rows[request]
-        response = results.get(preview_row.wish.transaction_id) or res_of(preview_row.result, None)
-        notes = [*parsed_list.notes.get(index, ()), *_notes(previews[0].rows[request], calendar)]
-        entries.append(_entry(row, preview_row, response, notes, calendar))
-    return ImportResult(dict(Counter(entry.status for entry in entries)), missing, entries)
-
-
-def add_dates(
-    response: ImportResult, preview: ListPreview, sections: Sequence[PlacedSection], ignored_notes: Mapping[str, str]
-) -> None:
-    """Add the booked dates of each accepted row: those in `sections`, or else the previewed ones."""
-    requirements_by_id = {row.wish.transaction_id: row.wish.fit or ANY for row in preview.rows}
-    requirements_by_id |= {section.transaction_id: section.fit for section in sections}
-    describe = cache(lambda times: summary_of(times, texts_of("en")))
-    # Notes on corrections have no row of their own.
-    general_notes = {note for key, note in ignored_notes.items() if key not in requirements_by_id}
-    for entry in response.sections:
-        if entry.status == ACCEPTED and entry.transaction_id is not None:
-            times = booked_times(requirements_by_id.get(entry.transaction_id), preview.calendar)
-            entry.dates = None if times is None else describe(times)
-            entry.notes += filter(None, (ignored_notes.get(entry.transaction_id), *general_notes))
-
-
-def _entry(
-    row: Section, preview_row: PreviewRow, response: Res, notes: list[str], calendar: TermCalendar | None
-) -> SectionResult:
-    translate, status = texts_of("en"), cast(_Status, response.status)
-    if preview_row.is_refused:
-        rooms = list(dict.fromkeys(room for allocation in preview_row.former for room in allocation.rooms))
-        reason = change_in_words(preview_row, calendar, translate)
-        return SectionResult(row.id, status, preview_row.former[0].transaction_id, rooms, reason, None, notes)
-    if preview_row.is_released and status == ACCEPTED:
-        return SectionResult(
-            row.id, "CANCELED", response.transaction_id, [], translate("plan.causes.released"), None, notes
-        )
-    rooms = list(rooms_now(response))
-    return SectionResult(
-        row.id, status, response.transaction_id, rooms, reason_of(response), receipt_of(response.receipt), notes
-    )
-
-
-def _notes(preview_row: PreviewRow, calendar: TermCalendar | None) -> Iterator[str]:
-    yield from (str(Diagnostic("gone", (label,))) for label in preview_row.gone)
-    if preview_row.has_other_features:
-        yield str(Diagnostic("other_features"))
-    if preview_row.has_other_times and preview_row.is_known:
-        yield str(Diagnostic("rounded_dates"))
-    if preview_row.too_small:
-        yield change_in_words(preview_row, calendar, texts_of("en"))
-
-
-def missing_sections(
-    allocated_sections: Sequence[PlacedSection], faculty_ids: Collection[int], unclear_rows: Sequence[Section],
-    preview_rows: Sequence[PreviewRow], faculties: FacultyResolver,
-) -> list[MissingSection]:  # fmt: skip
-    """Return the sections of these faculties that no row names.
-
-    A script may release them, so an unclear row protects every section that it could mean. Requests without meeting
-    times are not sections.
-    """
-    listed_names = {
-        (row.wish.faculty_id, name) for row in preview_rows for name in names_of(row.wish.program, row.wish.fit)
-    }
-    all_names = {name for _, name in listed_names}
-    listed_ids = {row.wish.key for row in preview_rows}
-    listed_ids |= {
-        (allocation.faculty_id, allocation.transaction_id) for row in preview_rows for allocation in row.former
-    }
-    unclear_names = {
-        (faculties.number(cell_text(row.faculty)), name_key(cell_text(f"{row.program} {cell_text(row.group)}")))
-        for row in unclear_rows
-    }
-
-    def is_listed(section: PlacedSection, name: str) -> bool:
-        if section.fit.also:  # the other names may be those of other faculties
-            return name in all_names or any(
-                (faculty_name, name_key(name)) in unclear_names for faculty_name in (None, *faculties.names)
+        request = parsed_list.request_of.get(index)
+        result = unclear[index] if request is None else report.rows[request]
+        receipt = result.result.receipt if isinstance(result.result, Res) else None
+        receipt = receipt or receipts.get(result.transaction_id or "")
+        calendar = counting_calendar((result.request and result.request.fit) or ANY, report.calendar)
+        dates = describe(result.times, calendar) if result.times and calendar else None
+        entries.append(
+            SectionResult(
+                row.id, cast(_Status, result.status), result.transaction_id, list(result.rooms), result.reason or None,
+                receipt_of(receipt) if result.kind != RowKind.CONFLICTING and result.status != CANCELED else None,
+                [*parsed_list.notes.get(index, ()), *result.notes], dates,
+                result.kind, [ChangedValue(**change.fields()) for change in result.changes],
             )
-        key = name_key(name)
-        return (section.faculty_id, name) in listed_names or not unclear_names.isdisjoint(
-            {(None, key), (section.faculty_id, key)}
-        )
-
-    return [
-        MissingSection(
-            section.faculty_id,
-            section.transaction_id,
-            section.program,
-            section.fit.group or None,
-            list(dict.fromkeys(room for room, _ in section.placements)),
-        )
-        for section in allocated_sections
-        if section.faculty_id in faculty_ids
-        and section.fit.hours
-        and (section.faculty_id, section.transaction_id) not in listed_ids
-        and not any(is_listed(section, name) for name in section.names)
+        )  # fmt: skip
+    missing = [
+        _missing(booking, is_imported=True, is_released=result.status == CANCELED)
+        for booking, result in zip(preview.missing, report.missing, strict=True)
+        if not booking.is_denied
     ]
+    changes = dict.fromkeys(map(str, RowKind), 0) | Counter(str(entry.change) for entry in entries)
+    changes[RowKind.MISSING] = len(missing)
+    missing += [_missing(booking, is_imported=False, is_released=False) for booking in preview.unlisted]
+    return ImportResult(dict(Counter(entry.status for entry in entries)), missing, entries, changes)
+
+
+def _dates_in_words(times: Hours, calendar: TermCalendar) -> str:
+    return summary_of(DatedTimes(Times.of(times), times, calendar), texts_of("en"))
+
+
+def _missing(booking: UnpairedBooking, *, is_imported: bool, is_released: bool) -> MissingSection:
+    return MissingSection(
+        booking.faculty_id, booking.transaction_id, booking.program, booking.fit.group or None, list(booking.rooms),
+        is_imported, is_released,
+    )  # fmt: skip

@@ -6,6 +6,7 @@ import gc
 import threading
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import closing
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Final, NamedTuple
@@ -20,15 +21,20 @@ from nodes.rooms import principals
 from nodes.rooms.catalog_file import rooms_of
 from ops.log.reader import furthest, logs_here, place_of, read_committed
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
-from ops.rooms.services.bulk_submit import BulkSubmission, preview_import
+from ops.rooms.services.bulk_submit import BulkSubmission
 from ops.rooms.services.import_limits import ExceededLimit, exceeded_limit
+from ops.rooms.services.import_preview import preview_import, unclear_names
 from ops.rooms.services.new_requests import default_start
+from ops.rooms.services.preview_mismatches import MismatchCause, PreviewMismatch
+from ops.rooms.services.term_for_import import import_history
 from ops.terminal.exit_codes import CommandExit
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.actions.commands import operator_of
 from ops.web.rooms.actions.import_archive import FileStore, ImportFile
 from ops.web.rooms.actions.new_faculties import UnknownFaculties
 from ops.web.rooms.actions.uploads import FileReview
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.planner import Phase
 from projections.rooms.planning.preview import ImportedRequest, ImportOptions, ListPreview, PreviewRow
 
@@ -58,8 +64,11 @@ class ImportJob:
     - `preview`: the latest finished preview; None if no local log is readable
     - `version`: the number of previews started, with which a form names the preview that the user saw
     - `planning`: set while a preview is being computed
-    - `uncombined_file`: the file as it was read, while its cross-listed sections are combined
+    - `file_as_read`: the file before the user chose to combine its cross-listed sections (`combines`) or to keep its
+      rooms (`keeps_rooms`)
+    - `differences`: the results that differ from the preview, each with its cause
     - `submission`: set once sending has started
+    - `refusal`: why the servers refused the changes of an earlier preview
     - `error`: the error that stopped the sending
     - `file`: the uploaded file, until it is stored for download as `stored_key` or storing fails with `store_error`
     """
@@ -72,8 +81,14 @@ class ImportJob:
     preview: ListPreview | None = None
     version: int = 0
     planning: PlanningProgress | None = None
-    uncombined_file: RequestImport | None = None
+    file_as_read: RequestImport | None = None
+    combines: bool = False
+    keeps_rooms: bool = False
+    context: ListContext = field(default_factory=ListContext)
+    is_sending: bool = False
+    differences: list[tuple[PreviewMismatch, MismatchCause]] = field(default_factory=list)
     submission: BulkSubmission | None = None
+    refusal: str | None = None
     error: str | None = None
     review: FileReview | None = None
     unknown: UnknownFaculties | None = None
@@ -92,32 +107,30 @@ class ImportJob:
         """The requests in file order."""
         return self.parsed_file.requests if self.preview is None else self.preview.wishes
 
-    @property
-    def is_sending(self) -> bool:
-        """Whether sending has begun and has neither finished nor stopped."""
-        if self.submission is None or self.submission.is_halted or self.error:
-            return False
-        return len(self.submission.results) < len(self.parsed_file.requests)
+    def apply_file_choices(self) -> None:
+        """Apply `combines` and `keeps_rooms` to the file as it was read. Refresh the preview afterwards."""
+        parsed_file = self.file_as_read = self.file_as_read or self.parsed_file
+        if self.combines:
+            parsed_file = parsed_file.with_combined(parsed_file.combinable)
+        self.parsed_file = parsed_file.with_named_rooms() if self.keeps_rooms else parsed_file
+        self.options = self.options._replace(overruled=frozenset())  # the rows have other indexes now
 
-    def combine_cross_listed(self, combines: bool) -> None:
-        """Combine the file's cross-listed sections, or separate them again. Refresh the preview afterwards."""
-        parsed_file = self.uncombined_file or self.parsed_file
-        self.parsed_file, self.uncombined_file = (
-            (parsed_file.with_combined(parsed_file.combinable), parsed_file) if combines else (parsed_file, None)
-        )
-
-    async def refresh(self, config: ClusterConfig, wait_s: float = PREVIEW_WAIT_S) -> None:
+    async def refresh(self, config: ClusterConfig, history: RequestHistory, wait_s: float = PREVIEW_WAIT_S) -> None:
         """Plan and preview the requests in the background, and wait up to `wait_s` for the result.
 
         If sending has begun, the remaining requests keep their planned rooms where possible.
         """
-        earlier_preview = None if self.submission is None else self.preview
+        earlier_preview = None if self.submission is None else self.submission.preview
         self.version += 1
         self.options = self.options._replace(since=default_start(whole_term=self.whole_term))
+        self.context = self.context._replace(
+            history=import_history(history, self.term), unclear=unclear_names(self.parsed_file)
+        )
         self.planning, self.submission, self.error = PlanningProgress(), None, None
+        self.differences, self.refusal = [], None
         self._previewed.clear()
         await run_in_threadpool(_preview_slots.acquire)
-        threading.Thread(target=self._follow_child, args=(config, earlier_preview), daemon=True).start()
+        threading.Thread(target=self._finish_refresh, args=(config, earlier_preview), daemon=True).start()
         await self.wait_for_preview(wait_s)
 
     async def store_file(self, store: FileStore) -> None:
@@ -135,23 +148,37 @@ class ImportJob:
         if self.planning is not None:
             await run_in_threadpool(self._previewed.wait, wait_s)
 
-    def _follow_child(self, config: ClusterConfig, earlier_preview: ListPreview | None) -> None:
-        preview = child = None
+    def _finish_refresh(self, config: ClusterConfig, earlier_preview: ListPreview | None) -> None:
+        preview = None
         try:
-            requests = self.parsed_file.requests if earlier_preview is None else earlier_preview.wishes
-            dry_run = partial(_dry_run, config, requests, self.term, self.options, earlier_preview)
-            child = SubprocessIterator(place_of(logs_here(config)), dry_run, afresh=True)
-            while isinstance(item := next(child), PlanningProgress):
-                self.planning = item
-            preview = item
-        except (SubprocessKilled, EsError, OSError, CommandExit):
-            pass  # the page says that there is no preview
+            preview = self._preview_in_child(config, self.options, earlier_preview)
         finally:
-            if child is not None:
-                child.close()
             self.preview, self.planning = preview, None
             self._previewed.set()
             _preview_slots.release()
+
+    def preview_again(self, config: ClusterConfig, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
+        """Preview the rest of an import that is being sent. Blocks, so call it in a thread."""
+        with _preview_slots:
+            try:
+                return self._preview_in_child(config, options, earlier)
+            finally:
+                self.planning = None
+
+    def _preview_in_child(
+        self, config: ClusterConfig, options: ImportOptions, earlier_preview: ListPreview | None
+    ) -> ListPreview | None:
+        """Return a preview, or None if no local log is readable."""
+        dry_run = partial(
+            _dry_run, config, self.parsed_file.requests, self.term, options, earlier_preview, self.context
+        )
+        try:
+            with closing(SubprocessIterator(place_of(logs_here(config)), dry_run, afresh=True)) as child:
+                while isinstance(item := next(child), PlanningProgress):
+                    self.planning = item
+                return item
+        except (SubprocessKilled, EsError, OSError, CommandExit):
+            return None
 
     @property
     def exceeded(self) -> ExceededLimit | None:
@@ -168,10 +195,21 @@ def own_faculties(config: ClusterConfig, person: SignedInUser | None) -> dict[in
     }
 
 
+def may_change_faculty(person: SignedInUser | None, faculty_id: int) -> bool:
+    """Return whether the user may change and release a faculty's existing requests."""
+    return person is not None and (operator_of(person) is not None or person.may_be(principals.faculty(faculty_id)))
+
+
 def may_replace(person: SignedInUser | None, preview: ListPreview) -> bool:
-    """Return whether the user may change the existing requests of the changed rows."""
-    owners = {principals.faculty(allocation.faculty_id) for row in preview.rows for allocation in row.former}
-    return person is not None and (operator_of(person) is not None or all(map(person.may_be, owners)))
+    """Return whether the user may change the existing requests that an import changes or releases."""
+    return all(may_change_faculty(person, faculty_id) for faculty_id in preview.changed_faculties)
+
+
+def changeable_faculties(config: ClusterConfig, person: SignedInUser | None) -> frozenset[int]:
+    """Return the faculties whose cross-listed classes another faculty's rows may change, if this user sends them."""
+    return frozenset(
+        faculty_id for faculty_id in own_faculties(config, person) if may_change_faculty(person, faculty_id)
+    )
 
 
 def _dry_run(
@@ -180,6 +218,7 @@ def _dry_run(
     term: str,
     options: ImportOptions,
     earlier_preview: ListPreview | None,
+    context: ListContext,
 ) -> Iterator[PlanningProgress | ListPreview]:
     """Yield the planner's progress at intervals, and finally the preview. Runs in a child process."""
     gc.set_threshold(YOUNG_OBJECTS_MAX)
@@ -191,7 +230,9 @@ def _dry_run(
         progress = PlanningProgress(phase, assigned_count)
 
     with ThreadPoolExecutor(1) as executor:
-        preview = executor.submit(preview_import, state, requests, config, term, options, record, earlier_preview)
+        preview = executor.submit(
+            preview_import, state, requests, config, term, options, record, earlier_preview, context
+        )
         while not wait([preview], PROGRESS_INTERVAL_S).done:
             yield progress
     yield preview.result()

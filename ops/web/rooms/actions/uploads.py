@@ -8,8 +8,8 @@ from collections.abc import Mapping, Sequence
 from typing import Final, Generic, NamedTuple, TypeVar
 
 from nodes.imports.files.diagnostics import WARNINGS, Diagnostic
+from ops.text.diagnostics import diagnostics_in_words
 from ops.text.translations import texts_of
-from ops.web.rooms.views.localization import diagnostics_in_words
 
 UPLOADS_MAX: Final = 50
 """Beyond this number the oldest entry is evicted, and its file must be uploaded again."""

@@ -15,6 +15,7 @@ from starlette.routing import BaseRoute, Route
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.wire.schema import UNKNOWN
 from ops.terminal.time_zone import now, today
+from ops.text.refusals import in_words
 from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CommandSender, wait_for_number
@@ -23,7 +24,6 @@ from ops.web.rooms.pages import new_request
 from ops.web.rooms.views.booking_form import FIELDS, REPETITIONS, BookingForm
 from ops.web.rooms.views.date_fields import DAY_MINUTES, date_or_none, minutes_or_none
 from ops.web.rooms.views.links import BOOKING_PATH, clock_time, day_url, meeting_url, url_with
-from ops.web.rooms.views.localization import in_words
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of

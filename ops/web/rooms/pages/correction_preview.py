@@ -32,6 +32,7 @@ from ops.text.dates import date_in_words, dates_in_words
 from ops.text.effects import schedule_changes_in_words, sentences_of
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import with_dates
+from ops.text.refusals import in_words
 from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from ops.web.authentication import UserSessions
@@ -51,7 +52,7 @@ from ops.web.rooms.actions.unconfirmed_corrections import (
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import date_or_none
 from ops.web.rooms.views.links import MEETING_PATH, day_url, undo_url
-from ops.web.rooms.views.localization import event_in_words, in_words, refused_at
+from ops.web.rooms.views.localization import event_in_words, refused_at
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import OVERTAKEN, CorrectPlacements

@@ -16,12 +16,13 @@ from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.rooms import principals
 from ops.rooms.services.row_matching import TermRequests
 from ops.rooms.services.write_back import file_with_rooms
+from ops.text.diagnostics import diagnostics_in_words
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.actions.commands import operator_of
 from ops.web.rooms.actions.import_archive import FileStore, StoredFile
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.downloads import attached
-from ops.web.rooms.views.localization import diagnostics_in_words, refused
+from ops.web.rooms.views.localization import refused
 from ops.web.server import download, texts_in
 from ops.web.sessions import person_of
 

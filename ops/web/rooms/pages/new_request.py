@@ -24,6 +24,7 @@ from ops.rooms.services.server_requests import hold_request, known_program_id
 from ops.rooms.services.submit import lacks_hours
 from ops.text.dates import requested_in_words
 from ops.text.placements import closures_in_words
+from ops.text.refusals import in_words
 from ops.text.translations import Translations
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import form_of
@@ -31,7 +32,6 @@ from ops.web.rooms.actions.commands import CommandSender, wait_for_number
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages import requests
 from ops.web.rooms.views.faculty_order import ordered_faculties
-from ops.web.rooms.views.localization import in_words
 from ops.web.rooms.views.room_choice import suitable_rooms
 from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder, summary
 from ops.web.rooms.views.time_input import TimeInput, times_typed

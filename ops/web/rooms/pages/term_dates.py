@@ -18,12 +18,12 @@ from es.name_validation import composed
 from nodes.rooms.wire.schema import DatesRequest, Res
 from ops.text.dates import range_in_words
 from ops.text.effects import schedule_changes_in_words
+from ops.text.refusals import in_words
 from ops.text.translations import Translations
 from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CommandSender, operator_of
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.views.localization import in_words
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of

@@ -19,6 +19,7 @@ from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.rooms import RoomImport, read_rooms
 from nodes.rooms.wire.schema import CloseRequest, OpenRequest, Res
 from ops.text.dates import range_in_words
+from ops.text.diagnostics import diagnostics_in_words
 from ops.text.room_ranges import TO
 from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
@@ -28,7 +29,7 @@ from ops.web.rooms.actions.uploads import FileReview, Uploads
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.file_downloads import may_download
 from ops.web.rooms.pages.import_columns import ROOM_FILES, ColumnChooser
-from ops.web.rooms.views.localization import diagnostics_in_words, held, refused, refused_at, sheets_in
+from ops.web.rooms.views.localization import held, refused, refused_at, sheets_in
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of

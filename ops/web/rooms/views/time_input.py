@@ -6,8 +6,8 @@ from typing import NamedTuple
 
 from nodes.imports.single_date import UnbookableDate, names_date, parse_dates
 from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
+from ops.text.diagnostics import diagnostics_in_words
 from ops.text.translations import Translations
-from ops.web.rooms.views.localization import diagnostics_in_words
 from projections.rooms.domain.meeting_times import Hours, Span, Weeks
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import DatedSpan, Requirements

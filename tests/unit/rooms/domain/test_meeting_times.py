@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from ops.rooms.services.submit import lacks_hours
+from ops.text.refusals import in_words as refusal_in_words
 from ops.text.requests import in_words
 from ops.text.translations import texts_of
-from ops.web.rooms.views.localization import in_words as refusal_in_words
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.commands import Change, CloseTerm, Correct, OpenTerm, Proposal, Release, TermChangeResult
 from projections.rooms.domain.catalog import Catalog, Room

@@ -3,107 +3,26 @@
 from __future__ import annotations
 
 from datetime import date
-from uuid import uuid4
 
 import pytest
 
 from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.requests import read_requests
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import correction_request, payload_of
-from ops.rooms.services.term_for_import import term_details
-from ops.text.changed_rows import changes_in_words, cross_listing_in_words, notable_changes
-from ops.text.translations import texts_of
+from ops.text.row_changes import cross_listing_in_words
 from projections.rooms.commands import (
     BAD_FIELD,
     DENIED,
     INVALID,
     Amendment,
-    CorrectPlacements,
-    Proposal,
-    Release,
     Result,
-    SetTermDates,
-    TermChangeResult,
 )
-from projections.rooms.domain.meeting_times import hours_in_short, hours_of
+from projections.rooms.domain.meeting_times import hours_of
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
-from projections.rooms.planning.preview import ImportOptions, ImportPreview, as_sent
-from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.undo import inverse_of
-from tests.unit.rooms.driver import replays
-from tests.unit.rooms.planning.campus import TERM, campus
-
-HEADER = "Course,Section,Students,Hours,Needs\n"
-FACULTIES, OPERATOR, TEXTS = {1: "Ingeniería"}, "operator:ana", texts_of("en")
-
-
-class Registrar:
-    """Imports files into a term whose classrooms are computers (30 seats, pc), plain (40) and large (90)."""
-
-    def __init__(self, *, has_dates=False):
-        self.driver, self.programs = campus(), {}
-        if has_dates:
-            exams = ("2026-12-14", "2026-12-18", "Exams")
-            self.driver.do(SetTermDates("dates", TERM, OPERATOR, "2026-08-31", "2026-12-18", (exams,)))
-
-    def read(self, text, **options):
-        details = term_details(RequestHistory.of(self.driver.batches), None, TERM)
-        return read_requests(text.encode(), TERM, FACULTIES, faculty_id=1, details=details, **options)
-
-    def preview(self, rows, header=HEADER, *, cross_listed=False, **options):
-        imported = self.read(header + rows)
-        imported = imported.with_combined(imported.combinable) if cross_listed else imported
-        *_, machine = replays(self.driver.machine, self.driver.batches)
-        dry_run = ImportPreview(machine, self.driver.batches[-1].last_seq, self.driver.now_us, FACULTIES)
-        return dry_run.run(imported.requests, TERM, ImportOptions(**{"replaces": True} | options))
-
-    def send(self, rows, header=HEADER, *, releases=True, **options):
-        """Send the steps of an import preview, checking that no section that had a room is ever left without one."""
-        preview, names_before = self.preview(rows, header, **options), self.names()
-        for batch in preview.amendments:
-            correction = CorrectPlacements(
-                str(uuid4()), TERM, OPERATOR, "list", amendments=tuple(batch), since=preview.since
-            )
-            assert isinstance(self.driver.do(correction), TermChangeResult)
-        for index, released in preview.replacements:
-            self.request(preview.rows[index], preview.since)
-            for old_request in released if releases else ():
-                self.driver.do(Release(old_request.transaction_id, 1, OPERATOR, "list", preview.since))
-                assert names_before <= self.names()
-        if changes := tuple(move.change for move in preview.moves):
-            correction = CorrectPlacements(str(uuid4()), TERM, OPERATOR, "list", changes=changes, since=preview.since)
-            assert isinstance(self.driver.do(correction), TermChangeResult)
-        for index in (*preview.first, *preview.planned, *preview.last):
-            assert self.request(preview.rows[index], preview.since) == preview.rows[index].result
-        assert names_before <= self.names()
-        return preview
-
-    def request(self, row, since=""):
-        request = row.request
-        number = self.programs.setdefault(request.program, len(self.programs) + 1)
-        program = {"program": request.program, "program_id": number}
-        answer = self.driver.reserve(
-            request.transaction_id, 1, 0, fit=as_sent(request.fit, since), planned=row.planned, **program
-        )
-        return self.driver.accept(request.transaction_id) if isinstance(answer, Proposal) else answer
-
-    def sections(self):
-        return PlacementQuery(RequestHistory.of(self.driver.batches), TERM).sections
-
-    def names(self):
-        return {name for section in self.sections() if section.placements for name in section.names}
-
-    def rooms(self):
-        return [
-            f"{' / '.join(section.names)} {section.fit.seats} {hours_in_short(section.fit.hours)[:5]} {placement.room}"
-            for section in self.sections() for placement in section.placements
-        ]  # fmt: skip
-
-    def count(self, event):
-        return len(self.driver.events(event))
+from tests.unit.rooms.planning.registrar import HEADER, OPERATOR, TEXTS, Registrar
 
 
 def test_an_enrollment_that_changes_and_changes_back_amends_one_request():
@@ -130,11 +49,9 @@ def test_added_row_whose_id_belongs_to_an_amended_request_gets_a_new_request():
 def test_section_too_large_for_every_free_room_keeps_its_current_room():
     registrar = Registrar()
     registrar.send("Art,A,40,Mo 8-10,\nLaw,A,80,Mo 8-10,\nBio,A,20,Mo 8-10,")
-    preview = registrar.send("New,A,40,Mo 8-10,\nArt,A,41,Mo 8-10,\nLaw,A,81,Mo 8-10,\nBio,A,21,Mo 8-10,")
+    registrar.send("New,A,40,Mo 8-10,\nArt,A,41,Mo 8-10,\nLaw,A,81,Mo 8-10,\nBio,A,21,Mo 8-10,")
     assert sorted(registrar.rooms()) == ["Art A 41 MO 08 plain", "Bio A 21 MO 08 computers", "Law A 81 MO 08 large"]
-    assert changes_in_words(preview, TEXTS) == (
-        "3 rows have changed: 2 sections keep their rooms and one section stays in a room that is too small."
-    )
+    assert [row.notes for row in registrar.report.rows[1:]] == [["plain is too small for its enrollment"], [], []]
 
 
 def test_two_sections_swap_times_even_if_another_rows_change_is_refused():
@@ -143,9 +60,7 @@ def test_two_sections_swap_times_even_if_another_rows_change_is_refused():
     preview = registrar.send("Art,A,80,Tu 8-10,\nLaw,A,80,Mo 8-10,\nLaw,B,20,We 8-10," + blocking_rows)
     assert {"Art A 80 TU 08 large", "Law A 80 MO 08 large", "Law B 20 TH 08 computers"} < set(registrar.rooms())
     assert (registrar.count("Corrected"), preview.rows[2].result.status) == (1, DENIED)
-    assert notable_changes(preview, TEXTS) == [
-        "Law B (row 4): no room is free at the new times; keeps computers Thu 8:00–10:00"
-    ]
+    assert registrar.report.rows[2].reason == "no room is free at the new times; keeps computers Thu 8:00–10:00"
 
 
 def test_a_long_list_is_amended_and_undone_in_one_correction():
@@ -183,9 +98,9 @@ def test_row_with_a_new_feature_books_its_new_room_before_releasing_the_old_one(
 def test_section_keeps_its_room_when_it_adds_a_required_feature():
     registrar = Registrar()
     registrar.send("Art,A,20,Mo 8-10,\nLaw,A,20,Mo 8-10,")
-    names_before, batch_count = registrar.rooms(), len(registrar.driver.batches)
+    names_before = registrar.rooms()
     rows = registrar.send("Art,A,20,Mo 8-10,pc\nLaw,A,20,Mo 8-10,pc").rows
-    assert (registrar.rooms(), len(registrar.driver.batches)) == (names_before, batch_count)
+    assert (registrar.rooms(), registrar.count("Reserved")) == (names_before, 2)
     assert {(row.has_other_features, row.is_refused) for row in rows} == {(True, False), (False, True)}
 
 

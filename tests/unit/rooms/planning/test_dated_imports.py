@@ -8,14 +8,13 @@ from uuid import uuid4
 import pytest
 
 from nodes.imports.requests import TermDetails, read_requests
-from ops.text.import_plans import import_notes
 from projections.rooms.commands import Amendment, CorrectPlacements, OpenTerm, SetTermDates, TermChangeResult
 from projections.rooms.domain.meeting_times import hours_of, weeks_in, weeks_of
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
 from tests.unit.rooms.planning.campus import ROOMS, TERM
-from tests.unit.rooms.planning.test_changed_rows import FACULTIES, OPERATOR, Registrar
+from tests.unit.rooms.planning.registrar import FACULTIES, OPERATOR, Registrar
 
 DATED = "Course,Section,Students,Hours,Start date,End date\n"
 TODAY = "2026-10-21"  # a Wednesday
@@ -37,12 +36,6 @@ def meetings(registrar, program):
 
 def days(registrar, program):
     return [day for day, _ in meetings(registrar, program)]
-
-
-def send_rounded(registrar, rows):
-    """Send rows without their dates, as earlier releases of Aulario did."""
-    for row in registrar.preview(rows, DATED).rows:
-        registrar.request(row._replace(wish=row.wish._replace(fit=Requirements(*row.wish.fit[:7]))))
 
 
 def test_courses_that_end_and_begin_in_the_same_week_share_a_room(registrar):
@@ -80,16 +73,16 @@ def test_import_records_the_assumed_start_date_of_a_term_without_dates():
 @pytest.mark.parametrize("options", [{"replaces": None}, {"replaces": False}, {"by_faculty": True}])
 def test_reimporting_a_list_once_rounded_to_whole_weeks_adds_a_note_and_no_events(registrar, options):
     rows = "Art,A,60,Mo We 8-10,2026-12-02,2026-12-18"
-    send_rounded(registrar, rows)
+    registrar.send_as_released(rows, DATED)
     events = registrar.driver.batches[-1].last_seq
     preview = registrar.send(rows, DATED, **options)
     assert (preview.changed, registrar.driver.batches[-1].last_seq) == ([], events)
-    assert [note.code for note in import_notes(registrar.read(DATED + rows), preview.rows)] == ["rounded_dates"]
+    assert registrar.report.rows[0].notes[0].startswith("booked by whole weeks")
 
 
 def test_replace_option_gives_exact_dates_to_a_course_rounded_to_whole_weeks(registrar):
     rows = "Art,A,60,Mo We 8-10,2026-12-02,2026-12-18"
-    send_rounded(registrar, rows)
+    registrar.send_as_released(rows, DATED)
     assert days(registrar, "Art") == ["11-30", "12-02", "12-07", "12-09", "12-14", "12-16"]
     registrar.send(rows, DATED)
     assert (days(registrar, "Art"), registrar.count("Reserved")) == (["12-02", "12-07", "12-09"], 1)
@@ -138,7 +131,7 @@ def test_meeting_that_was_changed_by_hand_does_not_make_its_row_a_changed_row(re
     answer = registrar.driver.do(correction._replace(first="2026-11-02", last="2026-11-02"))
     assert isinstance(answer, TermChangeResult)
     [preview_row] = registrar.preview(row, DATED, since="2026-10-28").rows
-    assert preview_row.is_known and not preview_row.former and not preview_row.has_other_times
+    assert preview_row.is_known and not preview_row.former and not preview_row.changes
 
 
 def test_successive_imports_move_a_section_only_from_each_imports_date(registrar):

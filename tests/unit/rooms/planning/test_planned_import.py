@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from uuid import NAMESPACE_OID, uuid5
 
+from nodes.imports.requests import RequestImport
 from nodes.rooms.wire import res_of
 from ops.rooms.import_output import print_plan
+from ops.rooms.services.import_results import ImportReport
 from ops.rooms.services.preview_mismatches import PreviewMismatch, cause_of, options_for_rest
+from ops.text.translations import texts_of
 from projections.rooms.commands import CloseTerm, Correct, Release, Result
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
@@ -24,6 +27,10 @@ def preview_of(driver, requests, earlier=None, **options):
     *_, machine = replays(driver.machine, driver.batches)
     dry_run = ImportPreview(machine, driver.batches[-1].last_seq, driver.now_us, {1: "Ingeniería"})
     return dry_run.run(requests, TERM, ImportOptions(**options), earlier=earlier)
+
+
+def print_plan_of(preview):
+    print_plan(ImportReport(RequestImport((), preview.wishes, (), ()), preview, texts_of("en")), preview)
 
 
 def rooms_in(preview):
@@ -60,7 +67,7 @@ def test_sending_rows_in_the_previewed_order_gives_the_previewed_results():
 
 
 def test_printed_plan_starts_with_the_summary_and_the_conflicts(capsys):
-    print_plan(preview_of(campus(), [section(2, 20), section(3, 20, "pc"), section(4, 25, "pc")]))
+    print_plan_of(preview_of(campus(), [section(2, 20), section(3, 20, "pc"), section(4, 25, "pc")]))
     first_line, *other_lines = capsys.readouterr().out.splitlines()
     assert first_line.startswith(
         "2 of 3 sections get a room. No plan can assign more. Assigning row by row would leave one"
@@ -110,7 +117,7 @@ def test_assigned_count_excludes_released_rooms_and_refused_requests(capsys):
     driver.do(Release(requests[0].transaction_id, 1, "operator:ana", "canceled"))
     assert preview_of(driver, requests).assigned == 1
     driver.do(CloseTerm(TERM, "operator:ana"))
-    print_plan(preview_of(driver, requests))
+    print_plan_of(preview_of(driver, requests))
     printed = capsys.readouterr().out
     assert printed.startswith("No section gets a room.\n") and "is closed" in printed
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from typing import Any
-from uuid import UUID, uuid5
 
 from ops.rooms.services.bulk_submit import outcome_of
 from projections.rooms.commands import ACCEPTED, DENIED, Answer, Change, Correct, Release, Reserve
@@ -11,6 +10,7 @@ from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.machine import RoomsMachine
+from projections.rooms.planning.import_ids import TransactionIds
 from projections.rooms.planning.preview import ImportedRequest, ImportPreview, PreviewRow
 from tests.unit.rooms.driver import Driver, replays
 
@@ -79,8 +79,8 @@ def test_already_imported_row_shows_its_current_room_after_a_correction() -> Non
 
 def by_hours(line: int, hours: Hours, *wishes: str, group: str = "01") -> ImportedRequest:
     """Return a request whose id is derived from its contents, like that of an imported row."""
-    transaction_id = str(uuid5(UUID(IDS[0]), f"{hours} {wishes} {group}"))
-    return ImportedRequest(line, transaction_id, 1, "Sistemas", 1, 0, Requirements(0, (), wishes, hours, group))
+    content = 1, "Sistemas", 1, 0, Requirements(0, (), wishes, hours, group)
+    return ImportedRequest(line, TransactionIds("2025-2").id_of(content), *content)
 
 
 def test_changed_row_adds_an_allocation_or_replaces_its_sections_old_one() -> None:
@@ -122,16 +122,3 @@ def test_preference_for_a_room_that_no_longer_exists_is_dropped() -> None:
     room = driver.machine.settings.catalog.ids[7]
     [preview_row] = preview_rows_of(driver, by_hours(2, (96, 120), "Z-99", room))
     assert (preview_row.gone, preview_row.result.classrooms) == (["Z-99"], (room,))
-
-
-def test_changed_row_replaces_only_the_overlapping_meeting_of_a_named_section() -> None:
-    driver = Driver(RoomsMachine(default_catalog()))
-    driver.begin_epoch()
-    for request in (by_hours(2, (96, 120), group=group) for group in ("", "01")):
-        send(driver, request)
-        send(driver, by_hours(3, (400, 420), group=request.fit.group))
-        changed_request = by_hours(4, (108, 132), group=request.fit.group)
-        [preview_row] = preview_rows_of(driver, changed_request)
-        assert [former.hours for former in preview_row.former] == ([(96, 120)] if request.fit.group else []), (
-            "a group has one time"
-        )

@@ -13,8 +13,8 @@ from nodes.rooms.server import worker_protocol
 from nodes.rooms.wire.fields import check_unknown
 from nodes.rooms.wire.schema import InvalidMessage, Res, fields_of, server_answer
 from nodes.transport.encoding import DEPTH_MAX, Encoding
+from ops.text.refusals import in_words
 from ops.text.translations import texts_of
-from ops.web.rooms.views.localization import in_words
 from projections.rooms.commands import (
     Change,
     Correct,

@@ -1,0 +1,54 @@
+"""Preview an import against the state that was rebuilt from a log."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from typing import Final
+
+from es.replication.fold import Fold
+from nodes.config.cluster import ClusterConfig
+from nodes.imports.requests import RequestImport
+from nodes.imports.section_spelling import with_known_spellings
+from nodes.imports.sections import SkippedRow
+from projections.rooms.domain.name_matching import name_key
+from projections.rooms.machine import NAME, RoomsMachine
+from projections.rooms.planning.import_options import ImportOptions, ListContext
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.plan_types import Progress
+from projections.rooms.planning.preview import ImportPreview
+from projections.rooms.planning.preview_results import ListPreview
+
+PLANNING_LIMIT_S: Final = 10
+"""The processor time after which the planner returns its best plan so far."""
+
+
+def preview_import(
+    state: Fold,
+    requests: Sequence[ImportedRequest],
+    config: ClusterConfig,
+    term: str,
+    options: ImportOptions,
+    progress: Progress = lambda _phase, _assigned: None,
+    earlier_preview: ListPreview | None = None,
+    context: ListContext | None = None,
+) -> ListPreview:
+    """Plan and dry-run the requests against `state`, the state rebuilt from the log. See `ImportPreview.run`."""
+    machine = state.machines[NAME]
+    assert isinstance(machine, RoomsMachine)
+    requests = with_known_spellings(requests, machine.inventory, term)
+    faculties = {faculty.id: faculty.name for faculty in config.faculties}
+    preview = ImportPreview(machine, state.seq, time.time_ns() // 1_000, faculties)
+    deadline_s = time.process_time() + PLANNING_LIMIT_S
+    return preview.run(
+        requests, term, options, lambda: time.process_time() > deadline_s, progress, earlier_preview, context
+    )
+
+
+def unclear_names(parsed_file: RequestImport) -> frozenset[tuple[int | None, str]]:
+    """Return the sections that the rows which could not be read stand for, as in `ListContext.unclear`."""
+    return frozenset(map(unclear_name, parsed_file.left_out))
+
+
+def unclear_name(row: SkippedRow) -> tuple[int | None, str]:
+    return row.faculty_id, name_key(f"{row.program} {row.group}")

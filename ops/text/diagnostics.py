@@ -1,0 +1,28 @@
+"""Translate the notes and errors that were found in an imported file."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from nodes.imports.files.diagnostics import Diagnostic
+from ops.text.translations import Translations
+
+SHOWN_LINES: Final = 5
+
+
+def diagnostics_in_words(diagnostics: Iterable[Diagnostic], translate: Translations) -> Sequence[str]:
+    """Return a translated message for each note or error found in an imported file."""
+    return [diagnostic_in_words(diagnostic, translate) for diagnostic in diagnostics]
+
+
+def diagnostic_in_words(diagnostic: Diagnostic, translate: Translations) -> str:
+    field_names = translate.table("lists.holds")
+    a, b, c = [*(field_names.get(value, value) for value in diagnostic.about), "", "", ""][:3]
+    sentence = translate(f"lists.remarks.{diagnostic.code}", a=a, b=b, c=c)
+    if diagnostic.lines:
+        lines = ", ".join(map(str, diagnostic.lines[:SHOWN_LINES])) + (
+            "…" if len(diagnostic.lines) > SHOWN_LINES else ""
+        )
+        sentence = translate("lists.lines", count=len(diagnostic.lines), lines=lines, sentence=sentence)
+    return sentence if diagnostic.sheet is None else translate("lists.sheet", sheet=diagnostic.sheet, sentence=sentence)

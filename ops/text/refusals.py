@@ -1,0 +1,93 @@
+"""Translate the reasons for the cluster's refusals.
+
+A reason is translated from the code and values of its `DetailedReason`. Older servers do not send them and older
+faculties do not forward them; in that case they are recovered from the English text.
+"""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from typing import Any, Final
+
+from ops.text.meeting_times import hours_in_words, listed
+from ops.text.translations import Translations
+from projections.rooms.commands import DetailedReason, ReasonCode, ReasonValues
+from projections.rooms.domain.meeting_times import hours_of, in_weeks, weeks_of
+
+ENGLISH: Final = "en"
+_OWNER: Final = "it (?:belongs to|is held for) (?P<program>.+?)"
+_LEGACY_PATTERNS: Final = {
+    ReasonCode.NO_OTHER_ROOM: (
+        r"no other room(?: with .+)? is free(?: at (?P<hours>.+?)(?: in weeks (?P<weeks>.+?))?)?"
+        r" for (?P<program>.+) instead of (?P<room>.+)"
+    ),
+    ReasonCode.ROOM_TAKEN: f"room (?P<room>.+) is not free: {_OWNER}",
+    ReasonCode.ROOM_MUST_STAY: (
+        rf"room (?P<room>.+) must stay as it is in the list: {_OWNER}(?:\. Is .+ the room .+\?)?"
+    ),
+    ReasonCode.UNKNOWN_LABEL: r"no room has the label (?P<label>.+) in this term; there are: (?P<labels>.+)",
+    ReasonCode.TOO_FEW_SEATS: (
+        r"no (?:classroom|lab)(?: with .+)? has (?P<seats>\d+) seats; the largest has (?P<largest>\d+)"
+    ),
+}
+
+
+def in_words(reason: str | None, translate: Translations) -> str:
+    """Translate the reason for a refusal. Return "" if it has no translation; pages then explain only its code."""
+    if reason is None or translate.language == ENGLISH:
+        return reason or ""
+    if isinstance(reason, DetailedReason):
+        return _translate(reason.code, reason.values, translate)
+    for code, pattern in _LEGACY_PATTERNS.items():
+        if match := re.fullmatch(pattern, reason):
+            return _translate(code, _legacy_values(match), translate)
+    return ""
+
+
+def _legacy_values(match: re.Match[str]) -> ReasonValues:
+    """Extract a refusal's values from an older server's English text, in the form that a current server sends."""
+    values: dict[str, Any] = match.groupdict()
+    for name in values.keys() & {"hours", "weeks", "labels"}:
+        values[name] = values[name].split(", ") if values[name] else []
+    for name in values.keys() & {"seats", "largest"}:
+        values[name] = int(values[name])
+    return values
+
+
+def _translate(code: str, values: ReasonValues, translate: Translations) -> str:
+    """Translate a refusal's reason code. Return "" if the code is unknown or its values are unusable."""
+    match code, values:
+        case ReasonCode.NO_OTHER_ROOM, {"program": program, "room": room, "hours": []}:
+            return translate("details.no_other", program=program, room=room)
+        case ReasonCode.NO_OTHER_ROOM, {"program": program, "room": room, "hours": [*hours], "weeks": [*weeks]}:
+            with suppress(ValueError):
+                times_text = hours_in_words(in_weeks(hours_of(hours), weeks_of(weeks)), translate)
+                return translate("details.no_other_then", program=program, room=room, when=times_text)
+        case ReasonCode.ROOM_TAKEN, {"room": room, "program": program}:
+            return translate("details.not_free", room=room, program=program)
+        case ReasonCode.ROOM_IN_OTHER_TERM, {"room": room, "program": program, "term": term, "date": day}:
+            key = "details.other_term" if program else "details.other_term_closed"
+            return translate(key, room=room, program=program, term=term, date=day)
+        case ReasonCode.DATES_DROPPED, {"sections": [_, *_] as names, "dates": [*days]}:
+            bookings = [f"{name} ({day})" for name, day in zip(names, days, strict=False)]
+            return translate(
+                "details.dates_dropped", bookings=", ".join([*bookings, "…"] if values.get("more") else bookings)
+            )
+        case ReasonCode.ROOM_MUST_STAY, {"room": room, "program": program}:
+            return translate("details.must_stay", room=room, program=program)
+        case ReasonCode.UNKNOWN_LABEL, {"label": label, "labels": [*labels]}:
+            visible_labels = [*labels, "…"] if values.get("more") else labels
+            return translate("details.no_label", label=label, labels=", ".join(visible_labels))
+        case ReasonCode.TOO_FEW_SEATS, {"seats": seats, "largest": largest}:
+            return translate("details.too_small", seats=seats, most=largest)
+        case ReasonCode.WEEK_ONE_FIXED, {"week_one": week_one, "section": section, "date": day}:
+            return translate("details.booking_shifts", week_one=week_one, section=section, date=day)
+        case ReasonCode.WEEK_ONE_FIXED, {"week_one": week_one}:
+            return translate("details.corrections_shift", week_one=week_one)
+        case ReasonCode.DATES_CONFLICT, {"room": room, "date": day, "time": time, "sections": [_, *_] as names}:
+            sections = listed(list(map(str, names)), translate)
+            return translate(
+                "details.dates_conflict", count=len(names), room=room, date=day, time=time, sections=sections
+            )
+    return ""

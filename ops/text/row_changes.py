@@ -1,0 +1,100 @@
+"""Describe how a row of an import differs from its booking, and why it does not get what it asks for."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, NamedTuple
+
+from nodes.imports.requests import CrossListing
+from nodes.rooms.wire.schema import Res
+from ops.text.dates import requested_in_words
+from ops.text.import_plans import section_name
+from ops.text.refusals import ENGLISH, in_words
+from ops.text.requests import rooms_in_words
+from ops.text.translations import Translations
+from projections.rooms.commands import ACCEPTED, DENIED, Result
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.planning.plan_types import Unassigned
+from projections.rooms.planning.preview_results import PreviewRow
+from projections.rooms.planning.row_changes import DETAILS, ROOMS, TIMES, FieldChange
+from projections.rooms.planning.term_bookings import SupersededAllocation
+
+
+class ValueChange(NamedTuple):
+    """A `FieldChange` in words. `label` is the translated name of its field."""
+
+    field: str
+    label: str
+    before: str
+    after: str
+    is_conflict: bool
+
+    def fields(self) -> dict[str, Any]:
+        """Return it as it appears in JSON."""
+        return {"field": self.field, "before": self.before, "after": self.after, "conflict": self.is_conflict}
+
+
+def change_in_words(change: FieldChange, calendar: TermCalendar | None, translate: Translations) -> ValueChange:
+    field = change.field
+
+    def describe(value: Any) -> str:
+        if field == TIMES:
+            return requested_in_words(value, calendar, translate)
+        if field == ROOMS:
+            return rooms_in_words(translate, *value)
+        return (" / ".join(value) if isinstance(value, tuple) else str(value)) or translate("imports.no_value")
+
+    label = translate.table("imports.fields").get(field.replace(".", "_"), field.removeprefix(DETAILS))
+    return ValueChange(field, label, describe(change.before), describe(change.after), change.is_conflict)
+
+
+def allocations_in_words(
+    allocations: Iterable[SupersededAllocation], calendar: TermCalendar | None, translate: Translations
+) -> str:
+    return "; ".join(
+        f"{', '.join(allocation.rooms) or translate('plan.no_room')} "
+        f"{requested_in_words(allocation.hours, calendar, translate)}"
+        for allocation in allocations
+    )
+
+
+def reason_in_words(
+    row: PreviewRow, result: Result | Res | None, shortage: Unassigned | None, calendar: TermCalendar | None,
+    translate: Translations,
+) -> str:  # fmt: skip
+    """Say why a row has no room, or is not applied."""
+    bookings = allocations_in_words(row.former, calendar, translate)
+    if row.conflict is not None:
+        return translate(f"imports.conflicts.{row.conflict}", bookings=bookings)
+    if row.is_released or result is None or result.status == ACCEPTED:
+        return translate("imports.reasons.released")
+    cause = _cause_in_words(row, result, shortage, translate)
+    return translate("imports.reasons.kept", cause=cause, bookings=bookings) if row.is_refused else cause
+
+
+def _cause_in_words(row: PreviewRow, result: Result | Res, shortage: Unassigned | None, translate: Translations) -> str:
+    if result.status != DENIED:
+        code = result.code if result.code in translate.table("imports.codes") else "other"
+        fallback = translate(f"imports.codes.{code}", reason=result.reason or result.status)
+        return str(in_words(result.reason, translate)) or fallback
+    if row.is_refused:
+        return translate("imports.reasons.no_room" if row.original else "imports.reasons.no_second_room")
+    if shortage is not None:
+        return translate(f"plan.causes.{shortage.cause}")
+    if translate.language == ENGLISH and result.reason:
+        return str(result.reason)
+    requirements = row.wish.fit or ANY
+    if not requirements.hours:
+        return translate("imports.reasons.none_left")
+    return translate("imports.reasons.none_free", count=requirements.seats)
+
+
+def cross_listing_in_words(group: CrossListing, translate: Translations) -> str:
+    """Name cross-listed sections, with their enrollments and that of their combined request."""
+    names = " + ".join(
+        f"{section_name(member.program, member.fit)} ({(member.fit or ANY).seats})" for member in group.members
+    )
+    seats = (group.request.fit or ANY).seats
+    is_capped = seats < sum((member.fit or ANY).seats for member in group.members)
+    return translate("cross_listed.capped" if is_capped else "cross_listed.one", names=names, count=seats)

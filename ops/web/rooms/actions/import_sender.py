@@ -1,0 +1,57 @@
+"""Send an import from the web process, for a page or for the API."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from nodes.config.cluster import ClusterConfig
+from ops.rooms.services.bulk_submit import BulkSubmission
+from ops.rooms.services.import_sending import send_import
+from ops.rooms.services.preview_mismatches import MismatchCause, cause_of
+from ops.web.rooms.actions.imports import ImportJob
+from ops.web.rooms.live.log_follower import LogFollower
+from projections.rooms.planning.import_options import ImportOptions
+from projections.rooms.planning.preview_results import ListPreview
+
+FOLLOWER_WAIT_S: Final = 60.0
+
+
+class ImportSender:
+    """The web process's part of sending an import (`ImportFrontEnd`).
+
+    Create it on the event loop, and `run` it in a thread. `approve` is asked before a new plan is sent. If it declines,
+    the job shows that plan as its preview.
+    """
+
+    def __init__(
+        self, job: ImportJob, config: ClusterConfig, follower: LogFollower, approve: Callable[[ListPreview], bool]
+    ) -> None:
+        self._job, self._config, self._follower, self._approve = job, config, follower, approve
+        self._loop = asyncio.get_running_loop()
+
+    def run(self, *, is_unattended: bool) -> None:
+        """Send the job's submission. Raises CommandExit, EsError or OSError."""
+        assert self._job.submission is not None
+        send_import(self._job.submission, self, is_unattended=is_unattended, resumes=True)
+
+    def send(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
+        submission.send(stops_on_signals=False)
+        causes = asyncio.run_coroutine_threadsafe(self._causes(submission), self._loop).result(FOLLOWER_WAIT_S)
+        self._job.differences += zip(submission.mismatches, causes, strict=True)
+        return causes
+
+    async def _causes(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
+        """Read the history on the event loop, which is the only place where it changes."""
+        await self._follower.reads(submission.last_seq)
+        return [cause_of(self._follower.history, mismatch) for mismatch in submission.mismatches]
+
+    def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
+        job = self._job
+        preview = job.preview_again(self._config, options, earlier)
+        if preview is None or self._approve(preview):
+            return preview
+        job.refusal = None if job.submission is None else job.submission.moves_refused
+        job.options, job.preview, job.submission, job.version = options, preview, None, job.version + 1
+        return None

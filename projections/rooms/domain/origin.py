@@ -1,0 +1,134 @@
+"""What an imported request records about its row, so that the next import can tell who changed what."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import lru_cache
+from hashlib import blake2b
+from typing import Final, NamedTuple
+
+from projections.rooms.domain.meeting_times import Hours, Weeks, hour_texts, hours_of, is_weekly, week_texts, weeks_of
+from projections.rooms.domain.requirements import ANY, DatedSpan, NamedTexts, Requirements, dated_span_text
+
+_DETAIL: Final = "#"
+"""Precedes a detail's name in the stored form."""
+
+
+class Origin(NamedTuple):
+    """The key and the values of a row, as of its last import. It is stored as `Requirements.origin`.
+
+    - `times`: the row's meetings (`stated_times`)
+    - `needs`, `details`: digests, which suffice to notice a change and do not repeat personal details
+    - `members`: the faculty id and enrollment of each cross-listed section, in the order of their names
+    - `list_name`, `row_id`: the name that the user gave the list, and the row's own id
+    - `replaces`: the events that decided the row's earlier requests
+    - `is_beside_classes`: the row is an exam or another event in a list that also has weekly classes
+    """
+
+    times: Requirements
+    seats: int = 0
+    needs: str = ""
+    details: NamedTexts = ()
+    members: tuple[tuple[int, int], ...] = ()
+    list_name: str = ""
+    row_id: str = ""
+    replaces: tuple[int, ...] = ()
+    is_beside_classes: bool = False
+
+    @staticmethod
+    def of(requirements: Requirements) -> Origin:
+        """Return the values of a row with these requirements."""
+        needs = digest("\n".join(sorted(requirements.needs)))
+        details = tuple((name, digest(text)) for name, text in requirements.details if text)
+        return Origin(stated_times(requirements), requirements.seats, needs, details)
+
+    def stored(self) -> NamedTexts:
+        texts = {
+            "seats": str(self.seats),
+            "needs": self.needs,
+            "members": " ".join(f"{faculty_id}:{seats}" for faculty_id, seats in self.members),
+            "list": self.list_name,
+            "id": self.row_id,
+            "replaces": " ".join(map(str, self.replaces)),
+            "beside_classes": "yes" if self.is_beside_classes else "",
+        }
+        details = ((_DETAIL + name, text) for name, text in self.details)
+        return tuple(sorted(pair for pair in (*texts.items(), *_time_texts(self.times), *details) if pair[1]))
+
+    @staticmethod
+    def from_stored(origin: NamedTexts) -> Origin | None:
+        """Reverse `stored`. Return None if there is no origin, or another program wrote it in a form of its own."""
+        if not origin:
+            return None
+        texts = dict(origin)
+        get = texts.get
+        try:
+            times = _parse_times(
+                get("hours", ""), get("weeks", ""), get("series", ""), get("first", ""), get("last", ""),
+                get("dates", ""),
+            )  # fmt: skip
+            return Origin(
+                times,
+                int(texts["seats"]),
+                get("needs", ""),
+                tuple((name[1:], text) for name, text in origin if name.startswith(_DETAIL)),
+                tuple(map(_parse_member, get("members", "").split())),
+                get("list", ""),
+                get("id", ""),
+                tuple(map(int, get("replaces", "").split())),
+                "beside_classes" in texts,
+            )
+        except (KeyError, ValueError):
+            return None
+
+
+def digest(text: str) -> str:
+    return blake2b(text.encode(errors="replace"), digest_size=4).hexdigest() if text else ""
+
+
+def stated_times(requirements: Requirements) -> Requirements:
+    """Return only the meeting times as a row states them: without a default start, and without a series' exceptions."""
+    is_series = is_weekly(requirements.times)
+    dates = () if is_series else requirements.dates
+    return _times(requirements.hours, requirements.weeks, is_series, requirements.first, requirements.last, dates)
+
+
+@lru_cache(maxsize=4_096)  # the sections of a term have few distinct times
+def _times(
+    hours: Hours, weeks: Weeks, is_series: bool, first: str, last: str, dates: tuple[DatedSpan, ...]
+) -> Requirements:
+    skips_breaks = is_series and bool(weeks)
+    return Requirements(hours=hours, weeks=weeks, skips_breaks=skips_breaks, first=first, last=last, dates=dates)
+
+
+@lru_cache(maxsize=4_096)
+def _time_texts(times: Requirements) -> NamedTexts:
+    return (
+        ("hours", ",".join(hour_texts(times.hours))),
+        ("weeks", ",".join(week_texts(times.weeks))),
+        ("series", "yes" if times.skips_breaks else ""),
+        ("first", times.first),
+        ("last", times.last),
+        ("dates", ",".join(map(dated_span_text, times.dates))),
+    )
+
+
+@lru_cache(maxsize=4_096)
+def _parse_times(hours: str, weeks: str, series: str, first: str, last: str, dates: str) -> Requirements:
+    if not hours:
+        return ANY
+    week_set = weeks_of(weeks.split(",")) if weeks else 0
+    meetings = tuple(_parse_meetings(dates.split(","))) if dates else ()
+    return _times(hours_of(hours.split(",")), week_set, bool(series), first, last, meetings)
+
+
+def _parse_meetings(texts: Iterable[str]) -> Iterable[DatedSpan]:
+    for text in texts:
+        day, times = text.split(" ")
+        start, end = (int(time[:2]) * 60 + int(time[3:]) for time in times.split("-"))
+        yield day, start, end
+
+
+def _parse_member(text: str) -> tuple[int, int]:
+    faculty_id, seats = text.split(":")
+    return int(faculty_id), int(seats)

@@ -1,0 +1,153 @@
+"""Run the commands of an import on a copy of the servers' state."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping
+
+from es.machine import Accepted, Decision, ReadResult
+from projections.rooms.commands import (
+    Amendment,
+    Answer,
+    Change,
+    Correct,
+    CorrectPlacements,
+    Proposal,
+    Release,
+    Reserve,
+    Result,
+)
+from projections.rooms.decisions.results import result_of
+from projections.rooms.decisions.retries import without_past_rooms
+from projections.rooms.domain.limits import ID_MAX
+from projections.rooms.domain.name_matching import SimilarNameIndex
+from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.events import faculty_actor
+from projections.rooms.machine import RoomsMachine
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.state.outcomes import TransactionOutcome
+from projections.rooms.state.term import Term
+from projections.rooms.state.write_model import WriteModel
+
+
+class DryRun:
+    """Decide and apply commands with `machine`, which holds the state after event `seq`.
+
+    The machine must be discarded afterwards. `now_us` is the current log time, and `since` the day to send with each
+    command.
+    """
+
+    def __init__(self, machine: RoomsMachine, seq: int, now_us: int, faculties: Mapping[int, str]) -> None:
+        self._machine, self._seq, self._now_us, self._faculties = machine, seq, now_us, faculties
+        self._program_ids: dict[tuple[int, str], int] = {}
+        self._next_program_id, self.since = ID_MAX, ""
+        self.names: defaultdict[int, SimilarNameIndex] = defaultdict(SimilarNameIndex)
+        for (faculty_id, program_id), name in machine.inventory.programs.items():
+            self._program_ids[faculty_id, name] = program_id
+            self.names[faculty_id].add(name)
+        while due_events := machine.due(now_us, 1_000):
+            self._evolve(Accepted(due_events, None))
+
+    @property
+    def state(self) -> WriteModel:
+        return self._machine.inventory
+
+    def copy(self) -> DryRun:
+        machine = self._machine.fresh()
+        machine.restore(self._machine.to_plain())
+        return DryRun(machine, self._seq, self._now_us, self._faculties)
+
+    def term(self, term_name: str) -> Term:
+        """Return an open term, or an empty one with the rooms and dates that its first request would give it."""
+        if (term := self.state.terms.get(term_name)) is None:
+            term = Term(term_name, 0, self._machine.settings.catalog)
+            if (calendar := self._machine.settings.calendar_of(term_name)) is not None:
+                term.set_calendar(calendar, ())
+                term.neighbors = self.state.overlapping_terms(term_name, calendar)
+        return term
+
+    def outcome(self, request: ImportedRequest) -> TransactionOutcome | None:
+        return self.state.finished(request.faculty_id, request_id_of(request.transaction_id))
+
+    def is_held(self, request: ImportedRequest) -> bool:
+        return self.state.holds.find(request.faculty_id, request_id_of(request.transaction_id)) is not None
+
+    def stored_result(self, request: ImportedRequest) -> Result:
+        """Return what a retry of a finished request would get."""
+        key = request.faculty_id, request_id_of(request.transaction_id)
+        outcome, today = self.state.finished(*key), self._machine.settings.today
+        assert outcome is not None
+        result = result_of(self.state, request.transaction_id, request.faculty_id, outcome)
+        if outcome.now is not None and today is not None:
+            result = without_past_rooms(ReadResult(result), self.state, key, today(self._now_us)).answer
+        return result
+
+    def decide_request(self, request: ImportedRequest, planned_room_id: str | None, term: str) -> Decision:
+        reserve = Reserve(
+            transaction_id=request.transaction_id,
+            faculty_id=request.faculty_id,
+            faculty=self._faculties[request.faculty_id],
+            program_id=self.program_id(request.faculty_id, request.program),
+            program=request.program,
+            term=term,
+            classrooms=request.classrooms,
+            labs=request.labs,
+            fit=as_sent(request.fit, self.since),
+            planned=planned_room_id,
+        )
+        return self._machine.decide(reserve, self._now_us)
+
+    def reserve(self, request: ImportedRequest, planned_room_id: str | None, term: str) -> Result:
+        decision = self.decide_request(request, planned_room_id, term)
+        self._evolve(decision)
+        if isinstance(decision.answer, Proposal):
+            decision = self._machine.decide(
+                Answer(request.transaction_id, request.faculty_id, accept=True), self._now_us
+            )
+            self._evolve(decision)
+        assert isinstance(decision.answer, Result), "accepting a proposal must produce a result"
+        return decision.answer
+
+    def correct(
+        self, term: str, changes: tuple[Change, ...] = (), amendments: tuple[Amendment, ...] = ()
+    ) -> Result | None:
+        """Apply a correction, or return its refusal."""
+        name = f"preview-{self._seq}", term, "operator:preview", "preview"
+        correction: Correct | CorrectPlacements = Correct(*name, changes=changes)
+        if amendments or self.since:
+            correction = CorrectPlacements(*name, changes=changes, amendments=amendments, since=self.since)
+        decision = self._machine.decide(correction, self._now_us)
+        self._evolve(decision)
+        return decision.answer if isinstance(decision.answer, Result) else None
+
+    def release(self, transaction_id: str, faculty_id: int) -> None:
+        release = Release(transaction_id, faculty_id, faculty_actor(faculty_id), "", since=self.since)
+        self._evolve(self._machine.decide(release, self._now_us))
+
+    def _evolve(self, decision: Decision) -> None:
+        for event in decision.events if isinstance(decision, Accepted) else ():
+            self._seq += 1
+            self._machine.evolve(event, self._seq, self._now_us)
+
+    def program_id(self, faculty_id: int, name: str) -> int:
+        """Return a program's id.
+
+        A new program gets an arbitrary unused id, since the id that its faculty will assign does not affect the
+        preview.
+        """
+        number = self._program_ids.get((faculty_id, name))
+        if number is None:
+            while (faculty_id, self._next_program_id) in self.state.programs:
+                self._next_program_id -= 1
+            number = self._program_ids[faculty_id, name] = self._next_program_id
+            self._next_program_id -= 1
+            self.names[faculty_id].add(name)
+        return number
+
+
+def as_sent(requirements: Requirements | None, since: str) -> Requirements | None:
+    """Return a row's requirements as they are sent. The primary derives their schedule again."""
+    if not since:
+        return requirements
+    return (requirements or ANY)._replace(since=since, schedule=(), cancelled=(), earlier_seats=())

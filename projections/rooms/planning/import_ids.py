@@ -1,0 +1,42 @@
+"""The transaction ids of imported requests. They derive from a row's content, and must not change between releases."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from typing import Final, TypeAlias
+from uuid import NAMESPACE_OID, UUID, uuid5
+
+from projections.rooms.domain.requirements import FLAT_FIELDS, Requirements
+
+_NAMESPACE: Final = UUID("5a4f9f1c-6d0e-5d0e-9a55-0f3f2f1f7c11")
+_encode: Final = json.JSONEncoder(ensure_ascii=False).encode
+
+RowContent: TypeAlias = tuple[int, str, int, int, Requirements | None]
+"""A row's faculty id, program, numbers of classrooms and labs, and requirements."""
+
+
+class TransactionIds:
+    """Derive transaction ids for one term. A request gets the same id every time its file is read."""
+
+    def __init__(self, term: str) -> None:
+        self._term = term
+        self._occurrences: Counter[str] = Counter()
+
+    def id_of(self, parsed_row: RowContent) -> str:
+        # Dates and later fields are left out, and so is the section of a row without meeting times.
+        requirements: tuple[object, ...] | None = None
+        if (fit := parsed_row[-1]) is not None and any(fit[:FLAT_FIELDS]):
+            length = 7 if fit.also else 6
+            requirements = fit[: length if fit.hours else 3]
+        content = _encode([self._term, *parsed_row[:-1], requirements])
+        self._occurrences[content] += 1
+        return str(uuid5(_NAMESPACE, f"{self._occurrences[content]} {content}"))
+
+
+def next_id(transaction_id: str) -> str:
+    """Derive the id under which a row is sent again, so that the server does not treat it as a retry."""
+    try:
+        return str(uuid5(UUID(transaction_id), "again"))
+    except ValueError:  # a program may supply its own ids
+        return str(uuid5(NAMESPACE_OID, transaction_id))

@@ -1,0 +1,53 @@
+"""What an import depends on besides its rows: the user's choices, and facts that the servers' state lacks."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import NamedTuple
+
+from projections.rooms.domain.tuple_compatibility import added_fields
+from projections.rooms.planning.term_bookings import ImportHistory
+
+
+@added_fields("since", "list_name", "adopts", "overruled", "releases_missing")
+class ImportOptions(NamedTuple):
+    """The user's choices for an import.
+
+    again: Retry requests that got no rooms, under new transaction ids.
+    replaces: None applies changed rows, except where they conflict with a change made by hand. True lets the list win
+        those conflicts. False leaves all bookings alone, and adds changed rows as further requests.
+    in_order: Decide the rows one by one in file order, without a plan.
+    ignore_order: Let the plan leave out a section that file order would serve, if more sections then fit.
+    move: Let the plan move existing allocations to other rooms.
+    by_faculty: Amend each faculty's requests in separate corrections, for a user without an operator's key.
+    since: The day from which the import applies in a running term, as in `Requirements`.
+    list_name: Keeps this list apart from others that have the same section names.
+    adopts: Let a row take over an overlapping booking of its section that was made by hand.
+    overruled: The indexes of the rows that win their conflicts, and may take over such a booking.
+    releases_missing: Release the bookings whose rows have left the list.
+    """
+
+    again: bool = False
+    replaces: bool | None = False
+    in_order: bool = False
+    ignore_order: bool = False
+    move: bool = False
+    by_faculty: bool = False
+    since: str = ""
+    list_name: str = ""
+    adopts: bool = False
+    overruled: frozenset[int] = frozenset()
+    releases_missing: bool = False
+
+
+class ListContext(NamedTuple):
+    """What the sender knows about a list and its term.
+
+    unclear: The faculty id, or None, and the `name_key` of each row that could not be read. Their sections are not
+        missing.
+    faculty_ids: The faculties whose bookings the sender may change; None for all.
+    """
+
+    history: ImportHistory = ImportHistory()
+    unclear: Collection[tuple[int | None, str]] = frozenset()
+    faculty_ids: Collection[int] | None = None

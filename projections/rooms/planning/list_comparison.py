@@ -1,0 +1,439 @@
+"""Compare a list with a term's bookings: what to do for each row, and which bookings have no row any more."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Hashable, Iterator, Sequence
+from enum import StrEnum
+from typing import Final, NamedTuple
+
+from projections.rooms.commands import Amendment
+from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.domain.name_matching import name_key
+from projections.rooms.domain.origin import Origin, digest, stated_times
+from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.planning.import_options import ImportOptions, ListContext
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.row_changes import (
+    DATES,
+    DETAILS,
+    HOURS,
+    LIST,
+    NEEDS,
+    SECTIONS,
+    TIMES,
+    FieldChange,
+    RowMerger,
+)
+from projections.rooms.planning.row_dates import is_event
+from projections.rooms.planning.row_pairing import ListRow, RowPairing, room_kind
+from projections.rooms.planning.term_bookings import TermBooking, term_bookings, used_keys
+from projections.rooms.state.outcomes import CONFIRMED, DENIED
+from projections.rooms.state.term import Term
+from projections.rooms.state.write_model import WriteModel
+
+_ROW_ID_CHARS_MAX: Final = 64
+"""A longer id is stored as a digest."""
+
+
+class Conflict(StrEnum):
+    """Why a row is not applied, or only in part."""
+
+    CORRECTED = "corrected"
+    """A field was changed both in the row and by hand."""
+    RELEASED = "released"
+    """The row has new times, but its booking was released by hand."""
+    HAND_BOOKING = "hand_booking"
+    """The row overlaps a booking of the same section that was made by hand."""
+    SHARED = "shared"
+    """The row has new times for a cross-listed class, whose other sections the list does not mention."""
+    REGROUPED = "regrouped"
+    """An earlier release imported the row under another name."""
+    AMBIGUOUS = "ambiguous"
+    """Several bookings or rows of a section could belong together."""
+    FORBIDDEN = "forbidden"
+    """The booking is a cross-listed class of a faculty for which the sender may not act."""
+
+    @property
+    def can_be_overruled(self) -> bool:
+        """Whether the user can let the list win."""
+        return self not in (Conflict.AMBIGUOUS, Conflict.FORBIDDEN)
+
+
+class RowComparison(NamedTuple):
+    """What to do for a row. Without a `booking` or a `conflict`, `request` is sent as a new request.
+
+    - `booking`: the existing request that serves the row, after the `amendment` if there is one
+    - `former`: the bookings that the row changes, replaces or conflicts with
+    - `changes`: how the row differs from them
+    - `corrections`: for an unchanged row, the values that were changed by hand and stay
+    - `postponed`: for an unchanged row, the fields that an earlier release left out of its booking
+    - `retries`: the request without rooms that `request` repeats. It is worth sending only if it now gets a room
+    - `same_as`: the index of the row that changes the cross-listed class of both
+    - `hand_bookings`: for a new row, its section's bookings by hand that no row stands for
+    """
+
+    request: ImportedRequest
+    booking: TermBooking | None = None
+    amendment: Amendment | None = None
+    former: Sequence[TermBooking] = ()
+    changes: Sequence[FieldChange] = ()
+    conflict: Conflict | None = None
+    corrections: Sequence[FieldChange] = ()
+    postponed: Sequence[str] = ()
+    retries: TermBooking | None = None
+    same_as: int | None = None
+    hand_bookings: Sequence[TermBooking] = ()
+
+
+class ListComparison:
+    """The comparison of a list with a term. Its attributes are the result.
+
+    - `rows`: one comparison for each request, in order
+    - `missing`: the requests that this list made and that no row stands for any more
+    - `unlisted`: other bookings of the list's faculties that no row names, such as those made by hand
+    - `unclear`: each entry of `ListContext.unclear` with each booking that its row may stand for
+    """
+
+    def __init__(
+        self, requests: Sequence[ImportedRequest], state: WriteModel, term: Term, options: ImportOptions,
+        context: ListContext,
+    ) -> None:  # fmt: skip
+        self._options, self._context = options, context
+        replaces = bool(options.replaces)
+        self._merger = merger = RowMerger(
+            term, options.since, completes_details=replaces, corrects_rounding=replaces and not options.by_faculty
+        )
+        bookings = term_bookings(state, term, requests, context.history)
+        rows = list(self._list_rows(requests))
+        timed_bookings = [booking for booking in bookings if booking.outcome.fit.hours]
+        self._pairing = RowPairing(
+            rows, timed_bookings, options.list_name, merger.is_unchanged, merger.has_values, merger.may_change
+        )
+        self._pairing.run()
+        unpaired = [booking for booking in bookings if booking not in self._pairing.paired]
+        self._hand_bookings = defaultdict[Hashable, list[TermBooking]](list)
+        for booking in unpaired:
+            for name in () if booking.is_imported else booking.names:
+                self._hand_bookings[booking.request.faculty_id, name].append(booking)
+        self._left_over = {booking.outcome.seq: booking for booking in unpaired if booking.is_active}
+        self.rows = [RowComparison(self._untimed(request)) for request in requests]
+        for row in rows:
+            self.rows[row.index] = self._permitted(row, self._compare(row))
+        untimed = (request for request in requests if not (request.fit or ANY).hours)
+        self._is_untimed = bool(requests) and not rows
+        self._untimed_keys = {key for request in untimed for key in used_keys(state, *request.key)}
+        self.missing: list[TermBooking] = []
+        self.unlisted: list[TermBooking] = []
+        self.unclear: list[tuple[tuple[int | None, str], TermBooking]] = []
+        self._unclear_faculties = defaultdict[str, list[int | None]](list)
+        for faculty_id, name in context.unclear:
+            self._unclear_faculties[name].append(faculty_id)
+        self._sort_unpaired(unpaired, requests, rows)
+
+    def _list_rows(self, requests: Sequence[ImportedRequest]) -> Iterator[ListRow]:
+        has_classes = any(request.fit and request.fit.hours and not is_event(request.fit) for request in requests)
+        for index, request in enumerate(requests):
+            if (requirements := request.fit) is not None and requirements.hours:
+                # The requests of an earlier preview have their rows' values in their origin.
+                origin = Origin.from_stored(requirements.origin) or Origin(
+                    *Origin.of(requirements)[:4], request.members, self._options.list_name, _short(request.row_id), (),
+                    has_classes and is_event(requirements),
+                )  # fmt: skip
+                yield ListRow(index, request, request.names, origin)
+
+    def _untimed(self, request: ImportedRequest) -> ImportedRequest:
+        """Return a row without meeting times, which only its id identifies.
+
+        It gets an origin only if it has requirements anyway, because those select another policy.
+        """
+        if request.fit is None or request.fit.hours:
+            return request
+        return _with_origin(request, request.fit, Origin.of(request.fit)._replace(list_name=self._options.list_name))
+
+    def _compare(self, row: ListRow) -> RowComparison:
+        if row.candidates:
+            return self._conflict(row, Conflict.AMBIGUOUS, row.candidates)
+        if row.former:
+            return self._compare_regrouped(row)
+        if (booking := row.booking) is None:
+            return self._compare_new(row)
+        if row.classmates:
+            return self._compare_class(row, booking)
+        if not booking.is_active:
+            return self._compare_ended(row, booking)
+        if self._pairing.is_own(booking):
+            return self._compare_booked(row, booking)
+        if booking.is_imported and not booking.origin.list_name and self._options.replaces is not False:
+            return self._adopt(row, booking, [FieldChange(LIST, "", self._options.list_name)])
+        return RowComparison(row.request, booking)
+
+    def _list_wins(self, row: ListRow) -> bool:
+        return bool(self._options.replaces) or row.index in self._options.overruled
+
+    def _adopts(self, row: ListRow) -> bool:
+        return self._options.adopts or row.index in self._options.overruled
+
+    def _new_request(self, row: ListRow, replaced: Sequence[TermBooking] = ()) -> ImportedRequest:
+        replaces = tuple(booking.outcome.seq for booking in replaced)
+        return _with_origin(row.request, row.request.fit or ANY, row.origin._replace(replaces=replaces))
+
+    def _conflict(
+        self, row: ListRow, conflict: Conflict, bookings: Sequence[TermBooking], changes: Sequence[FieldChange] = ()
+    ) -> RowComparison:
+        """Leave the bookings alone. If the user chose to add changed rows, the row is a further request instead."""
+        if self._options.replaces is False:
+            return RowComparison(self._new_request(row), former=bookings, changes=changes)
+        return RowComparison(row.request, former=bookings, changes=changes, conflict=conflict)
+
+    def _overlapping_hand_bookings(self, row: ListRow) -> list[TermBooking]:
+        return [
+            booking
+            for booking in self._hand_bookings_of(row)
+            if is_event(booking.origin.times) == is_event(row.origin.times)
+            and room_kind(booking) == room_kind(row)
+            and self._merger.meetings(row.origin.times, booking).overlaps(
+                self._merger.meetings(booking.origin.times, booking)
+            )
+        ]
+
+    def _hand_bookings_of(self, row: ListRow) -> list[TermBooking]:
+        bookings = (self._hand_bookings.get((row.request.faculty_id, name), ()) for name in row.names)
+        unpaired = (booking for group in bookings for booking in group if booking not in self._pairing.paired)
+        return list(dict.fromkeys(unpaired))
+
+    def _compare_new(self, row: ListRow) -> RowComparison:
+        if not (overlapping := self._overlapping_hand_bookings(row)):
+            return RowComparison(self._new_request(row), hand_bookings=self._hand_bookings_of(row))
+        booking = overlapping[0]
+        fields = self._merger.changed_fields(row, booking)
+        changes = list(self._merger.describe(row, booking, fields))
+        if not self._adopts(row) or overlapping[1:] or booking.names != row.names:
+            return self._conflict(row, Conflict.HAND_BOOKING, overlapping, changes)
+        self._pairing.paired.add(booking)
+        return self._change(row, booking, fields, fields, changes)
+
+    def _adopt(self, row: ListRow, booking: TermBooking, changes: Sequence[FieldChange]) -> RowComparison:
+        """Record in a booking that already has a row's values that it now belongs to this list."""
+        origin = self._merger.merged_origin(row, booking, ())
+        return RowComparison(row.request, booking, self._merger.amendment(row, booking, (), origin), [booking], changes)
+
+    def _compare_booked(self, row: ListRow, booking: TermBooking) -> RowComparison:
+        merger = self._merger
+        fields = merger.changed_fields(row, booking)
+        if self._options.replaces is False and all(field.startswith(DETAILS) for field in fields):
+            fields = []  # details are no reason for a further room
+        if not fields:
+            return self._unchanged(row, booking)
+        pending = merger.pending_fields(row, booking, fields)
+        corrected = merger.corrected_fields(booking)
+        conflicts = [] if self._list_wins(row) else [field for field in pending if field in corrected]
+        if self._options.replaces is False:
+            changes = list(merger.describe(row, booking, pending))
+            return (
+                self._conflict(row, Conflict.CORRECTED, [booking], changes)
+                if pending
+                else self._unchanged(row, booking)
+            )
+        changes = list(merger.describe(row, booking, pending, conflicts))
+        has_new_times = HOURS in pending or DATES in pending
+        if has_new_times and not self._adopts(row) and self._overlapping_hand_bookings(row):
+            return self._conflict(row, Conflict.HAND_BOOKING, [booking], changes)
+        applied = [field for field in pending if field not in conflicts]
+        if merger.needs_new_request(row, booking, applied) and (conflicts or self._loses_exceptions(row, booking)):
+            return self._conflict(row, Conflict.CORRECTED, [booking], changes)
+        imported = [field for field in fields if field not in conflicts]
+        if not imported:
+            return self._conflict(row, Conflict.CORRECTED, [booking], changes)
+        comparison = self._change(row, booking, imported, applied, changes)
+        return comparison._replace(conflict=Conflict.CORRECTED) if conflicts else comparison
+
+    def _loses_exceptions(self, row: ListRow, booking: TermBooking) -> bool:
+        """Return whether a new request would restore meetings that were cancelled or moved, against the user's will."""
+        current = booking.outcome.fit
+        return not self._list_wins(row) and bool(current.cancelled or current.dates != stated_times(current).dates)
+
+    def _unchanged(self, row: ListRow, booking: TermBooking) -> RowComparison:
+        merger, corrections = self._merger, []
+        if corrected := merger.corrected_fields(booking):
+            corrections = list(merger.describe(row, booking, merger.pending_fields(row, booking, list(corrected))))
+        # An interrupted import may have requested the new rooms without releasing the old ones.
+        left_over = [self._left_over[seq] for seq in booking.origin.replaces if seq in self._left_over]
+        if self._options.replaces is False:
+            left_over = []
+        self._pairing.paired.update(left_over)
+        postponed = merger.postponed_fields(row, booking)
+        return RowComparison(row.request, booking, former=left_over, corrections=corrections, postponed=postponed)
+
+    def _change(
+        self, row: ListRow, booking: TermBooking, imported: Sequence[str], applied: Sequence[str],
+        changes: Sequence[FieldChange],
+    ) -> RowComparison:  # fmt: skip
+        """Give a booking the `applied` fields of its row, and record the `imported` ones in its origin."""
+        merger = self._merger
+        origin = merger.merged_origin(row, booking, imported)
+        if not merger.needs_new_request(row, booking, applied):
+            amendment = merger.amendment(row, booking, applied, origin)
+            plain_amendment = amendment._replace(origin=None)
+            is_older_import = booking.is_imported and not booking.has_origin and imported == applied
+            if (
+                is_older_import
+                and NEEDS not in applied
+                and len(plain_amendment) < len(amendment)
+                and plain_amendment.values
+            ):
+                amendment = plain_amendment  # older servers accept it, and its reason marks it as imported
+            return RowComparison(row.request, booking, amendment, [booking], changes)
+        request = row.request
+        if not request.states("rooms"):
+            request = request._replace(classrooms=booking.request.classrooms, labs=booking.request.labs)
+        requirements = merger.merged_requirements(row, booking, applied)
+        request = _with_origin(request, requirements, origin._replace(replaces=(booking.outcome.seq,)))
+        return RowComparison(request, former=[booking], changes=changes)
+
+    def _compare_ended(self, row: ListRow, booking: TermBooking) -> RowComparison:
+        """Compare a row with a request that got no rooms, or whose rooms were released by hand."""
+        fields = [field for field in self._merger.changed_fields(row, booking) if not field.startswith(DETAILS)]
+        has_new_times = HOURS in fields or DATES in fields
+        changes = list(self._merger.describe(row, booking, fields))
+        if booking.outcome.ending == CONFIRMED:
+            if not has_new_times:  # a new enrollment does not revive a class that was cancelled
+                return RowComparison(row.request, booking)
+            if self._options.replaces is None and not self._list_wins(row):
+                return self._conflict(row, Conflict.RELEASED, [booking], changes)
+        elif self._overlapping_hand_bookings(row):
+            return self._compare_new(row)
+        is_dismissed = booking.outcome.seq in self._context.history.dismissed
+        if is_dismissed and not fields:
+            return RowComparison(row.request, booking)
+        if not fields or (is_dismissed and not has_new_times):
+            return RowComparison(self._new_request(row, [booking]), retries=booking)
+        return RowComparison(self._new_request(row, [booking]), changes=changes)
+
+    def _compare_regrouped(self, row: ListRow) -> RowComparison:
+        """Compare a row with bookings that have other sections or names, and must be replaced."""
+        changes = [FieldChange(SECTIONS, tuple(name for booking in row.former for name in booking.names), row.names)]
+        if self._options.replaces is False:
+            return self._conflict(row, Conflict.REGROUPED, row.former, changes)
+        if not self._list_wins(row):
+            if any(not booking.has_origin and len(booking.names) == len(row.names) == 1 for booking in row.former):
+                return self._conflict(row, Conflict.REGROUPED, row.former, changes)
+            for booking in row.former:
+                if self._merger.corrected_fields(booking) or self._loses_exceptions(row, booking):
+                    return self._conflict(row, Conflict.CORRECTED, row.former, changes)
+        return RowComparison(self._new_request(row, row.former), former=row.former, changes=changes)
+
+    def _compare_class(self, row: ListRow, booking: TermBooking) -> RowComparison:
+        """Compare the rows of some sections of a cross-listed class, as one row, with the class's booking."""
+        if row is not row.classmates[0] and self._options.replaces is not False:
+            return RowComparison(row.request, booking, same_as=row.classmates[0].index)
+        comparison = self._compare_booked(_as_class(row.classmates, booking), booking)
+        is_listed_whole = {name for classmate in row.classmates for name in classmate.names} == set(booking.names)
+        fields = {change.field for change in comparison.changes}
+        if comparison.former and self._options.replaces is False:
+            return self._conflict(row, Conflict.SHARED, [booking], comparison.changes)
+        if TIMES in fields and not is_listed_whole and not self._list_wins(row):
+            return self._conflict(row, Conflict.SHARED, [booking], comparison.changes)
+        return comparison._replace(request=row.request) if comparison.booking or comparison.conflict else comparison
+
+    def _permitted(self, row: ListRow, comparison: RowComparison) -> RowComparison:
+        """Report a change to another faculty's cross-listed class for its row, if the sender may not make it."""
+        allowed = self._context.faculty_ids
+        if allowed is None or self._options.replaces is False or (comparison.conflict and not comparison.amendment):
+            return comparison
+        if {booking.request.faculty_id for booking in comparison.former} <= {*allowed, row.request.faculty_id}:
+            return comparison
+        return self._conflict(row, Conflict.FORBIDDEN, comparison.former, comparison.changes)
+
+    def _sort_unpaired(
+        self, bookings: Sequence[TermBooking], requests: Sequence[ImportedRequest], rows: Sequence[ListRow]
+    ) -> None:
+        """Sort the bookings without a row into `unclear`, `missing` and `unlisted`."""
+        faculty_ids = {request.faculty_id for request in requests}
+        faculty_ids.update(faculty_id for faculty_id, _ in self._context.unclear if faculty_id is not None)
+        activities = {is_event(row.origin.times) for row in rows}
+        listed_names = (
+            {(request.faculty_id, name) for request in requests for name in request.names} if bookings else ()
+        )
+        for booking in bookings:
+            if booking in self._pairing.paired or booking.request.faculty_id not in faculty_ids:
+                continue
+            if keys := self._unclear_keys(booking):
+                self.unclear += [(key, booking) for key in keys]
+            elif self._is_missing(booking, faculty_ids, activities):
+                self.missing.append(booking)
+            elif booking.is_active and booking.outcome.fit.hours:
+                is_named = any((booking.request.faculty_id, name) in listed_names for name in booking.names)
+                if not is_named and booking.origin.list_name == self._options.list_name:
+                    self.unlisted.append(booking)
+
+    def _unclear_keys(self, booking: TermBooking) -> list[tuple[int | None, str]]:
+        if not self._context.unclear or not booking.is_active:
+            return []
+        keys = []
+        for name in booking.names:
+            for faculty_id in self._unclear_faculties.get(name_key(name), ()):
+                if faculty_id is None or booking.belongs_to(name, faculty_id):
+                    keys.append((faculty_id, name_key(name)))
+        return keys
+
+    def _is_missing(self, booking: TermBooking, faculty_ids: Collection[int], activities: Collection[bool]) -> bool:
+        """Return whether a booking came from a list like this one, and still needs a room or a decision."""
+        outcome, origin = booking.outcome, booking.origin
+        if not self._pairing.is_own(booking) or outcome.released_seq or outcome.seq in self._context.history.dismissed:
+            return False
+        if not booking.is_active and not (booking.has_origin and outcome.ending == DENIED):
+            return False
+        if not outcome.fit.hours:
+            return self._is_untimed and booking.request.key not in self._untimed_keys
+        # A list of exams says nothing about classes, and one faculty's list nothing about another's sections.
+        is_covered = is_event(origin.times) in activities or (origin.is_beside_classes and False in activities)
+        has_all_faculties = all(faculty_id in faculty_ids for faculty_id, _ in origin.members)
+        return is_covered and has_all_faculties and bool(self._merger.meetings(stated_times(outcome.fit), booking))
+
+
+def _with_origin(request: ImportedRequest, requirements: Requirements, origin: Origin) -> ImportedRequest:
+    return request._replace(fit=requirements._replace(origin=origin.stored()))
+
+
+def _short(row_id: str) -> str:
+    return row_id if len(row_id) <= _ROW_ID_CHARS_MAX else digest(row_id)
+
+
+def _as_class(rows: Sequence[ListRow], booking: TermBooking) -> ListRow:
+    """Return one row for a cross-listed class. The sections that these rows do not mention keep their students."""
+    lead, old = rows[0], booking.origin
+    members = dict(zip(booking.names, old.members, strict=False))
+    for row in rows if members else ():
+        if row.request.states("seats"):
+            own_members = row.origin.members or ((row.request.faculty_id, row.origin.seats),)
+            members.update(zip(row.names, own_members, strict=False))
+    enrollments = [seats for _, seats in members.values()]
+    if members and old.seats >= sum(seats for _, seats in old.members):
+        seats = min(sum(enrollments), SEATS_MAX)
+    else:  # the sum was capped at the size of an earlier room, or an earlier release did not record its parts
+        seats = max(old.seats, *(row.origin.seats for row in rows))
+    requirements, first = lead.request.fit or ANY, booking.request.fit or ANY
+    is_first = lead.names[0] == booking.names[0]
+    requirements = requirements._replace(
+        seats=seats,
+        needs=tuple(dict.fromkeys((*first.needs, *(need for row in rows for need in (row.request.fit or ANY).needs)))),
+        group=first.group,
+        also=first.also,
+        details=requirements.details if is_first else (),
+    )
+    stated = lead.request.stated
+    if stated is not None:
+        stated = frozenset(field for field in stated if is_first or not field.startswith(DETAILS)) | {"seats"}
+    request = lead.request._replace(
+        faculty_id=booking.request.faculty_id, program=booking.request.program, fit=requirements, stated=stated
+    )
+    values = Origin.of(requirements)
+    origin = old._replace(
+        times=lead.origin.times,
+        seats=seats,
+        needs=values.needs,
+        details=values.details,
+        members=tuple(members.values()),
+    )
+    return ListRow(lead.index, request, booking.names, origin, booking)

@@ -1,0 +1,201 @@
+"""The previewed results of an import, and the steps that produce them."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from datetime import date
+from typing import NamedTuple
+
+from projections.rooms.commands import ACCEPTED, Amendment, Change, Result
+from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.tuple_compatibility import added_fields
+from projections.rooms.planning.import_options import ImportOptions
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.list_comparison import Conflict
+from projections.rooms.planning.plan_types import Plan, Unassigned
+from projections.rooms.planning.row_changes import FieldChange
+from projections.rooms.planning.term_bookings import SupersededAllocation
+
+
+class UnpairedBooking(NamedTuple):
+    """A request that no row of a list stands for, with its current requirements and rooms."""
+
+    transaction_id: str
+    faculty_id: int
+    program: str
+    fit: Requirements
+    rooms: Sequence[str]
+    is_denied: bool
+
+
+@added_fields("seq", "changes", "conflict", "corrections", "postponed", "hand_bookings", "times")
+class PreviewRow(NamedTuple):
+    """The previewed result of one imported request.
+
+    result: The result that the request would get, or its stored result if it was sent before (`is_known`).
+    had: The number of other rooms that its program already has in the term.
+    alike: The faculty's programs whose names may be variants of this program's name.
+    gone: Preferred labels that no room of the term has. They are dropped from requests with meeting times.
+    former: The allocations that it changes, replaces or conflicts with.
+    is_released: Whether it was sent before and its rooms have since been released.
+    planned: The id of the room to send with the request as its planned room.
+    original: The existing request that serves the row, as it was first sent. `wish` then has its transaction id.
+    is_amended: Whether that request gets the row's changed values.
+    is_refused: Whether the row's change cannot be made. Nothing is sent for it, and its section keeps `former`.
+    too_small: The rooms that it keeps although its enrollment exceeds their capacity.
+    has_other_features: Whether the row's features or preferences differ from those that its request keeps.
+    seq: The event that decided its request, if `result` is final and there is no need to send it.
+    changes, conflict, corrections, postponed, hand_bookings: See `RowComparison`.
+    times: The meetings that its request has, if it was ever corrected.
+    """
+
+    wish: ImportedRequest
+    result: Result
+    is_known: bool
+    had: int
+    alike: Sequence[str]
+    gone: Sequence[str] = ()
+    former: Sequence[SupersededAllocation] = ()
+    is_released: bool = False
+    planned: str | None = None
+    original: ImportedRequest | None = None
+    is_amended: bool = False
+    is_refused: bool = False
+    too_small: Sequence[str] = ()
+    has_other_features: bool = False
+    seq: int = 0
+    changes: Sequence[FieldChange] = ()
+    conflict: Conflict | None = None
+    corrections: Sequence[FieldChange] = ()
+    postponed: Sequence[str] = ()
+    hand_bookings: Sequence[SupersededAllocation] = ()
+    times: Hours = ()
+
+    @property
+    def request(self) -> ImportedRequest:
+        """The request to send. Repeating an existing one only fetches its result."""
+        return self.original or self.wish
+
+    @property
+    def replaced(self) -> Sequence[SupersededAllocation]:
+        """The allocations to release once the row has its rooms, if changed rows replace theirs."""
+        former = () if self.conflict else self.former
+        return [allocation for allocation in former if allocation.transaction_id != self.wish.transaction_id]
+
+    @property
+    def has_room(self) -> bool:
+        """Whether the request has a room once the import is sent."""
+        if self.is_refused:
+            return any(allocation.rooms for allocation in self.former)
+        return self.result.status == ACCEPTED and self.result.now != () and not self.is_released
+
+
+class PreviewMove(NamedTuple):
+    """A planned move of an existing allocation, with its program's name and its requirements."""
+
+    change: Change
+    program: str
+    fit: Requirements
+
+
+@added_fields("missing", "unlisted", "unclear")
+class ListPreview(NamedTuple):
+    """The previewed result of a whole import, and the steps that produce it.
+
+    `rows` is in file order; the other sequences of numbers are indexes into it. Send the import in these steps, each
+    after the previous one has finished: `withdrawn`, `amendments`, `replacements`, `first`, `moves`, `planned`, `last`.
+
+    amendments: The amendments of each correction.
+    replacements: The changed rows to request one by one, each with the allocations to release once it has its rooms.
+    first: The other requests that are not part of `plan`; without a plan, all of them.
+    planned: The sections with a planned room, and the requests that were sent before.
+    last: The sections without a planned room. They are sent so that their denial is logged and can be explained.
+    sections: The row of each section of `plan`.
+    may_move: Whether the term has allocations that a plan could move.
+    moves_refused: Why the servers would refuse the moves. The plan then has none.
+    is_plan_dropped: Whether there is no plan because it would leave out a row that file order serves.
+    missing, unlisted, unclear: The bookings without a row; see `ListComparison`.
+    """
+
+    rows: Sequence[PreviewRow]
+    options: ImportOptions
+    first: Sequence[int]
+    moves: Sequence[PreviewMove] = ()
+    planned: Sequence[int] = ()
+    last: Sequence[int] = ()
+    plan: Plan | None = None
+    sections: Sequence[int] = ()
+    may_move: bool = False
+    moves_refused: str | None = None
+    is_plan_dropped: bool = False
+    amendments: Sequence[Sequence[Amendment]] = ()
+    replacements: Sequence[tuple[int, Sequence[SupersededAllocation]]] = ()
+    calendar: TermCalendar | None = None
+    missing: Sequence[UnpairedBooking] = ()
+    unlisted: Sequence[UnpairedBooking] = ()
+    unclear: Sequence[tuple[tuple[int | None, str], UnpairedBooking]] = ()
+
+    @property
+    def withdrawn(self) -> Sequence[UnpairedBooking]:
+        """The missing bookings to release, or to dismiss if they were denied."""
+        return self.missing if self.options.releases_missing else ()
+
+    @property
+    def first_day(self) -> date | None:
+        """The day from which the import applies, or None if it applies to the whole term."""
+        return date_scope(self.calendar, self.options.since).first
+
+    @property
+    def since(self) -> str:
+        """The `since` to send with the requests."""
+        return since_in_effect(self.options.since, self.calendar)
+
+    @property
+    def wishes(self) -> Sequence[ImportedRequest]:
+        """The requests, in file order."""
+        return [row.wish for row in self.rows]
+
+    @property
+    def planned_rooms(self) -> Mapping[str, str]:
+        """The planned room of each request that has one, by transaction id."""
+        return {row.wish.transaction_id: row.planned for row in self.rows if row.planned}
+
+    @property
+    def changed(self) -> Sequence[PreviewRow]:
+        """The changed rows that are to change their sections' allocations."""
+        rows = self.rows if self.options.replaces is not False else ()
+        return [row for row in rows if row.former and (row.is_amended or not row.conflict)]
+
+    @property
+    def changed_faculties(self) -> set[int]:
+        """The ids of the faculties whose existing requests the import changes or releases."""
+        faculty_ids = {allocation.faculty_id for row in self.changed for allocation in row.former}
+        return faculty_ids | {booking.faculty_id for booking in self.withdrawn}
+
+    @property
+    def pending(self) -> Sequence[PreviewRow]:
+        """The rows that are to be sent, because they are new or changed."""
+        return [row for row in self.rows if not row.is_refused and (not row.seq or row.replaced)]
+
+    @property
+    def assigned(self) -> int:
+        """The number of requests that have a room once the import is sent."""
+        return sum(row.has_room for row in self.rows)
+
+    @property
+    def unassigned(self) -> Mapping[int, Unassigned]:
+        """The plan's explanation for each section that it leaves without a room, by row index."""
+        by_section = self.plan.unassigned.items() if self.plan else ()
+        return {
+            self.sections[index]: explanation
+            for index, explanation in by_section
+            if not self.rows[self.sections[index]].has_room
+        }
+
+
+def since_in_effect(since_date: str, calendar: TermCalendar | None) -> str:
+    """Return "" unless the term is running, so that messages keep the form that older servers understand."""
+    return since_date if since_date == WHOLE_TERM or date_scope(calendar, since_date).is_default else ""

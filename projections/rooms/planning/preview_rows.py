@@ -1,0 +1,142 @@
+"""Turn the comparison of each row into the request that a preview decides."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from contextlib import suppress
+from typing import Final
+
+from projections.rooms.commands import CONFLICT, DENIED, INVALID, Result
+from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.limits import LABELS_ASKED_MAX
+from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
+from projections.rooms.planning.dry_run import DryRun
+from projections.rooms.planning.import_ids import next_id
+from projections.rooms.planning.import_options import ImportOptions
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.list_comparison import RowComparison
+from projections.rooms.planning.preview_results import PreviewRow, UnpairedBooking
+from projections.rooms.planning.row_dates import without_past
+from projections.rooms.planning.term_bookings import ImportHistory, SupersededAllocation, TermBooking
+from projections.rooms.policies.best_fit import index_of
+from projections.rooms.state.outcomes import CONFIRMED
+from projections.rooms.state.term import Term
+
+_NO_RESULT: Final = Result("", "")
+
+
+class RowPreparer:
+    """Build a `PreviewRow` without a result for each row.
+
+    `retried` gets, by index, the stored row of each request that is tried again although its row is unchanged.
+    """
+
+    def __init__(self, dry_run: DryRun, term: Term, options: ImportOptions, history: ImportHistory) -> None:
+        self._dry_run, self._term, self._options, self._withdrawn = dry_run, term, options, history.withdrawn
+        self._labelled = index_of(term.catalog).labelled
+        self.retried: dict[int, PreviewRow] = {}
+
+    def prepare(self, index: int, comparison: RowComparison) -> PreviewRow:
+        request, booking = comparison.request, comparison.booking
+        self._dry_run.program_id(request.faculty_id, request.program)
+        if booking is not None:
+            return self._served_by(comparison, booking)
+        row = PreviewRow(
+            request, _NO_RESULT, False, 0, self._dry_run.names[request.faculty_id].alike(request.program),
+            former=self._allocations(comparison.former), changes=comparison.changes, conflict=comparison.conflict,
+            hand_bookings=self._allocations(comparison.hand_bookings),
+        )  # fmt: skip
+        if comparison.conflict is not None:
+            return row._replace(result=Result(request.transaction_id, DENIED, CONFLICT), is_refused=True)
+        if not (request.fit or ANY).hours:
+            return self._by_id(index, row)
+        if comparison.retries is not None:
+            stored_row = self._served_by(comparison, comparison.retries)
+            if not self._retries(index, stored_row):
+                return stored_row
+        return self._as_new_request(row)
+
+    def unpaired(self, booking: TermBooking) -> UnpairedBooking:
+        request, rooms = booking.request, booking.rooms(self._term, self._options.since)
+        return UnpairedBooking(
+            request.transaction_id, request.faculty_id, request.program, booking.outcome.fit, rooms,
+            not booking.is_active,
+        )  # fmt: skip
+
+    def _allocations(self, bookings: Iterable[TermBooking]) -> tuple[SupersededAllocation, ...]:
+        return tuple(booking.superseded(self._term, self._options.since) for booking in bookings)
+
+    def _retries(self, index: int, stored_row: PreviewRow) -> bool:
+        """Decide whether to try a request without rooms again. One that no room could satisfy always is."""
+        if self._options.again or self._dry_run.stored_result(stored_row.request).status == INVALID:
+            self.retried[index] = stored_row
+        return index in self.retried
+
+    def _served_by(self, comparison: RowComparison, booking: TermBooking) -> PreviewRow:
+        """Return a row that an existing request serves."""
+        row, original, outcome = comparison.request, booking.request, booking.outcome
+        if row.key != original.key:
+            row = row._replace(transaction_id=original.transaction_id, faculty_id=original.faculty_id)
+        is_amended = comparison.amendment is not None
+        return PreviewRow(
+            _with_dates(row, row.fit, self._term.calendar), _NO_RESULT, not is_amended, 0, (),
+            former=self._allocations(comparison.former), is_released=bool(outcome.released_seq), original=original,
+            is_amended=is_amended, has_other_features=self._has_other_features(row, booking),
+            seq=0 if is_amended else outcome.seq, changes=comparison.changes, conflict=comparison.conflict,
+            corrections=comparison.corrections, postponed=comparison.postponed,
+        )  # fmt: skip
+
+    def _has_other_features(self, row: ImportedRequest, booking: TermBooking) -> bool:
+        requirements, current = row.fit or ANY, booking.outcome.fit
+        if not booking.is_active or len(row.names) != len(booking.names):
+            return False
+        room_mask = sum(1 << room for room in booking.outcome.positions)
+        preferences = (spelling(label) for label in requirements.wishes if label not in current.wishes)
+        has_other_needs = row.states("needs") and set(requirements.needs) != set(current.needs)
+        return has_other_needs or any(room_mask & ~self._labelled.get(label, room_mask) for label in preferences)
+
+    def _by_id(self, index: int, row: PreviewRow) -> PreviewRow:
+        """Return a row without meeting times. It was sent before if its id, or one derived from it, is known."""
+        request, latest = row.wish, None
+        while (outcome := self._dry_run.outcome(request)) is not None:
+            latest = row._replace(wish=request, is_known=True, is_released=bool(outcome.released_seq), seq=outcome.seq)
+            if outcome.ending == CONFIRMED and outcome.seq not in self._withdrawn:
+                return latest
+            if outcome.seq in self._withdrawn:
+                latest = None
+            request = request._replace(transaction_id=next_id(request.transaction_id))
+        if self._dry_run.is_held(request) or latest is None or self._retries(index, latest):
+            return row._replace(wish=request, is_known=self._dry_run.is_held(request))
+        return latest
+
+    def _as_new_request(self, row: PreviewRow) -> PreviewRow:
+        """Give a section an unused id and the meetings that the primary will book, and drop unknown preferences."""
+        request, calendar, since = row.wish, self._term.calendar, self._dry_run.since
+        while self._dry_run.outcome(request) is not None:
+            request = request._replace(transaction_id=next_id(request.transaction_id))
+        requirements = request.fit or ANY
+        missing_labels = [label for label in requirements.wishes if spelling(label) not in self._labelled]
+        if missing_labels or requirements.wishes[LABELS_ASKED_MAX:]:
+            preferences = [label for label in requirements.wishes if label not in missing_labels]
+            requirements = requirements._replace(wishes=tuple(preferences[:LABELS_ASKED_MAX]))
+        if row.former and self._options.replaces is not False:
+            requirements = without_past(requirements, calendar, since)
+        if date_scope(calendar, since).is_default:
+            requirements = requirements._replace(since=since)
+        request = _with_dates(request, requirements, calendar)
+        return row._replace(wish=request, is_known=self._dry_run.is_held(request), gone=missing_labels)
+
+
+def _with_dates(
+    request: ImportedRequest, requirements: Requirements | None, calendar: TermCalendar | None
+) -> ImportedRequest:
+    """Return a request with these requirements, and with the schedule that their dates mean."""
+    if requirements and (
+        requirements.weeks or requirements.since or requirements.first or requirements.last or requirements.dates
+    ):
+        with suppress(InvalidDates):  # the request's result reports them
+            requirements = resolve_dates(requirements, calendar)
+    return request if requirements is request.fit else request._replace(fit=requirements)

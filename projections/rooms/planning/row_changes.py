@@ -1,0 +1,240 @@
+"""Compare three versions of a row, as a merge does: the row, its last import, and its booking as it is now."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
+
+from projections.rooms.commands import Amendment
+from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.origin import Origin, stated_times
+from projections.rooms.domain.periods import Times
+from projections.rooms.domain.requested_dates import counting_calendar, resolve_dates
+from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.term_calendar import InvalidDates
+from projections.rooms.planning.row_dates import is_event, remaining_meetings, was_rounded, with_new_times
+from projections.rooms.planning.row_pairing import ListRow
+from projections.rooms.planning.term_bookings import TermBooking
+from projections.rooms.policies.best_fit import suited
+from projections.rooms.state.term import Term
+
+SEATS, HOURS, DATES, ROOMS, NEEDS = "seats", "hours", "dates", "rooms", "needs"
+DETAILS: Final = "details."
+"""Precedes the name of a detail in the name of its field."""
+
+TIMES, SECTIONS, LIST = "times", "sections", "list"
+"""Further fields of a `FieldChange`. Hours and dates are merged separately, but shown together as times."""
+
+
+class FieldChange(NamedTuple):
+    """A value of a booking and the one that its row has. `is_conflict` means that the booking keeps its own."""
+
+    field: str
+    before: Any
+    after: Any
+    is_conflict: bool = False
+
+
+class RowMerger:
+    """Compare rows with bookings, ignoring the meetings before `since`.
+
+    Earlier releases stored no details and rounded dates to weeks. Unless `completes_details` or `corrects_rounding` is
+    set, that alone does not make a row a changed row, so that a list that is sent again needs no operator's key.
+    """
+
+    def __init__(self, term: Term, since: str, *, completes_details: bool, corrects_rounding: bool) -> None:
+        self._term, self._since = term, since
+        self._completes_details, self._corrects_rounding = completes_details, corrects_rounding
+
+    def is_unchanged(self, row: ListRow, booking: TermBooking) -> bool:
+        return not self.changed_fields(row, booking)
+
+    def has_values(self, row: ListRow, booking: TermBooking) -> bool:
+        """Return whether a booking, as it is now, serves a row without a change."""
+        current = booking.outcome.fit
+        fields = self._differing_fields(row, booking, Origin.of(current))
+        has_needs = set((row.request.fit or ANY).needs) <= set(current.needs) or self._rooms_suit(row, booking)
+        return has_needs and all(field == NEEDS or field.startswith(DETAILS) for field in fields)
+
+    def may_change(self, row: ListRow, booking: TermBooking) -> bool:
+        """Return false for an event that is over and a row for a later one, such as a midterm and the final."""
+        if not is_event(booking.origin.times) or self.meetings(stated_times(booking.outcome.fit), booking):
+            return True
+        return not self.meetings(row.origin.times, booking)
+
+    def meetings(self, times: Requirements, booking: TermBooking) -> Times:
+        return remaining_meetings(times, booking.outcome.fit, self._term.calendar, self._since)
+
+    def changed_fields(self, row: ListRow, booking: TermBooking) -> list[str]:
+        """Return the fields in which a row differs from its last import."""
+        fields = self._differing_fields(row, booking, booking.origin)
+        if fields and booking.is_imported and not booking.has_origin:
+            if not self._corrects_rounding and was_rounded(row.origin.times, booking.origin.times):
+                fields = [field for field in fields if field != DATES]
+            if not self._completes_details and all(field.startswith(DETAILS) for field in fields):
+                return []
+        return fields
+
+    def postponed_fields(self, row: ListRow, booking: TermBooking) -> list[str]:
+        """Return what an earlier release left out of an unchanged row's booking."""
+        is_older_import = booking.is_imported and not booking.has_origin
+        return self._differing_fields(row, booking, booking.origin) if is_older_import else []
+
+    def _differing_fields(self, row: ListRow, booking: TermBooking, old: Origin) -> list[str]:
+        request, new, fields = row.request, row.origin, []
+        if new.seats != old.seats and request.states(SEATS):
+            fields.append(SEATS)
+        if new.times != old.times:
+            fields += self._differing_times(self._row_times(row, old.times), old.times, booking)
+        if request.room_counts != booking.request.room_counts and request.states(ROOMS):
+            fields.append(ROOMS)
+        if new.needs != old.needs and request.states(NEEDS):
+            fields.append(NEEDS)
+        if new.details != old.details:
+            new_details, old_details = dict(new.details), dict(old.details)
+            for name in sorted(new_details.keys() | old_details.keys()):
+                is_stated = name in new_details or DETAILS + name in (request.stated or ())
+                if is_stated and new_details.get(name) != old_details.get(name):
+                    fields.append(DETAILS + name)
+        return fields
+
+    def _row_times(self, row: ListRow, old: Requirements) -> Requirements:
+        """Return a row's times. If its list has no column for dates, the old ones still apply."""
+        new = row.origin.times
+        if row.request.states(DATES) or new.weeks or is_event(old) or (old.dates and old.hours != new.hours):
+            return new
+        return old._replace(hours=new.hours)
+
+    def _differing_times(self, new: Requirements, old: Requirements, booking: TermBooking) -> list[str]:
+        if not (_is_series(new) and _is_series(old)):
+            return [DATES] if self.meetings(new, booking) != self.meetings(old, booking) else []
+        fields = [HOURS] if new.hours != old.hours else []
+        if self.meetings(new, booking) != self.meetings(old._replace(hours=new.hours), booking):
+            fields.append(DATES)
+        return fields
+
+    def corrected_fields(self, booking: TermBooking) -> set[str]:
+        """Return the fields that were changed by hand since the last import."""
+        if booking.outcome.now is None:
+            return set()
+        current, imported = Origin.of(booking.outcome.fit), booking.origin
+        fields = set(self._differing_times(current.times, imported.times, booking))
+        if DATES in fields and not _is_series(current.times):
+            fields.add(HOURS)
+        if current.seats != imported.seats:
+            fields.add(SEATS)
+        return fields | {DETAILS + name for name, _ in set(current.details) ^ set(imported.details)}
+
+    def pending_fields(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> list[str]:
+        """Return those of the row's changed fields in which the booking does not have the row's value yet."""
+        differing = self._differing_fields(row, booking, Origin.of(booking.outcome.fit))
+        if DATES in differing and not _is_series(stated_times(booking.outcome.fit)):
+            differing.append(HOURS)
+        return [field for field in fields if field in differing]
+
+    def needs_new_request(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> bool:
+        """Return whether no amendment can make a change, because it cannot set the number of rooms or features."""
+        if ROOMS in fields:
+            return True
+        if set((row.request.fit or ANY).needs) <= set(booking.outcome.fit.needs):
+            return False
+        if HOURS in fields or DATES in fields:  # the section might get a room without the new features
+            return True
+        return (NEEDS in fields or SEATS in fields) and not self._rooms_suit(row, booking, has_grown=SEATS in fields)
+
+    def _rooms_suit(self, row: ListRow, booking: TermBooking, *, has_grown: bool = False) -> bool:
+        requirements = row.request.fit or ANY
+        suitable = suited(self._term.catalog, Requirements(requirements.seats if has_grown else 0, requirements.needs))
+        return all(suitable >> room & 1 for room in booking.outcome.positions)
+
+    def merged_times(self, row: ListRow, old: Requirements, fields: Sequence[str]) -> Requirements:
+        """Return the stated times `old` with the row's hours and dates, as far as `fields` names them."""
+        if HOURS not in fields and DATES not in fields:
+            return old
+        new = self._row_times(row, old)
+        if not (_is_series(new) and _is_series(old)):
+            return new
+        return (new if DATES in fields else old)._replace(hours=new.hours if HOURS in fields else old.hours)
+
+    def merged_origin(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> Origin:
+        """Return a booking's origin after these fields of its row were imported."""
+        old, new = booking.origin, row.origin
+        details = {name: text for name, text in old.details if booking.is_imported and DETAILS + name not in fields}
+        details |= {name: text for name, text in new.details if DETAILS + name in fields}
+        return new._replace(
+            times=self.merged_times(row, old.times, fields),
+            seats=new.seats if SEATS in fields else old.seats,
+            needs=new.needs if NEEDS in fields else old.needs,
+            details=tuple(sorted(details.items())),
+            row_id=new.row_id or old.row_id,
+            replaces=old.replaces,
+        )
+
+    def amendment(self, row: ListRow, booking: TermBooking, fields: Sequence[str], origin: Origin) -> Amendment:
+        """Return the amendment that gives a booking these fields of its row, and a new origin."""
+        current = booking.outcome.fit
+        amendment = Amendment(
+            *booking.request.key,
+            seats=row.origin.seats if SEATS in fields else None,
+            details=tuple(_row_details(row, fields)) or None,
+            origin=origin.stored(),
+        )
+        if HOURS not in fields and DATES not in fields:
+            return amendment
+        times = self.merged_times(row, stated_times(current), fields)
+        is_series = _is_series(times) and _is_series(stated_times(current))
+        if is_series and DATES not in fields:
+            return amendment._replace(hours=times.hours)
+        amendment = with_new_times(amendment, times, current, self._term.calendar, self._since)
+        return amendment._replace(hours=None) if is_series and HOURS not in fields else amendment
+
+    def merged_requirements(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> Requirements:
+        """Return the requirements of a row's new request: its changed fields, and otherwise those of its booking."""
+        requirements, current = row.request.fit or ANY, booking.outcome.fit
+        times = self.merged_times(row, stated_times(current), fields)
+        details = dict(current.details) | dict(_row_details(row, fields))
+        return times._replace(
+            seats=requirements.seats if SEATS in fields else current.seats,
+            needs=requirements.needs if row.request.states(NEEDS) else current.needs,
+            wishes=requirements.wishes if row.request.states("wishes") else requirements.wishes or current.wishes,
+            group=requirements.group,
+            also=requirements.also,
+            details=tuple(sorted(pair for pair in details.items() if pair[1])),
+            term_start=requirements.term_start or current.term_start,
+        )
+
+    def describe(
+        self, row: ListRow, booking: TermBooking, fields: Sequence[str], conflicts: Sequence[str] = ()
+    ) -> Iterator[FieldChange]:
+        """Yield the booking's and the row's value of each field."""
+        requirements, current = row.request.fit or ANY, booking.outcome.fit
+        if SEATS in fields:
+            yield FieldChange(SEATS, current.seats, requirements.seats, SEATS in conflicts)
+        if HOURS in fields or DATES in fields:
+            old = stated_times(current)
+            before, after = (self._resolved(times, current) for times in (old, self.merged_times(row, old, fields)))
+            yield FieldChange(TIMES, before, after, HOURS in conflicts or DATES in conflicts)
+        if ROOMS in fields:
+            yield FieldChange(ROOMS, booking.request.room_counts, row.request.room_counts)
+        if NEEDS in fields:
+            yield FieldChange(NEEDS, current.needs, requirements.needs)
+        for name, text in _row_details(row, fields):
+            yield FieldChange(DETAILS + name, dict(current.details).get(name, ""), text, DETAILS + name in conflicts)
+
+    def _resolved(self, times: Requirements, current: Requirements) -> Hours:
+        with suppress(InvalidDates):
+            return resolve_dates(times, counting_calendar(current, self._term.calendar)).times
+        return times.times
+
+
+def _is_series(times: Requirements) -> bool:
+    """Return whether hours and dates can change independently of each other."""
+    return not (times.dates or is_event(times))
+
+
+def _row_details(row: ListRow, fields: Sequence[str]) -> Iterator[tuple[str, str]]:
+    """Yield the row's text for each detail among `fields`, which is empty if the row has none."""
+    details = dict((row.request.fit or ANY).details)
+    for name in sorted(field.removeprefix(DETAILS) for field in fields if field.startswith(DETAILS)):
+        yield name, details.get(name, "")

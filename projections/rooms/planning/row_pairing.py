@@ -1,0 +1,265 @@
+"""Find the booking that each row of a list stands for. What cannot be paired with certainty is left alone."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
+from dataclasses import dataclass
+from typing import TypeAlias
+
+from projections.rooms.domain.meeting_times import do_meet, meetings
+from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.planning.row_dates import is_event
+from projections.rooms.planning.term_bookings import TermBooking
+
+
+@dataclass(slots=True, eq=False)
+class ListRow:
+    """A row with meeting times, its values, and what `RowPairing` found for it.
+
+    - `booking`: the booking that it stands for. If that is a cross-listed class, `classmates` are all its rows
+    - `former`: the bookings that only a new request can replace, because their sections or names differ
+    - `candidates`: the bookings of which it is unclear whether the row stands for one
+    """
+
+    index: int
+    request: ImportedRequest
+    names: tuple[str, ...]
+    origin: Origin
+    booking: TermBooking | None = None
+    classmates: Sequence[ListRow] = ()
+    former: Sequence[TermBooking] = ()
+    candidates: Sequence[TermBooking] = ()
+
+    @property
+    def is_open(self) -> bool:
+        return self.booking is None and not self.former and not self.candidates
+
+
+_Test: TypeAlias = Callable[[ListRow, TermBooking], bool]
+_Item: TypeAlias = ListRow | TermBooking
+
+
+def section_key(item: _Item) -> Hashable:
+    """Return what a change to a row cannot alter: its section, and whether it is a series or an event."""
+    return item.request.faculty_id, item.names, is_event(item.origin.times)
+
+
+def room_kind(item: _Item) -> Hashable:
+    return item.request.classrooms > 0, item.request.labs > 0
+
+
+class RowPairing:
+    """Pair rows with the bookings of their list, starting with the most certain pairs.
+
+    `is_unchanged` tests whether a row equals a booking's last import, `has_values` whether it equals the booking as it
+    is now, and `may_change` whether a row with other times may still mean the booking.
+    """
+
+    def __init__(
+        self, rows: Sequence[ListRow], bookings: Sequence[TermBooking], list_name: str, is_unchanged: _Test,
+        has_values: _Test, may_change: _Test,
+    ) -> None:  # fmt: skip
+        self._rows, self._bookings, self._list_name = rows, bookings, list_name
+        self._is_unchanged, self._has_values, self._may_change = is_unchanged, has_values, may_change
+        self.paired: set[TermBooking] = set()
+
+    def run(self) -> None:
+        own = [booking for booking in self._bookings if self.is_own(booking)]
+        active = [booking for booking in own if booking.is_active]
+        # The latest request explains why a row has no room.
+        ended = [booking for booking in reversed(own) if not booking.is_active]
+        others = [booking for booking in self._bookings if booking.is_active and not self.is_own(booking)]
+        self._pair_equal(active, lambda item: item.request.key, self._is_unchanged)
+        self._pair_equal(active, _weekly_key, self._is_unchanged)
+        self._pair_equal([*active, *others], _name_key, self._has_values)
+        self._pair_equal([booking for booking in ended if booking.has_origin], _weekly_key, self._is_unchanged)
+        for bookings in (active, ended):
+            if bookings is ended:
+                self._pair_equal(ended, _weekly_key, self._is_unchanged)
+            self._pair_unique(bookings, _id_key)
+            self._pair_unique(bookings, _times_key)
+            if bookings is active:
+                self._pair_cross_listed(active)
+            self._pair_remaining(bookings)
+        self._pair_renamed(active)
+        self._pair_regrouped([booking for booking in active if not booking.has_origin])
+
+    def is_own(self, booking: TermBooking) -> bool:
+        """Return whether this list made a booking, and may therefore change it."""
+        return booking.is_imported and booking.origin.list_name == self._list_name
+
+    def _open_rows(self) -> list[ListRow]:
+        self._rows = [row for row in self._rows if row.is_open]
+        return self._rows
+
+    def _unpaired(self, bookings: Iterable[TermBooking]) -> list[TermBooking]:
+        return [booking for booking in bookings if booking not in self.paired] if self._open_rows() else []
+
+    def _pair(self, row: ListRow, booking: TermBooking) -> None:
+        row.booking = booking
+        self.paired.add(booking)
+
+    def _pair_equal(self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable], test: _Test) -> None:
+        groups = defaultdict[Hashable, list[TermBooking]](list)
+        for booking in self._unpaired(bookings):
+            groups[key(booking)].append(booking)
+        for row in self._rows if groups else ():
+            candidates = groups.get(key(row), [])
+            for position, booking in enumerate(candidates):
+                if booking.names == row.names and test(row, booking):
+                    self._pair(row, candidates.pop(position))
+                    break
+
+    def _groups(
+        self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable]
+    ) -> Iterable[tuple[list[ListRow], list[TermBooking]]]:
+        """Return the open rows and unpaired bookings that share a key, unless it is None."""
+        groups = defaultdict[Hashable, tuple[list[ListRow], list[TermBooking]]](lambda: ([], []))
+        for booking in self._unpaired(bookings):
+            groups[key(booking)][1].append(booking)
+        groups.pop(None, None)
+        for row in self._rows:
+            if group := groups.get(key(row)):
+                group[0].append(row)
+        return [group for group in groups.values() if group[0]]
+
+    def _pair_unique(self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable]) -> None:
+        for rows, candidates in self._groups(bookings, key):
+            (row, *other_rows), (booking, *other_bookings) = rows, candidates
+            is_same_kind = room_kind(row) == room_kind(booking) or not row.request.states("rooms")
+            if not other_rows and not other_bookings and is_same_kind and self._may_change(row, booking):
+                self._pair(row, booking)
+
+    def _pair_remaining(self, bookings: Iterable[TermBooking]) -> None:
+        """Pair a section's only open row with its only unpaired booking. Several of either are ambiguous."""
+        for rows, group in self._groups(bookings, lambda item: (section_key(item), room_kind(item))):
+            candidates = [booking for booking in group if any(self._may_change(row, booking) for row in rows)]
+            if len(rows) == len(candidates) == 1:
+                self._pair(rows[0], candidates[0])
+            elif candidates and candidates[0].is_active:
+                self.paired.update(candidates)
+                for row in rows:
+                    row.candidates = candidates
+
+    def _pair_renamed(self, bookings: Iterable[TermBooking]) -> None:
+        """Pair rows whose section got another name. Their times must be the same, as an id may be a row number."""
+
+        def key(item: _Item) -> Hashable:
+            row_id = item.origin.row_id
+            return (item.request.course, row_id, room_kind(item), item.origin.times) if row_id else None
+
+        for rows, candidates in self._groups(bookings, key):
+            if len(rows) == len(candidates) == len(candidates[0].names) == 1:
+                self._replace(rows, candidates[0])
+
+    def _replace(self, rows: Iterable[ListRow], booking: TermBooking) -> None:
+        self.paired.add(booking)
+        for row in rows:
+            row.former = [*row.former, booking]
+
+    def _pair_cross_listed(self, bookings: Sequence[TermBooking]) -> None:
+        """Pair the rows that name some of a booking's sections, or more sections than it has."""
+        unpaired = self._unpaired(bookings)
+        rows_by_name = defaultdict[str, list[ListRow]](list)
+        for row in self._rows:
+            for name in row.names:
+                rows_by_name[name].append(row)
+        single_keys = {section_key(booking) for booking in unpaired if len(booking.names) == 1}
+        successors = defaultdict[int, set[str]](set)
+        for booking in bookings:
+            for seq in booking.origin.replaces:
+                successors[seq].update(booking.names)
+        for booking in unpaired:
+            if rows := self._rows_of_class(booking, rows_by_name, single_keys):
+                self._pair_class(booking, rows, successors[booking.outcome.seq])
+
+    def _rows_of_class(
+        self, booking: TermBooking, rows_by_name: dict[str, list[ListRow]], single_keys: Collection[Hashable]
+    ) -> list[ListRow]:
+        """Return, for each of a booking's names, its row at the booking's hours, or else its only row."""
+        found: dict[ListRow, None] = {}
+        for name in booking.names:
+            rows = [
+                row
+                for row in rows_by_name.get(name, ())
+                if row.names != booking.names
+                and row.booking is None
+                and is_event(row.origin.times) == is_event(booking.origin.times)
+                and (len(row.names) > 1 or booking.belongs_to(name, row.request.faculty_id))
+                and (room_kind(row) == room_kind(booking) or not row.request.states("rooms"))
+            ]
+            if same_hours := [row for row in rows if row.origin.times.hours == booking.origin.times.hours]:
+                found[same_hours[0]] = None
+            elif len(rows) == 1 and section_key(rows[0]) not in single_keys and self._may_change(rows[0], booking):
+                found[rows[0]] = None
+        return list(found)
+
+    def _pair_class(self, booking: TermBooking, rows: list[ListRow], replaced_names: set[str]) -> None:
+        """Decide whether rows are still one class. `replaced_names` are sections that already have a new request."""
+        names = {name for row in rows for name in row.names}
+        is_together = all(row.origin.times == rows[0].origin.times and not row.former for row in rows)
+        is_separated = replaced_names or (len(rows) > 1 and rows[0].request.states("cross_listing"))
+        if names <= set(booking.names) and is_together and not is_separated:
+            for row in rows:
+                row.classmates = rows
+                self._pair(row, booking)
+        elif set(booking.names) <= names | replaced_names:
+            self._replace(rows, booking)
+        else:  # releasing it would cost a section that the list does not mention its room
+            self.paired.add(booking)
+            for row in rows:
+                row.candidates = [*row.candidates, booking]
+
+    def _pair_regrouped(self, bookings: Sequence[TermBooking]) -> None:
+        """Pair the bookings that an earlier release made from the same rows, because it read fewer columns.
+
+        Reading more columns turns `BIOL` into `BIOL 1400` and `BIOL 2300`, or joins rows into one section. A booking
+        counts if open rows with its enrollment and all words of its name cover each of its meetings.
+        """
+        unpaired = self._unpaired(bookings)
+        by_meeting = defaultdict[Hashable, list[ListRow]](list)
+        for row in self._rows if unpaired else ():
+            for meeting in meetings(row.origin.times.hours):
+                by_meeting[row.request.faculty_id, (row.request.fit or ANY).group, meeting].append(row)
+        listed_courses = {booking.request.course for booking in self.paired}
+        listed_courses.update(row.request.course for row in self._rows)
+
+        def is_successor(row: ListRow, booking: TermBooking) -> bool:
+            program = booking.request.program
+            has_words = {*program.split()} <= {*row.request.program.split()}
+            has_name = row.request.program == program if booking.request.course in listed_courses else has_words
+            is_same_size = row.origin.seats == booking.origin.seats and room_kind(row) == room_kind(booking)
+            is_same_activity = is_event(row.origin.times) == is_event(booking.origin.times)
+            overlaps = do_meet(booking.outcome.hours, row.origin.times.times)
+            return has_name and is_same_size and is_same_activity and overlaps
+
+        for booking in unpaired:
+            section = booking.request.faculty_id, booking.outcome.fit.group
+            successors = [
+                next((row for row in by_meeting.get((*section, meeting), ()) if is_successor(row, booking)), None)
+                for meeting in meetings(booking.outcome.fit.hours)
+            ]
+            if None not in successors:
+                self._replace(filter(None, dict.fromkeys(successors)), booking)
+
+
+def _name_key(item: _Item) -> Hashable:
+    """Return a row's section and hours, or a booking's as they are now."""
+    hours = item.origin.times.hours if isinstance(item, ListRow) else item.outcome.fit.hours
+    return item.request.faculty_id, item.names, hours
+
+
+def _weekly_key(item: _Item) -> Hashable:
+    return item.request.faculty_id, item.names, item.origin.times.hours
+
+
+def _id_key(item: _Item) -> Hashable:
+    return (section_key(item), item.origin.row_id) if item.origin.row_id else None
+
+
+def _times_key(item: _Item) -> Hashable:
+    times = item.origin.times
+    return section_key(item), times.hours, times.weeks

@@ -1,0 +1,156 @@
+"""The requests of a term as an import sees them: which ones a list made, and with which values."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.meeting_times import Hours, is_weekly
+from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.term_calendar import occupied
+from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
+from projections.rooms.planning.import_ids import TransactionIds, next_id
+from projections.rooms.planning.imported_request import ImportedRequest
+from projections.rooms.state.outcomes import CONFIRMED, TransactionOutcome
+from projections.rooms.state.term import Term
+from projections.rooms.state.write_model import WriteModel
+
+
+class ImportHistory(NamedTuple):
+    """What only the history knows about a term's requests, each named by the event that confirmed or denied it.
+
+    - `withdrawn`: an import released or dismissed them, so they are requested again if their rows return
+    - `dismissed`: someone dismissed their denial
+    - `amended`: for requests without an origin that an import amended, the values that it last imported. None if
+      that is unknown; all their amendments then count as imported
+    """
+
+    withdrawn: Collection[int] = frozenset()
+    dismissed: Collection[int] = frozenset()
+    amended: Mapping[int, Requirements] | None = None
+
+
+class SupersededAllocation(NamedTuple):
+    """An existing allocation that a row changes, replaces or conflicts with."""
+
+    transaction_id: str
+    faculty_id: int
+    hours: Hours
+    rooms: Sequence[str]
+    seats: int = 0
+
+
+@dataclass(slots=True, eq=False)
+class TermBooking:
+    """A request that has a result. `request` is as it was first sent.
+
+    `origin` has the values of its row, or its current values if it was made by hand.
+    """
+
+    request: ImportedRequest
+    outcome: TransactionOutcome
+    names: tuple[str, ...]
+    origin: Origin
+    is_imported: bool
+    has_origin: bool = False
+
+    @property
+    def is_active(self) -> bool:
+        """Whether it was confirmed and has not been released."""
+        return self.outcome.ending == CONFIRMED and not self.outcome.released_seq
+
+    def belongs_to(self, name: str, faculty_id: int) -> bool:
+        """Return whether one of its names may be this faculty's. Only an origin records those of further names."""
+        index, members = self.names.index(name), self.origin.members
+        if index == 0:
+            return faculty_id == self.request.faculty_id
+        return index >= len(members) or faculty_id == members[index][0]
+
+    def rooms(self, term: Term, since: str) -> tuple[str, ...]:
+        """Return its rooms, without those that it had only for meetings before `since`."""
+        if not self.is_active:
+            return ()
+        positions = self.outcome.positions
+        if split := term.split.get((self.request.faculty_id, request_id_of(self.request.transaction_id))):
+            remaining = occupied(term.calendar, date_scope(term.calendar, since).times, is_weekly(self.outcome.hours))
+            past_rooms = {room for room, times, _ in split.placements if not times.overlaps(remaining)}
+            positions = tuple(room for room in positions if room not in past_rooms) or positions
+        return term.catalog.names(positions)
+
+    def superseded(self, term: Term, since: str) -> SupersededAllocation:
+        faculty_id, transaction_id = self.request.key
+        rooms = self.rooms(term, since)
+        return SupersededAllocation(transaction_id, faculty_id, self.outcome.hours, rooms, self.outcome.fit.seats)
+
+
+def term_bookings(
+    state: WriteModel, term: Term, rows: Sequence[ImportedRequest], history: ImportHistory
+) -> list[TermBooking]:
+    """Return the active bookings and the imported requests that were denied or released by hand, oldest first."""
+    bookings, recognizer = [], _OlderImports(state, term, rows)
+    amended = history.amended or {}
+    for key, outcome in state.finished_in(term):
+        original = state.requested(key, outcome)
+        request = ImportedRequest(
+            0, transaction_id_of(key[1]), key[0], state.programs[key[0], outcome.program_id],
+            outcome.asked_classrooms, outcome.asked_labs, None if original == ANY else original,
+        )  # fmt: skip
+        if (origin := Origin.from_stored(outcome.fit.origin)) is not None:
+            bookings.append(TermBooking(request, outcome, request.names, origin, is_imported=True, has_origin=True))
+        elif outcome.seq in amended or recognizer.made(request):
+            origin = Origin.of(outcome.fit if history.amended is None else amended.get(outcome.seq, original))
+            bookings.append(TermBooking(request, outcome, request.names, origin, is_imported=True))
+        elif outcome.fit.hours and outcome.ending == CONFIRMED:
+            bookings.append(TermBooking(request, outcome, request.names, Origin.of(outcome.fit), is_imported=False))
+    replaced = {seq for booking in bookings for seq in booking.origin.replaces}.union(history.withdrawn)
+    bookings = [
+        booking
+        for booking in bookings
+        if booking.is_active or (booking.is_imported and booking.outcome.seq not in replaced)
+    ]
+    return sorted(bookings, key=lambda booking: booking.outcome.seq)
+
+
+class _OlderImports:
+    """Recognize the imported requests that have no origin by their ids, which derive from their content."""
+
+    def __init__(self, state: WriteModel, term: Term, rows: Sequence[ImportedRequest]) -> None:
+        self._state, self._term, self._rows = state, term, rows
+        self._keys = {row.key for row in rows}
+        self._wishes = defaultdict[tuple[int, str], set[tuple[str, ...]]](set)
+        self._tried: set[tuple[object, ...]] = set()
+
+    def made(self, request: ImportedRequest) -> bool:
+        if request.key in self._keys:
+            return True
+        if request.transaction_id[14:15] != "5":  # the version of a derived UUID
+            return False
+        if not self._wishes:
+            for row in self._rows:
+                self._keys.update(used_keys(self._state, row.faculty_id, row.transaction_id))
+                self._wishes[row.course].add((row.fit or ANY).wishes)
+        if request.key not in self._keys:
+            # An id covers the row's preferences, of which the request has only those that exist.
+            for wishes in {(), (request.fit or ANY).wishes, *self._wishes.get(request.course, ())}:
+                self._add_keys(request._replace(fit=request.fit and request.fit._replace(wishes=wishes)))
+        return request.key in self._keys
+
+    def _add_keys(self, row: ImportedRequest) -> None:
+        """Add the ids under which a row, and any rows that are equal to it, were sent."""
+        content = row.faculty_id, row.program, row.classrooms, row.labs, row.fit
+        if content not in self._tried:
+            self._tried.add(content)
+            ids = TransactionIds(self._term.name)
+            while keys := list(used_keys(self._state, row.faculty_id, ids.id_of(content))):
+                self._keys.update(keys)
+
+
+def used_keys(state: WriteModel, faculty_id: int, transaction_id: str) -> Iterator[tuple[int, str]]:
+    """Yield the keys of the finished requests that a row with this id has made."""
+    while state.finished(faculty_id, request_id_of(transaction_id)) is not None:
+        yield faculty_id, transaction_id
+        transaction_id = next_id(transaction_id)

@@ -1,0 +1,138 @@
+"""Import files into a state machine, in the steps of their previews."""
+
+from __future__ import annotations
+
+from uuid import uuid4
+
+from nodes.imports.requests import read_requests
+from ops.rooms.services.import_preview import unclear_names
+from ops.rooms.services.import_results import ImportReport
+from ops.rooms.services.term_for_import import import_history, term_details
+from ops.text.reasons import ROW_CHANGED, ROW_MISSING
+from ops.text.translations import texts_of
+from projections.rooms.commands import Amendment, CorrectPlacements, Proposal, Release, SetTermDates, TermChangeResult
+from projections.rooms.domain.meeting_times import hours_in_short, hours_of
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.planning.dry_run import as_sent
+from projections.rooms.planning.import_options import ListContext
+from projections.rooms.planning.preview import ImportOptions, ImportPreview
+from projections.rooms.queries.placements import PlacementQuery
+from tests.unit.rooms.planning.campus import TERM, campus
+
+HEADER = "Course,Section,Students,Hours,Needs\n"
+FACULTIES, OPERATOR, TEXTS = {1: "Ingeniería", 2: "Artes"}, "operator:ana", texts_of("en")
+
+
+class Registrar:
+    """Imports files into a term whose classrooms are computers (30 seats, pc), plain (40) and large (90).
+
+    `report` has the results of the latest preview.
+    """
+
+    def __init__(self, *, has_dates=False):
+        self.driver, self.programs = campus(), {}
+        if has_dates:
+            exams = ("2026-12-14", "2026-12-18", "Exams")
+            self.driver.do(SetTermDates("dates", TERM, OPERATOR, "2026-08-31", "2026-12-18", (exams,)))
+
+    @property
+    def history(self):
+        return RequestHistory.of(self.driver.batches)
+
+    @property
+    def seq(self):
+        return self.driver.batches[-1].last_seq
+
+    def read(self, text, **options):
+        details = term_details(self.history, None, TERM)
+        return read_requests(text.encode(), TERM, FACULTIES, faculty_id=1, details=details, **options)
+
+    def preview(self, rows, header=HEADER, *, cross_listed=False, apart=False, faculty_ids=None, **options):
+        imported = self.read(header + rows, apart=apart)
+        imported = imported.with_combined(imported.combinable) if cross_listed else imported
+        machine = self.driver.machine.fresh()
+        machine.restore(self.driver.machine.to_plain())
+        context = ListContext(import_history(self.history, TERM), unclear_names(imported), faculty_ids)
+        dry_run = ImportPreview(machine, self.seq, self.driver.now_us, FACULTIES)
+        preview = dry_run.run(imported.requests, TERM, ImportOptions(**{"replaces": True} | options), context=context)
+        self.report = ImportReport(imported, preview, TEXTS)
+        return preview
+
+    def send(self, rows, header=HEADER, *, releases=True, **options):
+        """Send the steps of an import preview, checking that no section that had a room is ever left without one."""
+        preview = self.preview(rows, header, **options)
+        for transaction_id, faculty_id, *_, is_denied in preview.withdrawn:
+            if is_denied:
+                self.correct(ROW_MISSING, dismisses=((faculty_id, transaction_id),))
+            else:
+                self.driver.do(Release(transaction_id, faculty_id, OPERATOR, ROW_MISSING, preview.since, "", True))
+        names_before = self.names()
+        for batch in preview.amendments:
+            self.correct(ROW_CHANGED, amendments=tuple(batch), since=preview.since)
+        for index, released in preview.replacements:
+            self.request(preview.rows[index], preview.since)
+            for old in released if releases else ():
+                self.driver.do(Release(old.transaction_id, old.faculty_id, OPERATOR, ROW_CHANGED, preview.since))
+        if changes := tuple(move.change for move in preview.moves):
+            self.correct("list", changes=changes, since=preview.since)
+        for index in (*preview.first, *preview.planned, *preview.last):
+            assert self.request(preview.rows[index], preview.since) == preview.rows[index].result
+        is_renamed = any(change.field == "sections" for row in preview.rows for change in row.changes)
+        assert names_before <= self.names() or is_renamed
+        return preview
+
+    def request(self, row, since=""):
+        request = row.request
+        return self._reserve(request.transaction_id, request, as_sent(request.fit, since), row.planned)
+
+    def _reserve(self, transaction_id, request, requirements, planned=None):
+        number = self.programs.setdefault(request[3], len(self.programs) + 1)
+        answer = self.driver.reserve(
+            transaction_id, *request[4:6], fit=requirements, planned=planned, program=request[3], program_id=number,
+            faculty_id=request[2], faculty=FACULTIES[request[2]],
+        )  # fmt: skip
+        return self.driver.accept(transaction_id, request[2]) if isinstance(answer, Proposal) else answer
+
+    def send_as_released(self, rows, header=HEADER, *, cross_listed=False):
+        """Send rows without their dates, details and origin, as earlier releases did."""
+        imported = self.read(header + rows)
+        for request in (imported.with_combined(imported.combinable) if cross_listed else imported).requests:
+            self._reserve(request.transaction_id, request, Requirements(*request.fit[:7]))
+
+    def book(self, name, seats, *hours, labs=0, **fields):
+        """Book a room by hand, and return the transaction id."""
+        program, group = name.split()
+        transaction_id, requirements = str(uuid4()), Requirements(seats, hours=hours_of(hours), group=group, **fields)
+        self._reserve(transaction_id, (0, "", 1, program, 1 - labs, labs), requirements)
+        return transaction_id
+
+    def correct(self, reason, **fields):
+        answer = self.driver.do(CorrectPlacements(str(uuid4()), TERM, OPERATOR, reason, **fields))
+        assert isinstance(answer, TermChangeResult), answer
+
+    def amend(self, index, **values):
+        """Change the booking of a row of the latest import by hand."""
+        self.correct("by hand", amendments=(Amendment(1, self.report.rows[index].transaction_id, **values),))
+
+    def release(self, index):
+        self.driver.do(Release(self.report.rows[index].transaction_id, 1, OPERATOR, "by hand"))
+
+    def kinds(self):
+        """Return the kind of each result of the latest import, followed by the names of its missing rows."""
+        return [*(str(row.kind) for row in self.report.rows), *(row.name for row in self.report.missing)]
+
+    def sections(self):
+        return PlacementQuery(self.history, TERM).sections
+
+    def names(self):
+        return {name for section in self.sections() if section.placements for name in section.names}
+
+    def rooms(self):
+        return [
+            f"{' / '.join(section.names)} {section.fit.seats} {hours_in_short(section.fit.hours)[:5]} {placement.room}"
+            for section in self.sections() for placement in section.placements
+        ]  # fmt: skip
+
+    def count(self, event):
+        return len(self.driver.events(event))

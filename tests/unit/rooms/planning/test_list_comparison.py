@@ -1,0 +1,320 @@
+"""A list that is sent again is compared with its last import and with what was changed by hand since."""
+
+from __future__ import annotations
+
+import pytest
+
+from projections.rooms.commands import CANCELED, DENIED, INVALID, Amendment, CloseTerm
+from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.origin import Origin
+from projections.rooms.planning.changed_rows import match_rows
+from projections.rooms.planning.list_comparison import Conflict
+from projections.rooms.queries.pending_decisions import names_of_row, open_denials
+from tests.unit.rooms.planning.campus import TERM
+from tests.unit.rooms.planning.registrar import HEADER, OPERATOR, Registrar
+
+WEEKS = "Course,Section,Students,Hours,Weeks\n"
+LABS = "Course,Section,Students,Hours,Classrooms,Labs\n"
+TITLES = "Course,Section,Students,Hours,Title,Instructor\n"
+CLASSES = "Faculty,Course,Section,Students,Hours,Taught with\n"
+ASKING = {"replaces": None}
+
+
+@pytest.fixture
+def registrar():
+    return Registrar(has_dates=True)
+
+
+def denied(registrar):
+    history = registrar.history
+    return [names_of_row(history, row)[0] for row in open_denials(history, TERM)]
+
+
+@pytest.mark.parametrize("replaces", [None, True, False])
+def test_unchanged_row_keeps_a_correction_and_writes_nothing(registrar, replaces):
+    registrar.send("Art,A,35,Mo 8-10,")
+    registrar.amend(0, seats=62)
+    seq = registrar.seq
+    registrar.send("Art,A,35,Mo 8-10,", replaces=replaces)
+    assert (registrar.seq, registrar.kinds()) == (seq, ["unchanged"])
+    assert registrar.report.rows[0].notes == ["keeps a correction made by hand (enrollment: 62, not 35)"]
+
+
+def test_only_the_changed_fields_are_applied(registrar):
+    registrar.send("Art,A,35,Mo 8-10,")
+    registrar.amend(0, seats=62)
+    registrar.send("Art,A,35,Tu 8-10,")
+    assert registrar.rooms() == ["Art A 62 TU 08 large"]
+    assert [change[1:4] for change in registrar.report.rows[0].changes] == [
+        ("times", "Mon 8:00–10:00", "Tue 8:00–10:00")
+    ]
+
+
+def test_new_hours_do_not_extend_a_series_that_was_ended_by_hand(registrar):
+    registrar.send("Art,A,35,Mo 8-10,")
+    amendment = Amendment(1, registrar.report.rows[0].transaction_id, cancels=True)
+    registrar.correct("ends early", amendments=(amendment,), first="2026-09-10")
+    registrar.send("Art,A,35,Tu 8-10,")
+    assert [str(meeting.day) for meeting in registrar.sections()[0].when.occurrences()] == ["2026-09-01", "2026-09-08"]
+
+
+def test_conflicting_field_stays_while_the_others_are_applied(registrar):
+    registrar.send("Art,A,35,Mo 8-10,")
+    registrar.amend(0, seats=62)
+    for _ in range(2):
+        registrar.send("Art,A,36,Tu 8-10,", **ASKING)
+        assert (registrar.rooms(), registrar.kinds()) == (["Art A 62 TU 08 large"], ["conflicting"])
+    assert (registrar.report.rows[0].status, registrar.count("Corrected")) == (DENIED, 2)
+    registrar.send("Art,A,36,Tu 8-10,", **ASKING, overruled=frozenset({0}))
+    assert (registrar.rooms(), registrar.kinds()) == (["Art A 36 TU 08 large"], ["changed"])
+
+
+def test_row_that_catches_up_with_a_correction_can_change_again(registrar):
+    registrar.send("Art,A,35,Mo 8-10,")
+    registrar.amend(0, seats=62)
+    registrar.send("Art,A,62,Mo 8-10,", **ASKING)
+    registrar.send("Art,A,70,Mo 8-10,", **ASKING)
+    assert registrar.rooms() == ["Art A 70 MO 08 large"]
+
+
+def test_release_by_hand_stays_until_the_row_has_new_times_and_the_list_wins(registrar):
+    registrar.send("Art,A,35,Mo 8-10,")
+    registrar.release(0)
+    registrar.send("Art,A,36,Mo 8-10,", again=True)
+    assert (registrar.report.rows[0].status, registrar.kinds()) == (CANCELED, ["unchanged"])
+    assert registrar.send("Art,A,36,Tu 8-10,", **ASKING).rows[0].conflict == Conflict.RELEASED
+    assert not registrar.rooms()
+    registrar.send("Art,A,36,Tu 8-10,")
+    registrar.send("Art,A,35,Mo 8-10,")
+    assert registrar.rooms() == ["Art A 35 MO 08 plain"], "the first version of the row is not mistaken for released"
+
+
+def test_midterm_booked_by_hand_is_not_taken_for_the_final(registrar):
+    registrar.send("Art,A,30,Mo 8-10,", WEEKS)
+    registrar.book("Art A", 30, "TH 14:00-16:00", weeks=weeks_of(["4"]))
+    registrar.send("Art,A,30,Fr 9-12,15-15", WEEKS, adopts=True)
+    assert [room[9:14] for room in registrar.rooms()] == ["MO 08", "TH 14", "FR 09"]
+    assert registrar.kinds() == ["new"], "a list of exams says nothing about classes"
+    assert "also has a booking made by hand" in registrar.report.rows[0].notes[0]
+
+
+def test_changed_row_amends_its_own_booking_and_not_a_tutorial_booked_by_hand(registrar):
+    registrar.send("Art,A,30,Mo 8-10,")
+    registrar.book("Art A", 30, "TH 16:00-17:00")
+    registrar.send("Art,A,30,Mo 10-12,")
+    assert [room[9:14] for room in registrar.rooms()] == ["MO 10", "TH 16"]
+
+
+def test_hand_booking_satisfies_an_equal_row_and_conflicts_with_an_overlapping_one(registrar):
+    registrar.book("Art A", 30, "MO 08:00-10:00")
+    seq = registrar.seq
+    registrar.send("Art,A,30,Mo 8-10,")
+    assert registrar.kinds() == ["unchanged"]
+    assert registrar.send("Art,A,35,Mo 9-11,").rows[0].conflict == Conflict.HAND_BOOKING
+    assert (registrar.seq, registrar.report.rows[0].rooms) == (seq, ["computers"])
+    registrar.send("Art,A,35,Mo 9-11,", adopts=True)
+    registrar.send("Art,A,35,Tu 9-11,", **ASKING)
+    assert registrar.rooms() == ["Art A 35 TU 09 plain"]
+
+
+def test_columns_that_a_list_lacks_are_no_changes(registrar):
+    header = "Course,Section,Students,Hours,Weeks,Classrooms,Labs,Title\n"
+    registrar.send("Lab,A,20,Th 14-16,1-7,0,1,Acids", header)
+    seq = registrar.seq
+    registrar.send("Lab,A,Th 14-16", "Course,Section,Hours\n")
+    assert (registrar.seq, registrar.kinds()) == (seq, ["unchanged"])
+
+
+def test_lecture_row_does_not_take_over_an_imported_lab(registrar):
+    registrar.send("Art,A,20,Th 14-16,0,1", LABS)
+    registrar.send("Art,A,20,Mo 8-10,")
+    assert registrar.rooms() == ["Art A 20 TH 14 lab", "Art A 20 MO 08 computers"]
+    assert registrar.kinds() == ["new", "Art A"]
+
+
+def test_second_room_needs_a_new_request_that_keeps_corrections(registrar):
+    registrar.send("Art,A,20,Mo 8-10,1,0", LABS)
+    registrar.amend(0, seats=35)
+    registrar.send("Art,A,20,Tu 8-10,2,0", LABS, **ASKING)
+    assert registrar.rooms() == ["Art A 35 TU 08 plain", "Art A 35 TU 08 large"]
+    registrar.send("Art,A,20,Tu 8-10,2,0", LABS, **ASKING)
+    assert registrar.kinds() == ["unchanged"]
+
+
+def test_details_follow_their_columns_and_are_not_repeated_in_the_origin(registrar):
+    registrar.send("Art,A,20,Mo 8-10,Drawing,Ruiz", TITLES)
+    registrar.amend(0, details=(("contact", "ext. 12"), ("title", "Sketching")))
+    registrar.send("Art,A,20,Mo 8-10,Drawing,", TITLES, **ASKING)
+    [section] = registrar.sections()
+    assert section.fit.details == (("contact", "ext. 12"), ("title", "Sketching"))
+    assert "Drawing" not in str(section.fit.origin)
+
+
+def test_missing_row_is_reported_released_on_request_and_booked_when_it_returns(registrar):
+    both = "Art,A,80,Mo 8-10,\nLaw,A,20,Mo 8-10,"
+    registrar.send(both)
+    registrar.book("Choir A", 10, "FR 18:00-20:00")
+    preview = registrar.send("Law,A,20,Mo 8-10,")
+    assert (registrar.kinds(), [booking.program for booking in preview.unlisted]) == (["unchanged", "Art A"], ["Choir"])
+    assert registrar.names() == {"Art A", "Law A", "Choir A"}
+    registrar.send("Law,A,20,Mo 8-10,", releases_missing=True)
+    assert registrar.names() == {"Law A", "Choir A"}
+    registrar.send(both)
+    assert (registrar.kinds(), len(registrar.names())) == (["new", "unchanged"], 3)
+
+
+def test_room_of_a_missing_row_goes_to_a_new_row_of_the_same_import(registrar):
+    registrar.send("Art,A,80,Mo 8-10,")
+    registrar.send("Law,A,80,Mo 8-10,", releases_missing=True)
+    assert registrar.rooms() == ["Law A 80 MO 08 large"]
+
+
+def test_last_exam_of_a_list_of_classes_and_exams_is_missing(registrar):
+    registrar.send("Art,A,30,Mo 8-10,\nLaw,A,30,Fr 9-12,15-15", WEEKS)
+    registrar.send("Art,A,30,Mo 8-10,", WEEKS)
+    assert registrar.kinds() == ["unchanged", "Law A"]
+
+
+def test_exam_that_is_over_is_neither_moved_nor_missing(registrar):
+    registrar.send("Art,A,30,Th 14-16,4-4", WEEKS)
+    registrar.send("Art,A,30,Fr 9-12,15-15", WEEKS, since="2026-11-02")
+    assert (registrar.kinds(), len(registrar.rooms())) == (["new"], 2)
+
+
+def test_unclear_row_shows_its_room_and_is_not_missing(registrar):
+    registrar.send("Art,01,30,Mo 8-10,\nLaw,A,20,Tu 8-10,")
+    registrar.send("Art,1,30,Mo 25-26,\nLaw,A,20,Tu 8-10,", releases_missing=True)
+    assert (registrar.kinds(), registrar.report.unclear[0].rooms) == (["unchanged"], ["computers"])
+
+
+def test_rows_of_one_section_pair_by_their_times_and_are_ambiguous_otherwise(registrar):
+    registrar.send("Art,A,20,Mo 8-10,\nArt,A,20,Tu 8-10,", apart=True)
+    registrar.send("Art,A,21,Tu 8-10,\nArt,A,21,Mo 8-10,", apart=True)
+    assert registrar.kinds() == ["changed", "changed"]
+    seq = registrar.seq
+    preview = registrar.send("Art,A,21,We 8-10,\nArt,A,21,Th 8-10,", apart=True, releases_missing=True)
+    assert ([row.conflict for row in preview.rows], registrar.seq) == ([Conflict.AMBIGUOUS] * 2, seq)
+
+
+def test_row_ids_pair_rows_only_within_a_course(registrar):
+    header = "Id,Course,Section,Students,Hours\n"
+    registrar.send("1,Art,A,20,Mo 8-10\n2,Art,A,20,Tu 8-10\n3,Law,A,20,We 8-10", header, apart=True)
+    registrar.send("1,Art,A,20,Th 8-10\n2,Art,A,20,Fr 8-10\n3,Bio,A,20,We 8-10", header, apart=True)
+    assert registrar.kinds() == ["changed", "changed", "new", "Law A"]
+    registrar.send("1,Art,B,20,Th 8-10\n2,Art,A,20,Fr 8-10\n3,Bio,A,20,We 8-10", header, apart=True)
+    assert (registrar.kinds()[0], registrar.count("Released")) == ("changed", 1)
+
+
+def test_named_lists_are_kept_apart_and_can_claim_their_earlier_bookings(registrar):
+    registrar.send("Art,A,30,Mo 8-10,")
+    registrar.send("Art,A,20,Th 16-17,", list_name="tutorials", releases_missing=True)
+    assert registrar.kinds() == ["new"]
+    registrar.send("Art,A,30,Mo 8-10,", list_name="lectures")
+    registrar.send("Art,A,30,Tu 8-10,", list_name="lectures")
+    assert [room[9:14] for room in registrar.rooms()] == ["TU 08", "TH 16"]
+
+
+def test_one_faculty_s_list_leaves_the_students_of_a_cross_listed_section(registrar):
+    registrar.send("1,Art,A,20,Mo 8-10,K\n2,Law,B,35,Mo 8-10,K", CLASSES, cross_listed=True)
+    seq = registrar.seq
+    registrar.send("2,Law,B,35,Mo 8-10,K", CLASSES, faculty_ids={2})
+    assert (registrar.seq, registrar.kinds()) == (seq, ["unchanged"])
+    preview = registrar.send("2,Law,B,38,Mo 8-10,K", CLASSES, faculty_ids={2})
+    assert (registrar.seq, preview.rows[0].conflict) == (seq, Conflict.FORBIDDEN)
+    registrar.send("2,Law,B,38,Mo 8-10,K", CLASSES)
+    registrar.send("1,Art,A,21,Mo 8-10,K", CLASSES)
+    assert registrar.rooms() == ["Art A / Law B 59 MO 08 large"]
+    assert registrar.send("1,Art,A,21,Tu 8-10,K", CLASSES, **ASKING).rows[0].conflict == Conflict.SHARED
+    registrar.send("1,Bio,A,20,Fr 8-10,", CLASSES, releases_missing=True)
+    assert "Law B" in registrar.names()
+
+
+def test_list_without_the_column_of_cross_listings_keeps_a_class_together(registrar):
+    registrar.send("1,Art,A,20,Mo 8-10,K\n1,Law,B,35,Mo 8-10,K", CLASSES, cross_listed=True)
+    registrar.send("Art,A,21,Tu 8-10,\nLaw,B,36,Tu 8-10,")
+    assert (registrar.rooms(), registrar.kinds()) == (["Art A / Law B 57 TU 08 large"], ["changed"] * 2)
+    registrar.send("1,Art,A,21,Tu 8-10,\n1,Law,B,36,Tu 8-10,", CLASSES)
+    assert registrar.rooms() == ["Art A 21 TU 08 computers", "Law B 36 TU 08 plain"]
+
+
+def test_denial_is_logged_once_and_retried_when_a_room_is_free(registrar):
+    rows = "Art,A,80,Mo 8-10,\nLaw,A,80,Mo 8-10,"
+    for _ in range(2):
+        registrar.send(rows, again=True)
+    assert (registrar.count("Denied"), denied(registrar)) == (1, ["Law A"])
+    registrar.release(0)
+    registrar.send(rows)
+    assert registrar.kinds() == ["unchanged", "unplaced"]
+    registrar.send(rows, again=True)
+    assert (registrar.names(), denied(registrar)) == ({"Law A"}, [])
+
+
+def test_section_that_no_room_fits_needs_a_decision_until_its_row_is_corrected_or_removed(registrar):
+    for _ in range(2):
+        registrar.send("Art,A,500,Mo 8-10,1-7\nLaw,A,500,Mo 8-10,", WEEKS)
+    assert ([row.status for row in registrar.report.rows], registrar.count("Denied")) == ([INVALID] * 2, 2)
+    assert denied(registrar) == ["Art A", "Law A"]
+    registrar.send("Art,A,50,Tu 8-10,1-8", WEEKS)
+    assert (denied(registrar), registrar.kinds()) == (["Law A"], ["changed", "Law A"])
+    registrar.send("Art,A,50,Tu 8-10,1-8", WEEKS, releases_missing=True)
+    assert denied(registrar) == []
+    registrar.send("Art,A,50,Tu 8-10,1-8\nLaw,A,500,Mo 8-10,", WEEKS)
+    assert denied(registrar) == ["Law A"]
+
+
+def test_dismissed_denial_stays_dismissed_when_its_enrollment_drifts(registrar):
+    registrar.send("Art,A,500,Mo 8-10,")
+    registrar.correct("online", dismisses=((1, registrar.report.rows[0].transaction_id),))
+    registrar.send("Art,A,498,Mo 8-10,", again=True)
+    assert denied(registrar) == []
+
+
+def test_list_of_an_earlier_release_books_nothing_and_its_rows_can_change_or_leave(registrar):
+    rows = "Art,A,35,Mo 8-10,Drawing,Ruiz\nLaw,A,20,Tu 8-10,Torts,\nBio,A,20,We 8-10,Cells,"
+    registrar.send_as_released(rows, TITLES)
+    seq = registrar.seq
+    registrar.send(rows, TITLES, **ASKING)
+    assert (registrar.seq, registrar.kinds()) == (seq, ["unchanged"] * 3)
+    registrar.amend(0, seats=62)
+    for hours in ("Th", "Fr", "Mo"):
+        preview = registrar.send(f"Art,A,35,{hours} 8-10,\nLaw,A,20,Tu 8-10,", **ASKING)
+        assert (registrar.rooms()[0], registrar.kinds()[2]) == (f"Art A 62 {hours.upper()} 08 large", "Bio A")
+        assert len(preview.amendments[0][0]) == 5, "an older server accepts it"
+    registrar.send(rows, TITLES)
+    assert [section.fit.title for section in registrar.sections()] == ["Drawing", "Torts", "Cells"]
+    assert registrar.sections()[0].fit.seats == 62
+
+
+def test_changed_row_without_meeting_times_is_new_and_its_old_request_is_missing():
+    registrar = Registrar()
+    registrar.send("Art,1,20", "Course,Classrooms,Students\n")
+    registrar.send("Art,1,35", "Course,Classrooms,Students\n")
+    assert registrar.kinds() == ["new", "Art"]
+
+
+def test_row_for_a_closed_term_gets_the_real_reason(registrar):
+    registrar.driver.do(CloseTerm(TERM, OPERATOR))
+    registrar.preview("Art,A,35,Mo 8-10,")
+    assert "is closed" in registrar.report.rows[0].reason
+
+
+def test_released_matching_function_still_finds_changed_rows(registrar):
+    registrar.send("Art,A,35,Mo 8-10,\nLaw,A,20,Tu 8-10,")
+    state = registrar.driver.machine.inventory
+    rows = registrar.read(HEADER + "Art,A,36,Mo 8-10,\nLaw,A,20,Tu 8-10,\nBio,A,20,We 8-10,").requests
+    matches = match_rows(rows, state, state.terms[TERM])
+    assert (matches[0].amendable.outcome.fit.seats, matches[1].unchanged.names, len(matches)) == (35, {"Law A"}, 2)
+
+
+def test_origin_survives_storage_and_one_of_another_program_is_ignored(registrar):
+    times = (
+        registrar.read("Course,Section,Date,Start,End\nArt,A,2026-10-14,9:00,11:00\nArt,A,2026-10-22,14:00,15:00")
+        .requests[0]
+        .fit
+    )
+    origin = Origin.of(times._replace(seats=9, needs=("pc",), details=(("title", "x"),)))
+    origin = origin._replace(members=((1, 4), (2, 5)), list_name="a b", row_id="7", replaces=(3, 8))
+    assert origin.times.dates and Origin.from_stored(origin.stored()) == origin
+    assert Origin.from_stored((("row", "7"),)) is None
+    assert Origin.from_stored((("hours", "soon"), ("seats", "1"))) is None
+    assert origin.times.hours == hours_of(["WE 09:00-11:00", "TH 14:00-15:00"])
