@@ -286,11 +286,7 @@ def _print_preview(
         print_difference(report, preview)
         if parsed_file.has_hours:
             print_plan(report, preview)
-    new_ids = {
-        request.transaction_id
-        for request, row in zip(parsed_file.requests, report.rows, strict=True) if row.kind != RowKind.UNCHANGED
-    }  # fmt: skip
-    print_combined([group for group in parsed_file.combined if group.request.transaction_id in new_ids])
+    print_combined(report.newly_combined)
     print_offers(parsed_file, offers_rooms=not keeps_rooms and bool(report.by_kind[RowKind.NEW]))
     print_columns(parsed_file.columns)
     if parsed_file.left_out:

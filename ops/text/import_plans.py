@@ -51,6 +51,8 @@ def quality_in_words(preview: ListPreview, translate: Translations) -> Iterator[
         if preview.is_plan_dropped:
             yield translate("plan.dropped")
         return
+    if all(preview.rows[index].is_known for index in preview.sections) and not preview.moves_refused:
+        return  # it only tried earlier denials again
     if preview.moves_refused is not None:
         yield translate("plan.moves_refused", reason=preview.moves_refused)
     if sum(preview.rows[index].has_room for index in preview.sections) != plan.assigned:

@@ -54,6 +54,10 @@ def test_list_already_imported_from_a_file_writes_no_events(api, writer, tmp_pat
     assert [(section["transaction_id"], section["rooms"]) for section in reply["sections"]] == [
         (by_file[first]["transaction_id"], by_file[first]["aulas"]) for first in (0, 0, 0, 3, 4, 4, 6, 6, 8, 8)
     ]
+    printed_again = api.run("request", "--file", file, "--term", writer.term, "--yes", "-o", "json")
+    receipts = [json.loads(line)["receipt"] for line in printed_again.splitlines()]
+    assert receipts == [result["receipt"] for result in by_file.values()], "as the servers gave them"
+    assert reply["sections"][0]["receipt"] == receipts[0]
 
 
 def test_section_list_returns_a_result_for_each_row_in_preview_and_import(writer):
@@ -104,7 +108,7 @@ def test_changed_rows_amend_their_requests_and_only_absent_sections_are_missing(
         assert "too small" in reply["sections"][3]["notes"][0]
         assert reply["missing"] == [
             {"faculty_id": 1, "transaction_id": first[2]["transaction_id"], "program": "Chemistry", "group": "01",
-             "rooms": ["A-1"]},
+             "rooms": ["A-1"], "imported": True, "released": False},
         ]  # fmt: skip
     assert [event["type"] for event in writer.events_after(before)] == ["Corrected"]
 
@@ -143,7 +147,7 @@ def test_remaining_rows_are_replanned_if_a_planned_room_is_taken_during_the_impo
 @pytest.mark.parametrize("hours", [["soon"], [""], ["8-10"], ["TBA", "Mo 8"], ["²"], ["Mo 8-10", "Mo 99"]])
 def test_rows_with_unparseable_times_create_no_requests(hours):
     parsed = parse_list([Section(1, "Art", text, group="A") for text in hours], "t", {1: "Arts"}, TermDetails())
-    assert not parsed.parsed_file.requests and len(parsed.unclear) == len(hours)
+    assert not parsed.parsed_file.requests and len(parsed.parsed_file.left_out) == len(hours)
 
 
 def test_identical_calls_share_one_running_import_and_at_most_four_imports_run(monkeypatch):
@@ -222,3 +226,47 @@ def test_section_list_accepts_numeric_identifiers_and_null_hours(writer):
     assert results(reply) == [("ACCEPTED", "A-2"), ("ACCEPTED", "A-2"), ("UNCLEAR",)]
     as_text = writer.send_list([fields | {"group": str(fields["group"]), "cross_list": "77"} for fields in rows])
     assert as_text["sections"][0]["transaction_id"] == reply["sections"][0]["transaction_id"]
+
+
+def test_row_asks_for_labs_dates_and_details_and_omitted_fields_are_no_changes(api, writer):
+    meetings = ["2026-10-14 09:00-11:00", "2026-10-22 14:00-15:00"]
+    rows = [
+        row("Algebra", "Mo 8-10", classrooms=2, details={"title": "Groups", "instructor": "Ruiz"}),
+        row("Biology", "Tu 8-10", labs=1), row("Chemistry", None, dates=meetings),
+    ]  # fmt: skip
+    first = writer.send_list(rows)["sections"]
+    assert [len(section["rooms"]) for section in first] == [2, 1, 1]
+    assert "October 14" in first[2]["dates"] and "October 22" in first[2]["dates"]
+    before = writer.last_seq()
+    reply = writer.send_list([row("Algebra", "Mo 8-10"), row("Biology", "Tu 8-10"), rows[2]])
+    assert (writer.last_seq(), reply["changes"]["unchanged"]) == (before, 3)
+
+    reply = writer.send_list([row("Algebra", "Mo 8-10", details={"title": "Rings"}), row("Biology", None), rows[2]])
+    assert reply["sections"][0]["changes"] == [
+        {"field": "details.title", "before": "Groups", "after": "Rings", "conflict": False}
+    ]
+    assert (results(reply)[1], reply["missing"]) == (("UNCLEAR", *first[1]["rooms"]), [])
+
+
+def test_missing_sections_are_released_only_on_request_and_never_those_booked_by_hand(api, writer):
+    rows = [row("Algebra", "Mo 8-10"), row("Biology", "Tu 8-10")]
+    writer.send_list(rows)
+    writer.request("by-hand")
+    before = writer.last_seq()
+    writer.send_list(rows[:1], "?release_missing=true", token=api.token("program:1/*"), status=403)
+    planned = writer.send_list(rows[:1], "?release_missing=true&plan=true")
+    assert writer.send_list(rows[:1], "?list=other&release_missing=true&plan=true")["missing"] == []
+    assert writer.last_seq() == before
+    missing = writer.send_list(rows[:1], "?release_missing=true")["missing"]
+    assert [(entry["imported"], entry["released"]) for entry in missing] == [(True, True), (False, False)]
+    assert (planned["missing"], [event["type"] for event in writer.events_after(before)]) == (missing, ["Released"])
+    assert [section["change"] for section in writer.send_list(rows)["sections"]] == ["unchanged", "new"]
+
+
+def test_faculty_sends_its_own_rows_of_a_class_that_belongs_to_another_faculty(api, writer):
+    history = row("History", "Tu 8-10", 15, faculty=2, cross_list="X")
+    writer.send_list([row("Art", "Tu 8-10", cross_list="X"), history])
+    token, botany = api.token("faculty:2", "program:2/*"), row("Botany", "We 14-16", faculty=2)
+    assert writer.send_list([history, botany], token=token)["counts"] == {"ACCEPTED": 2}
+    changed, _ = writer.send_list([history | {"seats": 16}, botany], token=token)["sections"]
+    assert (changed["change"], "another faculty" in changed["reason"]) == ("conflicting", True)

@@ -37,18 +37,18 @@ CROSS_LISTED = (
 
 def test_cross_listed_sections_get_one_room_and_keep_it_when_they_grow(site, visit, tmp_path):
     page, file = visit("/pedir/lista"), tmp_path / "cursos.csv"
-    for students, button in ((10, "Unir los grupos que comparten clase"), (500, "Reemplazar")):
+    for students in (10, 500):
         file.write_text(CROSS_LISTED.format(students), encoding="utf-8-sig")
         page.goto("/pedir/lista")
         page.locator("#archivo").set_input_files(file)
         page.get_by_role("button", name="Vista previa").click()
         expect(page.locator("#cross-listed")).to_contain_text(f"Ecología 01 ({students}): {students + 12} estudiantes")
-        if students == 500:
-            expect(page.locator("form.note").last).to_contain_text("los inscritos pasan de 22 a 512")
-        page.get_by_role("button", name=button).click()
-        expect(page.locator("#rows")).to_contain_text("Botánica 02 / Ecología 01")
-        if students == 500:
-            expect(page.locator("#changes")).to_contain_text("es demasiado pequeña para 512 estudiantes")
+        if students == 10:
+            page.get_by_role("button", name="Unir los grupos que comparten clase").click()
+            expect(page.locator("#new")).to_contain_text("Botánica 02 / Ecología 01")
+        else:
+            expect(page.locator("#changes")).to_contain_text("inscritos: 22 → 512")
+            expect(page.locator("#changes")).to_contain_text("es demasiado pequeña")
             visit.check_look(page, "cross-listed")
         page.get_by_role("button", name="Enviar una solicitud").click()
         expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
@@ -82,20 +82,17 @@ def test_retry_form_of_a_denied_request_keeps_its_details(visit):
 def test_resubmitting_a_file_creates_no_duplicate_requests(site: Site, visit: Visitor, tmp_path: Path) -> None:
     page = visit("/pedir")
     hand_in(page, tmp_path)
-    expect(page.locator("main")).to_contain_text("Una no recibiría nada")
-    result_cells = page.locator("#rows td:last-child")
-    nothing = "nada: no quedan aulas adecuadas"
-    expect(result_cells).to_have_text([re.compile(r"C\d+ \S+C\d+ \S+L\d+$"), re.compile(r"C\d+$"), nothing])
+    expect(page.locator("#unplaced")).to_contain_text("No quedan aulas adecuadas")
+    result_cells = page.locator("#new td:last-child")
+    expect(result_cells).to_have_text([re.compile(r"C\d+ \S+C\d+ \S+L\d+$"), re.compile(r"C\d+$")])
     previewed = result_cells.all_inner_texts()
     visit.check_look(page, "wishes")
     page.get_by_role("button", name="Enviar 3 solicitudes").click()
     expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
     expect(result_cells).to_have_text(previewed)
     hand_in(page, tmp_path)
-    expect(page.locator("#rows")).to_contain_text("ya enviada")
-    expect(page.locator("#rows td:nth-child(4)")).to_have_text(["", "", ""])
-    page.get_by_role("button", name="Enviar una solicitud").click()  # the one that got nothing
-    expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
+    expect(page.locator("#counts .unchanged")).to_have_text("2 sin cambios")
+    expect(page.locator("#progress")).to_contain_text("No hay nada que enviar")
     allocations = aulario("allocations", "-o", "csv", "--dir", site.cluster.directory)
     assert len([line for line in allocations.stdout.splitlines() if "Biología" in line or "Física" in line]) == 2
 
@@ -121,25 +118,22 @@ def test_preview_shows_parsed_sections_and_a_changed_row_amends_its_request(
         page.get_by_role("button", name="Vista previa").click()
 
     hand_in("8-10")
-    parts = page.locator("#rows tbody")
-    expect(parts.nth(0)).to_contain_text("Empieza antes de las 06:00: escriba 13:00-15:00 o 1:00-3:00 pm")
-    expect(parts.nth(1)).to_contain_text("la más grande tiene")
-    expect(parts.nth(2)).to_contain_text("Lu Mi 8:00")
-    expect(parts.nth(2)).to_contain_text("B02-C05 como se prefería")
+    expect(page.locator("#unclear")).to_contain_text("Empieza antes de las 06:00: escriba 13:00-15:00 o 1:00-3:00 pm")
+    expect(page.locator("#unplaced")).to_contain_text("la más grande tiene")
+    expect(page.locator("#new")).to_contain_text("Lu Mi 8:00")
+    expect(page.locator("#new")).to_contain_text("B02-C05 como se prefería")
     expect(page.locator("main")).to_contain_text("Z-99: se ignora la preferencia")
     visit.check_look(page, "sections")
     page.get_by_role("button", name="English").click()
-    expect(parts.nth(2)).to_contain_text("Mon Wed 8:00")
+    expect(page.locator("#new")).to_contain_text("Mon Wed 8:00")
     visit.check_look(page, "sections")
     page.get_by_role("button", name="Español").click()
     page.get_by_role("button", name="Enviar 3 solicitudes").click()
     expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
     hand_in("9-10")
-    expect(page.locator("form.note")).to_contain_text("Cálculo I 01: B02-C05 Lu Mi 8:00")
-    expect(page.locator("form.note")).to_contain_text("(nuevo horario: Lu 9:00")
+    expect(page.locator("#changes")).to_contain_text(re.compile("Cálculo I 01.*Lu Mi 8:00.* → Lu 9:00.*B02-C05", re.S))
     visit.check_look(page, "sections-changed")
-    page.get_by_role("button", name="Reemplazar").click()
-    page.get_by_role("button", name="Enviar 2 solicitudes").click()
+    page.get_by_role("button", name="Enviar una solicitud").click()
     expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
     allocations = aulario("allocations", "-o", "csv", "--dir", site.cluster.directory).stdout
     rows = [line for line in allocations.splitlines() if "Cálculo I" in line and ",01," in line]
@@ -161,6 +155,7 @@ def test_preview_shows_parsed_sections_and_a_changed_row_amends_its_request(
     assert download.value.suggested_filename == "secciones (con aulas).csv"
     assert download.value.path().read_text(encoding="utf-8-sig").splitlines() == lines
 
+    page.locator("#unchanged summary").click()
     page.get_by_role("link", name="Cálculo I 02").click()
     before = page.url
     page.get_by_role("link", name="Cambiar los inscritos o el horario").click()
@@ -193,10 +188,9 @@ def test_import_pauses_when_a_row_gets_another_room_than_previewed(site: Site, v
     expect(page.get_by_role("button", name="Enviar 3 solicitudes")).to_be_visible()
     site.run(*request)
     page.get_by_role("button", name="Enviar 3 solicitudes").click()
-    expect(page.locator("#progress")).to_contain_text("Faltan por enviar 2 solicitudes")
+    expect(page.locator("#progress")).to_contain_text("se planificaron de nuevo")
     expect(page.locator("#progress")).to_contain_text("Fila 2, Danza: recibió")
     visit.check_look(page, "halted")
-    page.get_by_role("button", name="Actualizar la vista previa").click()
     page.get_by_role("button", name="Enviar 2 solicitudes").click()
     expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
 
@@ -210,7 +204,7 @@ def test_dates_in_a_list_determine_the_booked_weeks(visit: Visitor, tmp_path: Pa
     page.locator("#desde").fill("2026-08-03")
     visit.check_look(page, "weeks-first-day")
     page.get_by_role("button", name="Vista previa").click()
-    expect(page.locator("#rows")).to_contain_text("(semanas 1, 3)")
+    expect(page.locator("#new")).to_contain_text("(semanas 1, 3)")
     visit.check_look(page, "weeks")
 
 
@@ -233,7 +227,7 @@ def test_missing_columns_are_chosen_without_uploading_the_file_again(visit: Visi
     page.get_by_role("link", name="Elegir columnas y hojas").click()
     page.get_by_label("Serie").select_option(label="programa")
     preview_button.click()
-    expect(page.locator("#rows")).to_contain_text("Geología 2300 A")
+    expect(page.locator("#new")).to_contain_text("Geología 2300 A")
     expect(page.locator("#warnings")).to_have_count(0)
 
 
@@ -258,7 +252,7 @@ def test_a_section_that_lost_its_leading_zero_is_not_sent_again(site: Site, visi
     page = visit("/pedir/lista")
     page.locator("#archivo").set_input_files(file)
     page.get_by_role("button", name="Vista previa").click()
-    expect(page.locator("#rows")).to_contain_text("ya enviada")
+    expect(page.locator("#counts .unchanged")).to_have_text("1 sin cambios")
     address = page.get_by_role("link", name="Descargar su archivo con aulas").get_attribute("href")
     output = aulario("allocations", "--into", file, "--dir", site.cluster.directory).stdout
     assert re.search(r"Topografía;1;Vi 6-7;B\d+-C\d+;$", output)
@@ -310,7 +304,7 @@ def test_import_plans_rooms_and_moves_an_allocation_to_fit_a_later_section(
     hand_in()
     expect(page.locator("#progress")).to_contain_text("3 de 4 grupos reciben aula. Ningún plan puede asignar más.")
     expect(page.locator("#slots")).to_contain_text("2 grupos compiten por un aula")
-    expect(page.locator("#rows tbody").first).to_contain_text(re.compile("Datos.*Hay un aula libre en"))
+    expect(page.locator("#unplaced")).to_contain_text(re.compile("Datos.*Hay un aula libre en", re.S))
     page.get_by_role("button", name="Enviar 4 solicitudes").click()
     expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
     rows[2] = "Robótica;20;Ma 8-10;pc"
@@ -382,9 +376,47 @@ def test_an_operator_adds_the_faculties_of_a_file_with_one_button(site: Site, vi
     page.get_by_role("button", name="Agregar facultades").click()
     page.get_by_role("button", name="Enviar 3 solicitudes").click()
     expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
-    expect(page.locator("#rows .small.soft")).to_have_text(["Enfermería", "Derecho", "Ciencia"])
+    expect(page.locator("#new .faculty")).to_have_text(["Enfermería", "Derecho", "Ciencia"])
 
     file.write_text("Facultad;Programa;Salones\nMúsica;Piano;1\n")
     site.run("request", "--file", file, "--add-faculties", "--yes")
     page.goto("/pedir")
     expect(page.locator("#facultad option").last).to_have_text("Música")
+
+
+def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, visit, tmp_path):
+    rooms, file = tmp_path / "aulas.csv", tmp_path / "lista.csv"
+    rooms.write_text("building,room,seats\nNorte,101,40\nNorte,102,70\n")
+    site.run("term", "open", "lista", "--rooms", rooms, "--yes")
+    page = visit("/pedir/lista")
+
+    def upload(*rows):
+        file.write_text("\n".join(["Asignatura;Grupo;Cupo;Horario;Edificio;Aula", *rows]), encoding="utf-8-sig")
+        option = page.locator("#periodo option", has_text="lista")
+        wait_for(lambda: page.goto("/pedir/lista") and option.count(), "the new term on the pages")
+        page.locator("#periodo").select_option("lista")
+        page.locator("#facultad").select_option(label="Ciencias")
+        page.locator("#archivo").set_input_files(file)
+        page.get_by_role("button", name="Vista previa").click()
+
+    def allocations():
+        output = aulario("allocations", "-o", "json", "--term", "lista", "--dir", site.cluster.directory).stdout
+        return {row["program"]: row for row in map(json.loads, output.splitlines())}
+
+    upload("Arte;A;20;Lu 8-10;Norte;102", "Coro;A;20;Ma 8-10;Norte;102", "Latín;A;20;Mi 8-10;Norte;101")
+    page.get_by_role("button", name="Conservar estas aulas").click()
+    expect(page.locator("#named-rooms")).to_contain_text("3 conservan su aula")
+    page.get_by_role("button", name="Enviar 3 solicitudes").click()
+    expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
+    for program in ("Arte", "Coro"):
+        site.run("request", "--change", allocations()[program]["transaction_id"], "--seats", 62)
+
+    upload("Arte;A;25;Lu 8-10;Norte;102", "Coro;A;25;Ma 8-10;Norte;102")
+    expect(page.locator("#changes .kind")).to_have_text(["conflicto", "conflicto", "ausente"])
+    expect(page.locator("#progress")).to_contain_text("No hay nada que enviar")
+    visit.check_look(page, "conflicts")
+    page.get_by_label("Usar los valores de la lista (Coro A)").check()
+    page.get_by_role("button", name="Liberar también la que falta").click()
+    page.get_by_role("button", name="Enviar una solicitud y liberar una reserva").click()
+    expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
+    assert {program: row["seats"] for program, row in allocations().items()} == {"Arte": 62, "Coro": 25}

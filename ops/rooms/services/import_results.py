@@ -8,7 +8,7 @@ from enum import StrEnum
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from nodes.imports.requests import RequestImport
+from nodes.imports.requests import CrossListing, RequestImport
 from nodes.imports.sections import SkippedRow
 from nodes.rooms.wire import res_of
 from nodes.rooms.wire.schema import Res
@@ -86,7 +86,8 @@ class ImportReport:
         self, parsed_file: RequestImport, preview: ListPreview | None, translate: Translations,
         submission: BulkSubmission | None = None,
     ) -> None:  # fmt: skip
-        self._preview, self._translate, self._submission = preview, translate, submission
+        self._parsed_file, self._preview = parsed_file, preview
+        self._translate, self._submission = translate, submission
         self.calendar = None if preview is None else preview.calendar
         self._shortages = {} if preview is None else (submission.preview if submission else preview).unassigned
         if preview is None:
@@ -111,6 +112,13 @@ class ImportReport:
     @property
     def counts(self) -> Mapping[RowKind, int]:
         return {kind: len(rows) for kind, rows in self.by_kind.items()}
+
+    @property
+    def newly_combined(self) -> Sequence[CrossListing]:
+        """The cross-listed classes that the import requests or changes."""
+        rows = zip(self._parsed_file.requests, self.rows, strict=True)
+        repeated_ids = {request.transaction_id for request, row in rows if row.is_repeated}
+        return [group for group in self._parsed_file.combined if group.request.transaction_id not in repeated_ids]
 
     def notes_of(self, *kinds: RowKind) -> Mapping[str, Sequence[RowResult]]:
         """Return the distinct notes on the rows of these kinds, each with its rows."""

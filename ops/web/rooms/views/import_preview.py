@@ -8,7 +8,6 @@ from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.columns import IGNORED
-from nodes.imports.requests import CrossListing
 from ops.rooms.services.bulk_submit import rooms_now
 from ops.rooms.services.import_results import ImportReport, RowKind, RowResult
 from ops.text.dates import requested_in_words
@@ -109,7 +108,7 @@ class ImportView:
             ),
             "notes": diagnostics_in_words(parsed_file.notes, translate),
             "problems": diagnostics_in_words(parsed_file.problems, translate),
-            "combined": [cross_listing_in_words(group, translate) for group in self._newly_combined()],
+            "combined": [cross_listing_in_words(group, translate) for group in report.newly_combined],
             "combinable": [cross_listing_in_words(group, translate) for group in parsed_file.combinable],
             "sentence": lambda text: text[:1].upper() + text[1:],
         }
@@ -179,14 +178,6 @@ class ImportView:
         if not preferred_rooms:
             return None
         return ", ".join(preferred_rooms) if set(preferred_rooms).isdisjoint(result.rooms) else ""
-
-    def _newly_combined(self) -> list[CrossListing]:
-        parsed_file = self._job.parsed_file
-        kinds = {
-            request.transaction_id: row.kind
-            for request, row in zip(parsed_file.requests, self._report.rows, strict=True)
-        }
-        return [group for group in parsed_file.combined if kinds[group.request.transaction_id] != RowKind.UNCHANGED]
 
     def _row_notes(self) -> Iterator[str]:
         for note, rows in self._report.notes_of(RowKind.NEW, RowKind.UNCHANGED, RowKind.UNPLACED).items():

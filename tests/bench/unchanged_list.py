@@ -1,0 +1,123 @@
+"""Measure what it costs to send an unchanged list again, as a file and through the API, at two sizes.
+
+The log is written directly. The processor time covers everything: reading the list and the log, the comparison, and
+the output.
+"""
+
+from __future__ import annotations
+
+import csv
+import io
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, Final
+
+import click
+
+from nodes.config.cluster import ClusterConfig
+from nodes.imports.requests import read_requests
+from ops.config.directory import config_in_force
+from ops.terminal.output import JSON, TABLE, output_option, print_rows
+from projections.rooms.commands import Reserve
+from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.requirements import ANY
+from tests.api.client import Api, running_api
+from tests.bench.fill import write_logs
+from tests.bench.large_term import rooms_csv, sections_csv
+
+COLUMNS: Final = ("rows", "sent_as", "megabytes", "processor_s", "peak_mb", "events")
+
+
+@click.command(help=__doc__)
+@click.option("--rows", "row_count", type=click.IntRange(300, 30_000), default=30_000, show_default=True)
+@output_option(TABLE, JSON)
+def main(row_count: int, output: str) -> None:
+    results = []
+    for size in (row_count // 10, row_count):
+        with TemporaryDirectory(prefix="aulario-bench-") as root:
+            directory, rooms, file = Path(root, "c"), Path(root, "rooms.csv"), Path(root, "list.csv")
+            rooms.write_text(rooms_csv(size))
+            with running_api(directory, "--rooms", rooms, "--profile", "slow"):
+                config = config_in_force(directory)
+            file.write_text(_with_details(sections_csv(config, range(size))))
+            _fill(config, file)
+            with running_api(directory) as api:
+                results += [{"rows": size, **measure(api, file)} for measure in (_send_file, _send_json)]
+    print_rows(results, COLUMNS, output)
+
+
+def _with_details(text: str) -> str:
+    header, *lines = text.splitlines()
+    rows = (f"{line},{number},Topic {number // 4},Teacher {number // 3}" for number, line in enumerate(lines))
+    return "\n".join((f"{header},Id,Title,Instructor", *rows))
+
+
+def _fill(config: ClusterConfig, file: Path) -> None:
+    """Replace the logs with ones in which the file has been imported."""
+    rows = read_requests(file.read_bytes(), config.term, config.faculty_names()).requests
+    program_ids: dict[str, int] = {}
+
+    def request(number: int) -> Reserve:
+        row, requirements = rows[number], rows[number].fit or ANY
+        origin = Origin.of(requirements)._replace(row_id=row.row_id).stored()
+        return Reserve(
+            row.transaction_id, row.faculty_id, config.faculty(row.faculty_id).name,
+            program_ids.setdefault(row.program, len(program_ids) + 1), row.program, config.term, 1, 0,
+            fit=requirements._replace(origin=origin),
+        )  # fmt: skip
+
+    write_logs(config, len(rows), request)
+
+
+def _send_file(api: Api, file: Path) -> dict[str, Any]:
+    seq = api.cluster.active()["commit"]
+    command = [sys.executable, "-m", "aulario", "request", "--file", str(file), "--yes", "--dir", str(api.directory)]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+        assert process.stdout is not None
+        printed = process.stdout.read()
+        _, _, usage = os.wait4(process.pid, 0)
+    if "0 new, 0 changed" not in printed:
+        raise click.ClickException(f"the list was not recognized: {printed[:500]}")
+    return {
+        "sent_as": "file", "megabytes": round(file.stat().st_size / 1e6, 1),
+        "processor_s": round(usage.ru_utime + usage.ru_stime, 1), "peak_mb": usage.ru_maxrss // 1_024,
+        "events": api.cluster.active()["commit"] - seq,
+    }  # fmt: skip
+
+
+def _send_json(api: Api, file: Path) -> dict[str, Any]:
+    sections = [
+        {
+            "id": row["Id"], "faculty": row["Faculty"], "program": row["Course"], "group": row["Section"],
+            "seats": int(row["Enrollment"]), "hours": f"{row['Days']} {row['Time']}",
+            "details": {"title": row["Title"], "instructor": row["Instructor"]},
+        }
+        for row in csv.DictReader(io.StringIO(file.read_text()))
+    ]  # fmt: skip
+    config, body = api.cluster.config, json.dumps({"sections": sections}).encode()
+    token = api.token("operator:local", *(f"program:{faculty.id}/*" for faculty in config.faculties))
+    api.get("/requests", limit=1)  # waits until the web process has read the log
+    web, seq = api.cluster.wait_alive(api.url)["pid"], api.cluster.active()["commit"]
+    used_s = _processor_s(web)
+    reply = api.call("PUT", f"/terms/{config.term}/sections", body=body, token=token).json()
+    if reply["changes"]["new"] or reply["changes"]["changed"]:
+        raise click.ClickException(f"the list was not recognized: {reply['changes']}")
+    peak_kb = Path(f"/proc/{web}/status").read_text().split("VmHWM:")[1].split()[0]
+    return {
+        "sent_as": "JSON", "megabytes": round(len(body) / 1e6, 1), "processor_s": round(_processor_s(web) - used_s, 1),
+        "peak_mb": int(peak_kb) // 1_024, "events": api.cluster.active()["commit"] - seq,
+    }  # fmt: skip
+
+
+def _processor_s(pid: int) -> float:
+    """Return the processor time of a process and of its children that have ended."""
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+
+
+if __name__ == "__main__":
+    main()
