@@ -41,8 +41,10 @@ def main(row_count: int, output: str) -> None:
         with TemporaryDirectory(prefix="aulario-bench-") as root:
             directory, rooms, file = Path(root, "c"), Path(root, "rooms.csv"), Path(root, "list.csv")
             rooms.write_text(rooms_csv(size))
-            with running_api(directory, "--rooms", rooms, "--profile", "slow"):
-                config = config_in_force(directory)
+            aulario("init", "--dir", directory, "--base-port", free_base_port(), "--profile", "slow")
+            settings = directory / "aulario.toml"
+            settings.write_text(f"catalog = {json.dumps(str(rooms))}\n{settings.read_text()}")
+            config = config_in_force(directory)
             file.write_text(_with_details(sections_csv(config, range(size))))
             _fill(config, file)
             with running_api(directory) as api:
@@ -103,7 +105,7 @@ def _send_json(api: Api, file: Path) -> dict[str, Any]:
     api.get("/requests", limit=1)  # waits until the web process has read the log
     web, seq = api.cluster.wait_alive(api.url)["pid"], api.cluster.active()["commit"]
     used_s = _processor_s(web)
-    reply = api.call("PUT", f"/terms/{config.term}/sections", body=body, token=token).json()
+    reply = api.call("PUT", f"/terms/{config.term}/sections", body=body, token=token).json
     if reply["changes"]["new"] or reply["changes"]["changed"]:
         raise click.ClickException(f"the list was not recognized: {reply['changes']}")
     peak_kb = Path(f"/proc/{web}/status").read_text().split("VmHWM:")[1].split()[0]

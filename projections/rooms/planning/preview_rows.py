@@ -77,7 +77,8 @@ class RowPreparer:
 
     def _served_by(self, comparison: RowComparison, booking: TermBooking) -> PreviewRow:
         """Return a row that an existing request serves."""
-        row, original, outcome = comparison.request, booking.request, booking.outcome
+        row, outcome = comparison.request, booking.outcome
+        original = ImportedRequest(row.line, *booking.request[1:])
         if row.key != original.key:
             row = row._replace(transaction_id=original.transaction_id, faculty_id=original.faculty_id)
         is_amended = comparison.amendment is not None

@@ -34,6 +34,7 @@ _FIELDS: Final = ("faculty", "program", "group", "seats", "hours", "weeks", "nee
 _SKIPPED: Final = ("no_hours", "no_program", "no_rooms")
 
 _Cell = Annotated[str, Meta(max_length=CELL_CHARS_MAX)]
+_Meetings = Annotated[list[_Cell], Meta(max_length=DATES_MAX)]
 _Integer = Annotated[int, Meta(ge=0, le=INTEGER_MAX)]
 
 
@@ -61,8 +62,7 @@ class Section(Input):
     classrooms: Annotated[_Integer | None, Meta(description="1 by default, or 0 if there are labs.")] = None
     labs: _Integer | None = None
     dates: Annotated[
-        list[_Cell] | None,
-        Meta(max_length=DATES_MAX, description="Meetings such as `2026-10-16 10:00-12:00`, instead of `hours`."),
+        _Meetings | None, Meta(description="Meetings such as `2026-10-16 10:00-12:00`, instead of `hours`.")
     ] = None
     details: Annotated[
         dict[str, str] | None, Meta(description="Texts such as `title` and `instructor`. An empty text removes one.")
