@@ -18,6 +18,8 @@ class TermDetails(NamedTuple):
     catalog: Catalog | None = None
     cross_listed: frozenset[str] = frozenset()
     time_zone: str | None = None
+    divided: frozenset[str] = frozenset()
+    """The names of the sections for whose classes an import made several requests."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -37,7 +37,7 @@ from nodes.imports.section_dates import RowSchedule, with_exact_dates
 from nodes.imports.sections import ImportedSection, SkippedRow, read_sections
 from nodes.imports.table_detection import DetectedTable
 from projections.rooms.domain.requested_dates import counting_calendar
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.changed_rows import names_of
 from projections.rooms.planning.import_ids import TransactionIds as TransactionIds
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -229,8 +229,11 @@ def _read(
         unknown_faculties=row_parser.unknown_faculties,
         room_choices=room_choices,
     )
-    if room_choices and not options.by_room and _has_several_rooms(sections, builder):
-        result = replace(result, read_by_room=partial(_read, source, replace(options, by_room=True), previous_rooms))
+    if room_choices and not options.by_room and (names := _sections_in_several_rooms(sections, builder)):
+        read_by_room = partial(_read, source, replace(options, by_room=True), previous_rooms)
+        if not names.isdisjoint(options.details.divided):  # an earlier import kept their rooms
+            return read_by_room()
+        result = replace(result, read_by_room=read_by_room)
     if not has_hours or not options.cross_listing:
         return result
     groups = section_groups(table, sections, options.details, room_finder)
@@ -290,10 +293,13 @@ def _parse_sections(
     return dated_sections, left_out
 
 
-def _has_several_rooms(sections: Sequence[ImportedSection], builder: RequestBuilder) -> bool:
-    """Return whether the rows of any section name different rooms."""
-    merged_rows = (section.rows for section in sections if len(section.rows) > 1)
-    return any(len({builder.named_rooms([row]) for row in rows}) > 1 for rows in merged_rows)
+def _sections_in_several_rooms(sections: Sequence[ImportedSection], builder: RequestBuilder) -> set[str]:
+    """Return the names of the sections whose rows name different rooms."""
+    return {
+        section_name(section.parsed.program, (section.parsed.fit or ANY).group)
+        for section in sections
+        if section.rows[1:] and len({builder.named_rooms([row]) for row in section.rows}) > 1
+    }
 
 
 def _row_schedule(row: Row, times_parser: RowTimesParser, weeks_parser: RowWeeksParser) -> RowSchedule:

@@ -64,7 +64,8 @@ def test_section_list_books_from_today_unless_a_row_states_its_dates(writer):
     assert "December 2 to 16 (5 meetings)" in first[0]["dates"]
     assert "November 18 to 30 (4 meetings)" in first[1]["dates"]
     seq = writer.last_seq()
-    assert (writer.send_list(rows)["sections"], writer.last_seq()) == (first, seq)
+    unchanged = [section | {"change": "unchanged"} for section in first]
+    assert (writer.send_list(rows)["sections"], writer.last_seq()) == (unchanged, seq)
     [whole] = writer.send_list([row | {"program": "Music", "hours": "Fr 8-10"}], "?whole_term=true")["sections"]
     assert "(16 meetings)" in whole["dates"]
 

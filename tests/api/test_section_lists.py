@@ -55,8 +55,8 @@ def test_list_already_imported_from_a_file_writes_no_events(api, writer, tmp_pat
         (by_file[first]["transaction_id"], by_file[first]["aulas"]) for first in (0, 0, 0, 3, 4, 4, 6, 6, 8, 8)
     ]
     printed_again = api.run("request", "--file", file, "--term", writer.term, "--yes", "-o", "json")
-    receipts = [json.loads(line)["receipt"] for line in printed_again.splitlines()]
-    assert receipts == [result["receipt"] for result in by_file.values()], "as the servers gave them"
+    receipts = [json.loads(line)["recibo"] for line in printed_again.splitlines()]
+    assert receipts == [result["recibo"] for result in by_file.values()], "as the servers gave them"
     assert reply["sections"][0]["receipt"] == receipts[0]
 
 
@@ -101,8 +101,8 @@ def test_changed_rows_amend_their_requests_and_only_absent_sections_are_missing(
     for query in ("?plan=true", ""):
         reply = writer.send_list(changed, query, token=api.token("program:1/*", "faculty:1"))
         assert results(reply) == [
-            ("ACCEPTED", "A-3"), ("UNCLEAR",), ("UNCLEAR",), ("ACCEPTED", "A-1"), ("ACCEPTED", "A-3"),
-            ("DENIED", "A-3"),
+            ("ACCEPTED", "A-3"), ("UNCLEAR", "A-1"), ("UNCLEAR", "A-1"), ("ACCEPTED", "A-1"),
+            ("ACCEPTED", "A-3"), ("DENIED", "A-3"),
         ]  # fmt: skip
         assert all(reply["sections"][index]["transaction_id"] == first[index]["transaction_id"] for index in (0, -1))
         assert "too small" in reply["sections"][3]["notes"][0]
@@ -236,7 +236,7 @@ def test_row_asks_for_labs_dates_and_details_and_omitted_fields_are_no_changes(a
     ]  # fmt: skip
     first = writer.send_list(rows)["sections"]
     assert [len(section["rooms"]) for section in first] == [2, 1, 1]
-    assert "October 14" in first[2]["dates"] and "October 22" in first[2]["dates"]
+    assert all(text in first[2]["dates"] for text in ("14, 9:00", "22, 14:00"))
     before = writer.last_seq()
     reply = writer.send_list([row("Algebra", "Mo 8-10"), row("Biology", "Tu 8-10"), rows[2]])
     assert (writer.last_seq(), reply["changes"]["unchanged"]) == (before, 3)
@@ -264,8 +264,8 @@ def test_missing_sections_are_released_only_on_request_and_never_those_booked_by
 
 
 def test_faculty_sends_its_own_rows_of_a_class_that_belongs_to_another_faculty(api, writer):
-    history = row("History", "Tu 8-10", 15, faculty=2, cross_list="X")
-    writer.send_list([row("Art", "Tu 8-10", cross_list="X"), history])
+    history = row("History", "Tu 8-10", 15, faculty=2, cross_list="X1")
+    writer.send_list([row("Art", "Tu 8-10", cross_list="X1"), history])
     token, botany = api.token("faculty:2", "program:2/*"), row("Botany", "We 14-16", faculty=2)
     assert writer.send_list([history, botany], token=token)["counts"] == {"ACCEPTED": 2}
     changed, _ = writer.send_list([history | {"seats": 16}, botany], token=token)["sections"]

@@ -20,7 +20,8 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import read_requests
-from ops.config.directory import config_in_force
+from ops.config.directory import next_config
+from ops.lab.scratch_directory import free_base_port
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
 from projections.rooms.commands import Reserve
 from projections.rooms.domain.origin import Origin
@@ -41,13 +42,13 @@ def main(row_count: int, output: str) -> None:
         with TemporaryDirectory(prefix="aulario-bench-") as root:
             directory, rooms, file = Path(root, "c"), Path(root, "rooms.csv"), Path(root, "list.csv")
             rooms.write_text(rooms_csv(size))
-            aulario("init", "--dir", directory, "--base-port", free_base_port(), "--profile", "slow")
+            aulario("init", "--dir", directory, "--base-port", free_base_port())
             settings = directory / "aulario.toml"
             settings.write_text(f"catalog = {json.dumps(str(rooms))}\n{settings.read_text()}")
-            config = config_in_force(directory)
+            config = next_config(directory)
             file.write_text(_with_details(sections_csv(config, range(size))))
             _fill(config, file)
-            with running_api(directory) as api:
+            with running_api(directory, "--profile", "slow") as api:
                 results += [{"rows": size, **measure(api, file)} for measure in (_send_file, _send_json)]
     print_rows(results, COLUMNS, output)
 
@@ -59,7 +60,7 @@ def _with_details(text: str) -> str:
 
 
 def _fill(config: ClusterConfig, file: Path) -> None:
-    """Replace the logs with ones in which the file has been imported."""
+    """Write logs in which the file has been imported."""
     rows = read_requests(file.read_bytes(), config.term, config.faculty_names()).requests
     program_ids: dict[str, int] = {}
 

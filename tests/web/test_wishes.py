@@ -61,7 +61,7 @@ def test_cross_listed_sections_get_one_room_and_keep_it_when_they_grow(site, vis
 def test_retry_form_of_a_denied_request_keeps_its_cross_listed_names(visit):
     page = visit("/pedir?facultad=2&programa=Coro&salones=999&tambien=Canto+A%09Voz+B")
     page.locator("form.fields button.main").click()
-    page.locator("#request .acts a").click()
+    page.get_by_role("link", name="Solicitar de nuevo").click()
     page.locator("#salones").fill("1")
     page.locator("form.fields button.main").click()
     expect(page.locator("#request .lead")).to_contain_text("Canto A, Voz B")
@@ -71,7 +71,7 @@ def test_retry_form_of_a_denied_request_keeps_its_cross_listed_names(visit):
 def test_retry_form_of_a_denied_request_keeps_its_details(visit):
     page = visit("/pedir?facultad=2&programa=Orquesta&salones=999&detalles=contact%09Ana%09title%09a%3Db+%3Ci%3E")
     page.locator("form.fields button.main").click()
-    page.locator("#request .acts a").click()
+    page.get_by_role("link", name="Solicitar de nuevo").click()
     expect(page.get_by_label("contact: Ana; title: a=b <i>")).to_be_checked()
     page.locator("#salones").fill("1")
     page.locator("form.fields button.main").click()

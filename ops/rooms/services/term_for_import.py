@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import Final
 
 from es.replication.events import EpochStarted, InSyncChanged
@@ -14,6 +15,7 @@ from ops.text.reasons import HOURS_CHANGED, ROW_CHANGED, ROW_MISSING
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.history.store import NOTE, RELEASED, RESULTS, RequestHistory
 from projections.rooms.planning.preview_results import ListPreview
+from projections.rooms.planning.row_dates import is_event
 from projections.rooms.planning.term_bookings import ImportHistory
 from projections.rooms.queries.pending_decisions import names_of_row, open_denials
 from projections.rooms.queries.placements import PlacementQuery
@@ -32,7 +34,11 @@ def term_details(history: RequestHistory | None, config: ClusterConfig, term: st
     requests = [section.names for section in query.sections]
     requests += [names_of_row(history, row) for row in open_denials(history, term)]
     names = frozenset(name for names in requests if len(names) > 1 for name in names)
-    return TermDetails(query.calendar, history.terms[term].catalog, names, configured_zone())
+    counts = Counter(
+        name for section in query.sections if section.fit.origin and not is_event(section.fit) for name in section.names
+    )
+    divided = frozenset(name for name, count in counts.items() if count > 1)
+    return TermDetails(query.calendar, history.terms[term].catalog, names, configured_zone(), divided)
 
 
 def import_history(history: RequestHistory | None, term: str) -> ImportHistory:

@@ -23,9 +23,11 @@ from nodes.imports.sections import SkippedRow
 from ops.rooms.services.new_requests import valid_details
 from ops.web.api.endpoints import INTEGER_MAX, Input
 from ops.web.api.problems import bad_field
+from ops.web.api.writing.fields import parse_dates
 from projections.rooms.domain.limits import DATES_MAX
-from projections.rooms.domain.requirements import ANY
-from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.requirements import ANY, Requirements, dated_span_text
+from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 from projections.rooms.planning.imported_request import ImportedRequest
 
 CELL_CHARS_MAX: Final = 1_000
@@ -114,7 +116,7 @@ def parse_list(rows: Sequence[Section], term: str, faculties: Mapping[int, str],
     for index, request in enumerate(parsed_file.requests):
         indexes = [source.line - 1 for source in parsed_file.source_rows[request.transaction_id]]
         request_of |= dict.fromkeys(indexes, index)
-        requests.append(_completed(request, {index: rows[index] for index in indexes}, list_fields))
+        requests.append(_completed(request, {index: rows[index] for index in indexes}, list_fields, details.calendar))
     # The reader lists only the first row of a section that it excludes as a whole.
     resolver, other_row = FacultyResolver(faculties), [Diagnostic("unclear_group")]
     left_out = [
@@ -135,8 +137,10 @@ def _list_fields(rows: Sequence[Section]) -> Iterator[str]:
         yield "cross_listing"
 
 
-def _completed(request: ImportedRequest, rows: Mapping[int, Section], list_fields: frozenset[str]) -> ImportedRequest:
-    """Add the id and details of a request's rows, and which of their fields were given."""
+def _completed(
+    request: ImportedRequest, rows: Mapping[int, Section], list_fields: frozenset[str], calendar: TermCalendar | None
+) -> ImportedRequest:
+    """Add the id, dates and details of a request's rows, and which of their fields were given."""
     stated = {*list_fields, *(request.stated or frozenset()) & {"seats"}}
     own_rows = rows
     if (requirements := request.fit or ANY).also:  # a class has the id and details of the section that names it
@@ -159,6 +163,8 @@ def _completed(request: ImportedRequest, rows: Mapping[int, Section], list_field
     if details:
         stated.update(f"details.{name}" for name in details)
         requirements = requirements._replace(details=tuple(sorted(pair for pair in details.items() if pair[1])))
+    if any(row.dates for row in rows.values()):
+        requirements = _with_dates(requirements, rows, calendar)
     row_id = next((cell_text(row.id) for row in own_rows.values()), "")
     return ImportedRequest(*request[:6], requirements, row_id, _shared(frozenset(stated)), request.members)
 
@@ -178,25 +184,33 @@ def _read(rows: Sequence[Section], term: str, faculties: Mapping[int, str], deta
         titles, columns = [*titles, "first date", "last date"], [*columns, DATES, DATES]
     table = [Row(0, titles)]
     for index, row in enumerate(rows):
-        for part in _by_date(index, row) if row.dates else (row,):
-            cells = [cell_text(getattr(part, field)) for field in (*_FIELDS, "cross_list")]
-            table.append(Row(index + 1, [*cells, *_days(index, part, details.calendar)] if has_dates else cells))
+        part = _first_meeting(index, row) if row.dates else row
+        cells = [cell_text(getattr(part, field)) for field in (*_FIELDS, "cross_list")]
+        table.append(Row(index + 1, [*cells, *_days(index, part, details.calendar)] if has_dates else cells))
     source = DecodedFile([Table(table, len(table))])
     parsed_file = read_requests(source, term, faculties, columns=",".join(columns), details=details)
     return parsed_file.with_combined(parsed_file.combinable)
 
 
-def _by_date(index: int, row: Section) -> Iterator[Section]:
-    """Yield one row for each of a row's `dates`. Raises ApiError."""
+def _first_meeting(index: int, row: Section) -> Section:
+    """Return a row with only the first of its `dates`, which `_completed` replaces with all. Raises ApiError."""
     field = f"sections[{index}].dates"
     if row.hours or row.weeks or row.first or row.until or row.on:
         raise bad_field(field, "cannot be combined with hours, weeks, from, until or on")
-    for text in row.dates or ():
-        day, _, hours = text.partition(" ")
-        try:
-            yield msgspec.structs.replace(row, on=date.fromisoformat(day), hours=hours, dates=None)
-        except ValueError:
-            raise bad_field(field, "must be a list of meetings such as 2026-10-16 10:00-12:00") from None
+    day, hours = dated_span_text(parse_dates(field, row.dates or ())[0]).split()
+    return msgspec.structs.replace(row, on=date.fromisoformat(day), hours=hours, dates=None)
+
+
+def _with_dates(requirements: Requirements, rows: Mapping[int, Section], calendar: TermCalendar | None) -> Requirements:
+    """Return requirements with all the meetings that their rows list by date. Raises ApiError."""
+    field = f"sections[{min(rows)}].dates"
+    if not all(row.dates for row in rows.values()):
+        raise bad_field(field, "another row of this section has the same times; list its meeting in dates too")
+    dates = parse_dates(field, [text for row in rows.values() for text in row.dates or ()])
+    try:
+        return resolve_dates(requirements._replace(dates=dates, first="", last="", skips_breaks=False), calendar)
+    except InvalidDates as error:
+        raise bad_field(field, str(error)) from None
 
 
 def _days(index: int, row: Section, calendar: TermCalendar | None) -> tuple[str, str]:

@@ -48,9 +48,12 @@ class Registrar:
         details = term_details(self.history, None, TERM)
         return read_requests(text.encode(), TERM, FACULTIES, faculty_id=1, details=details, **options)
 
-    def preview(self, rows, header=HEADER, *, cross_listed=False, apart=False, faculty_ids=None, **options):
+    def preview(
+        self, rows, header=HEADER, *, cross_listed=False, apart=False, keeps_rooms=False, faculty_ids=None, **options
+    ):
         imported = self.read(header + rows, apart=apart)
         imported = imported.with_combined(imported.combinable) if cross_listed else imported
+        imported = imported.with_named_rooms() if keeps_rooms else imported
         machine = self.driver.machine.fresh()
         machine.restore(self.driver.machine.to_plain())
         context = ListContext(import_history(self.history, TERM), unclear_names(imported), faculty_ids)

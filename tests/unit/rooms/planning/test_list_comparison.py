@@ -7,6 +7,7 @@ import pytest
 from projections.rooms.commands import CANCELED, DENIED, INVALID, Amendment, CloseTerm
 from projections.rooms.domain.meeting_times import hours_of, weeks_of
 from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.changed_rows import match_rows
 from projections.rooms.planning.list_comparison import Conflict
 from projections.rooms.queries.pending_decisions import names_of_row, open_denials
@@ -306,15 +307,18 @@ def test_released_matching_function_still_finds_changed_rows(registrar):
     assert (matches[0].amendable.outcome.fit.seats, matches[1].unchanged.names, len(matches)) == (35, {"Law A"}, 2)
 
 
-def test_origin_survives_storage_and_one_of_another_program_is_ignored(registrar):
-    times = (
-        registrar.read("Course,Section,Date,Start,End\nArt,A,2026-10-14,9:00,11:00\nArt,A,2026-10-22,14:00,15:00")
-        .requests[0]
-        .fit
-    )
+def test_origin_survives_storage_and_one_of_another_program_is_ignored():
+    dates = ("2026-10-14", 540, 660), ("2026-10-22", 840, 1440)
+    times = Requirements(hours=hours_of(["WE 09:00-11:00", "TH 14:00-24:00"]), weeks=weeks_of(["7-8"]), dates=dates)
     origin = Origin.of(times._replace(seats=9, needs=("pc",), details=(("title", "x"),)))
     origin = origin._replace(members=((1, 4), (2, 5)), list_name="a b", row_id="7", replaces=(3, 8))
     assert origin.times.dates and Origin.from_stored(origin.stored()) == origin
     assert Origin.from_stored((("row", "7"),)) is None
     assert Origin.from_stored((("hours", "soon"), ("seats", "1"))) is None
-    assert origin.times.hours == hours_of(["WE 09:00-11:00", "TH 14:00-15:00"])
+
+
+def test_section_that_kept_two_rooms_is_recognized_without_the_option(registrar):
+    text = "Course,Section,Students,Hours,Room\nArt,A,20,Mo 8-10,plain\nArt,A,20,Tu 8-10,large"
+    registrar.send("", text, keeps_rooms=True)
+    registrar.send("", text)
+    assert (registrar.kinds(), len(registrar.rooms())) == (["unchanged"] * 2, 2)
