@@ -29,6 +29,7 @@ from projections.rooms.domain.requirements import ANY
 from tests.api.client import Api, running_api
 from tests.bench.fill import write_logs
 from tests.bench.large_term import rooms_csv, sections_csv
+from tests.process.running_cluster import aulario
 
 COLUMNS: Final = ("rows", "sent_as", "megabytes", "processor_s", "peak_mb", "events")
 
