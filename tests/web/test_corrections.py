@@ -222,7 +222,7 @@ def test_a_closure_of_two_weeks_is_previewed_shortened_and_undone_without_script
     site.run("request", "Examen", 1, 0, "--faculty", 1, "--term", "2026-9", "--seats", 50, "--when", "Dec 18 8-11")
     page.goto("/aulas?periodo=2026-9&aula=A1")
     expect(page.locator("#detail")).to_contain_text("Un grupo la usa 4 h a la semana")
-    page.goto("/aulas/semana?periodo=2026-9&aula=A1")
+    page.goto("/aulas/semana?periodo=2026-9&aula=A1&vista=tipica")
     expect(page.locator(".sheet .lead")).to_contain_text("Un grupo la usa 4 h a la semana")
     expect(page.locator(".sheet .lead a[href*=corregir]")).to_have_text(["Mover", "Intercambiar", "Cerrar", "Reabrir"])
     page.locator(".meets a").first.click()
