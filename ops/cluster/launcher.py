@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import subprocess
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -192,7 +192,8 @@ def _start(
     faculties, members = faculty_processes(separate, shared=shared)
     supervisor.start(commands | faculties, members)
     for module in preload:  # only now, so that the cluster's processes do not inherit the modules
-        import_and_freeze(module)
+        with suppress(ImportError):  # the process that needs the module reports this, and the cluster keeps running
+            import_and_freeze(module)
     ready_status: dict[str, Any] = {}
 
     def why_not_ready() -> str | None:
