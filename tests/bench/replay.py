@@ -72,10 +72,9 @@ def _compare(log: Path, against: Path | None, variants: Sequence[str], rounds: i
             elapsed, processor, memory = (
                 own / other for own, other in zip(medians[THIS.name], medians[str(against)], strict=True)
             )
-            click.echo(
-                f"{variant}, ratios: elapsed {elapsed:.2f}, processor time {processor:.2f}, memory {memory:.2f}; "
-                f"same output: {'yes' if len(output_digests) == 1 else 'NO'}"
-            )
+            click.echo(f"{variant}, ratios: elapsed {elapsed:.2f}, processor time {processor:.2f}, memory {memory:.2f}")
+        if variant == "json":  # the layout of a table may differ between releases
+            click.echo(f"all runs printed the same JSON: {'yes' if len(output_digests) == 1 else 'NO'}")
 
 
 def _measure(checkout: Checkout, *arguments: str | Path) -> tuple[Measurement, bytes]:
