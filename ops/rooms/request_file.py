@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import sys
 import time
 from collections.abc import Mapping, Sequence
@@ -41,7 +42,7 @@ from ops.rooms.services.bulk_submit import (
     rooms_now,
 )
 from ops.rooms.services.import_limits import exceeded_limit
-from ops.rooms.services.import_preview import preview_import, unclear_names
+from ops.rooms.services.import_preview import YOUNG_OBJECTS_MAX, preview_import, unclear_names
 from ops.rooms.services.import_results import PENDING, ImportReport, RowKind, RowResult
 from ops.rooms.services.import_sending import send_import
 from ops.rooms.services.new_requests import booked_times, default_start
@@ -88,6 +89,7 @@ def request_all(
     """
     if options.in_order and (options.ignore_order or options.move):
         raise click.UsageError("--in-order cannot be combined with --ignore-order or --move")
+    gc.set_threshold(YOUNG_OBJECTS_MAX)
     config, assume_yes = cluster.configuration(), options.yes
     target = ImportTarget(config, cluster, term, default_start(whole_term=options.whole_term))
     new_faculties = FacultiesToAdd(

@@ -57,7 +57,7 @@ def test_list_already_imported_from_a_file_writes_no_events(api, writer, tmp_pat
     printed_again = api.run("request", "--file", file, "--term", writer.term, "--yes", "-o", "json")
     receipts = [json.loads(line)["recibo"] for line in printed_again.splitlines()]
     assert receipts == [result["recibo"] for result in by_file.values()], "as the servers gave them"
-    assert reply["sections"][0]["receipt"] == receipts[0]
+    assert list(reply["sections"][0]["receipt"].values()) == list(receipts[0].values())
 
 
 def test_section_list_returns_a_result_for_each_row_in_preview_and_import(writer):

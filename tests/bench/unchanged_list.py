@@ -20,6 +20,7 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import read_requests
+from nodes.replication.snapshots.manager import EVENTS
 from ops.config.directory import next_config
 from ops.lab.scratch_directory import free_base_port
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
@@ -29,7 +30,7 @@ from projections.rooms.domain.requirements import ANY
 from tests.api.client import Api, running_api
 from tests.bench.fill import write_logs
 from tests.bench.large_term import rooms_csv, sections_csv
-from tests.process.running_cluster import aulario
+from tests.process.running_cluster import aulario, wait_for
 
 COLUMNS: Final = ("rows", "sent_as", "megabytes", "processor_s", "peak_mb", "events")
 
@@ -50,6 +51,7 @@ def main(row_count: int, output: str) -> None:
             file.write_text(_with_details(sections_csv(config, range(size))))
             _fill(config, file)
             with running_api(directory, "--profile", "slow") as api:
+                _wait_for_snapshots(api)
                 results += [{"rows": size, **measure(api, file)} for measure in (_send_file, _send_json)]
     print_rows(results, COLUMNS, output)
 
@@ -75,6 +77,15 @@ def _fill(config: ClusterConfig, file: Path) -> None:
         )  # fmt: skip
 
     write_logs(config, len(rows), request)
+
+
+def _wait_for_snapshots(api: Api) -> None:
+    """Wait until the servers have the snapshots that they would have written during the first import."""
+    if api.cluster.active()["commit"] >= EVENTS:
+        files = [
+            server.data / "snapshots" / name for server in api.cluster.config.servers for name in ("state", "history")
+        ]
+        wait_for(lambda: all(map(Path.exists, files)), "the snapshots")
 
 
 def _send_file(api: Api, file: Path) -> dict[str, Any]:

@@ -9,7 +9,6 @@ from typing import Final
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import RequestImport
-from nodes.imports.section_spelling import with_known_spellings
 from nodes.imports.sections import SkippedRow
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.machine import NAME, RoomsMachine
@@ -18,6 +17,9 @@ from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.plan_types import Progress
 from projections.rooms.planning.preview import ImportPreview
 from projections.rooms.planning.preview_results import ListPreview
+
+YOUNG_OBJECTS_MAX: Final = 100_000
+"""The garbage collector's threshold during a preview. At its default, large files would be rescanned many times."""
 
 PLANNING_LIMIT_S: Final = 10
 """The processor time after which the planner returns its best plan so far."""
@@ -36,7 +38,6 @@ def preview_import(
     """Plan and dry-run the requests against `state`, the state rebuilt from the log. See `ImportPreview.run`."""
     machine = state.machines[NAME]
     assert isinstance(machine, RoomsMachine)
-    requests = with_known_spellings(requests, machine.inventory, term)
     faculties = {faculty.id: faculty.name for faculty in config.faculties}
     preview = ImportPreview(machine, state.seq, time.time_ns() // 1_000, faculties)
     deadline_s = time.process_time() + PLANNING_LIMIT_S

@@ -12,15 +12,14 @@ from nodes.rooms.catalog_file import configured_calendars, configured_catalog
 from nodes.rooms.wire.messages import Receipt
 from ops.terminal.time_zone import configured_zone
 from ops.text.reasons import HOURS_CHANGED, ROW_CHANGED, ROW_MISSING
-from projections.rooms.domain.requirements import ANY, Requirements
-from projections.rooms.history.store import NOTE, RELEASED, RESULTS, RequestHistory
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.history.store import CONFIRMED, NOTE, RELEASED, RESULTS, RequestHistory
 from projections.rooms.planning.preview_results import ListPreview
 from projections.rooms.planning.row_dates import is_event
 from projections.rooms.planning.term_bookings import ImportHistory
 from projections.rooms.queries.pending_decisions import names_of_row, open_denials
-from projections.rooms.queries.placements import PlacementQuery
 
-_RELEASED: Final = RESULTS.index(RELEASED)
+_CONFIRMED, _RELEASED = RESULTS.index(CONFIRMED), RESULTS.index(RELEASED)
 _IMPORT_REASONS: Final = ROW_CHANGED, ROW_MISSING, HOURS_CHANGED
 
 
@@ -30,15 +29,21 @@ def term_details(history: RequestHistory | None, config: ClusterConfig, term: st
         return TermDetails(
             configured_calendars(config).get(term), configured_catalog(config), time_zone=configured_zone()
         )
-    query = PlacementQuery(history, term)
-    requests = [section.names for section in query.sections]
-    requests += [names_of_row(history, row) for row in open_denials(history, term)]
-    names = frozenset(name for names in requests if len(names) > 1 for name in names)
-    counts = Counter(
-        name for section in query.sections if section.fit.origin and not is_event(section.fit) for name in section.names
-    )
-    divided = frozenset(name for name, count in counts.items() if count > 1)
-    return TermDetails(query.calendar, history.terms[term].catalog, names, configured_zone(), divided)
+    cross_listed = {
+        name for row in open_denials(history, term) if (names := names_of_row(history, row))[1:] for name in names
+    }
+    series_counts = Counter[str]()
+    for row in range(history.rows_until(history.terms[term].opened_seq), len(history.result)):
+        parameters = history.wish_of(row)
+        if history.result[row] == _CONFIRMED and parameters.term == term and (requirements := parameters.fit):
+            names = section_name(history.program_of(row), requirements.group), *requirements.also
+            if names[1:]:
+                cross_listed.update(names)
+            for name in names if requirements.origin and not is_event(requirements) else ():
+                series_counts[name] += 1
+    divided = frozenset(name for name, count in series_counts.items() if count > 1)
+    calendar, catalog = history.terms[term].calendar_at(history.seq), history.terms[term].catalog
+    return TermDetails(calendar, catalog, frozenset(cross_listed), configured_zone(), divided)
 
 
 def import_history(history: RequestHistory | None, term: str) -> ImportHistory:

@@ -56,8 +56,9 @@ def match_rows(
 ) -> Mapping[int, RowMatch]:
     """Return the matches of the rows with meeting times, by index. Rows without existing requests are omitted."""
     options = ImportOptions(again, replaces or None)
+    comparison = ListComparison(rows, state, term, list(state.finished_in(term)), options, ListContext())
     matches = {}
-    for index, row in enumerate(ListComparison(rows, state, term, options, ListContext()).rows):
+    for index, row in enumerate(comparison.rows):
         serving = _existing(row.booking) if row.booking and row.booking.is_active else None
         former = [_existing(booking) for booking in row.former if booking.is_active]
         if serving or former:

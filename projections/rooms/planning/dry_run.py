@@ -42,6 +42,8 @@ class DryRun:
         self._machine, self._seq, self._now_us, self._faculties = machine, seq, now_us, faculties
         self._program_ids: dict[tuple[int, str], int] = {}
         self._next_program_id, self.since = ID_MAX, ""
+        self.moved: set[tuple[int, str]] = set()
+        """The faculty id and transaction id of each request that a correction has moved."""
         self.names: defaultdict[int, SimilarNameIndex] = defaultdict(SimilarNameIndex)
         for (faculty_id, program_id), name in machine.inventory.programs.items():
             self._program_ids[faculty_id, name] = program_id
@@ -73,13 +75,13 @@ class DryRun:
     def is_held(self, request: ImportedRequest) -> bool:
         return self.state.holds.find(request.faculty_id, request_id_of(request.transaction_id)) is not None
 
-    def stored_result(self, request: ImportedRequest) -> Result:
-        """Return what a retry of a finished request would get."""
-        key = request.faculty_id, request_id_of(request.transaction_id)
-        outcome, today = self.state.finished(*key), self._machine.settings.today
+    def stored_result(self, request: ImportedRequest, outcome: TransactionOutcome | None = None) -> Result:
+        """Return what a retry of a finished request would get. Pass its `outcome` if that is at hand."""
+        outcome, today = outcome or self.outcome(request), self._machine.settings.today
         assert outcome is not None
         result = result_of(self.state, request.transaction_id, request.faculty_id, outcome)
         if outcome.now is not None and today is not None:
+            key = request.faculty_id, request_id_of(request.transaction_id)
             result = without_past_rooms(ReadResult(result), self.state, key, today(self._now_us)).answer
         return result
 
@@ -119,6 +121,7 @@ class DryRun:
             correction = CorrectPlacements(*name, changes=changes, amendments=amendments, since=self.since)
         decision = self._machine.decide(correction, self._now_us)
         self._evolve(decision)
+        self.moved.update(change[:2] for change in changes)
         return decision.answer if isinstance(decision.answer, Result) else None
 
     def release(self, transaction_id: str, faculty_id: int) -> None:

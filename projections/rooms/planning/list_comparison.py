@@ -27,7 +27,8 @@ from projections.rooms.planning.row_changes import (
 )
 from projections.rooms.planning.row_dates import is_event
 from projections.rooms.planning.row_pairing import ListRow, RowPairing, room_kind
-from projections.rooms.planning.term_bookings import TermBooking, term_bookings, used_keys
+from projections.rooms.planning.section_spelling import with_known_spellings
+from projections.rooms.planning.term_bookings import Outcomes, TermBooking, term_bookings, used_keys
 from projections.rooms.state.outcomes import CONFIRMED, DENIED
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
@@ -47,8 +48,8 @@ class Conflict(StrEnum):
     """The row overlaps a booking of the same section that was made by hand."""
     SHARED = "shared"
     """The row has new times for a cross-listed class, whose other sections the list does not mention."""
-    REGROUPED = "regrouped"
-    """An earlier release imported the row under another name."""
+    MISREAD = "misread"
+    """An earlier release imported the row under another name, or without its date."""
     AMBIGUOUS = "ambiguous"
     """Several bookings or rows of a section could belong together."""
     FORBIDDEN = "forbidden"
@@ -96,30 +97,32 @@ class ListComparison:
     """
 
     def __init__(
-        self, requests: Sequence[ImportedRequest], state: WriteModel, term: Term, options: ImportOptions,
-        context: ListContext,
+        self, requests: Sequence[ImportedRequest], state: WriteModel, term: Term, outcomes: Outcomes,
+        options: ImportOptions, context: ListContext,
     ) -> None:  # fmt: skip
         self._options, self._context = options, context
         replaces = bool(options.replaces)
         self._merger = merger = RowMerger(
             term, options.since, completes_details=replaces, corrects_rounding=replaces and not options.by_faculty
         )
-        bookings = term_bookings(state, term, requests, context.history)
+        bookings = term_bookings(state, term, outcomes, requests, context.history)
+        requests = with_known_spellings(requests, bookings, term.name)
         rows = list(self._list_rows(requests))
         timed_bookings = [booking for booking in bookings if booking.outcome.fit.hours]
         self._pairing = RowPairing(
             rows, timed_bookings, options.list_name, merger.is_unchanged, merger.has_values, merger.may_change
         )
         self._pairing.run()
+        if options.replaces is None or options.adopts:  # it could be a class, so only a person may decide
+            self._pairing.pair_misread_exams()
         unpaired = [booking for booking in bookings if booking not in self._pairing.paired]
         self._hand_bookings = defaultdict[Hashable, list[TermBooking]](list)
         for booking in unpaired:
             for name in () if booking.is_imported else booking.names:
                 self._hand_bookings[booking.request.faculty_id, name].append(booking)
         self._left_over = {booking.outcome.seq: booking for booking in unpaired if booking.is_active}
-        self.rows = [RowComparison(self._untimed(request)) for request in requests]
-        for row in rows:
-            self.rows[row.index] = self._permitted(row, self._compare(row))
+        compared = {row.index: self._permitted(row, self._compare(row)) for row in rows}
+        self.rows = [compared.get(index) or self._untimed(request) for index, request in enumerate(requests)]
         untimed = (request for request in requests if not (request.fit or ANY).hours)
         self._is_untimed = bool(requests) and not rows
         self._untimed_keys = {key for request in untimed for key in used_keys(state, *request.key)}
@@ -129,7 +132,8 @@ class ListComparison:
         self._unclear_faculties = defaultdict[str, list[int | None]](list)
         for faculty_id, name in context.unclear:
             self._unclear_faculties[name].append(faculty_id)
-        self._sort_unpaired(unpaired, requests, rows)
+        if unpaired:
+            self._sort_unpaired(unpaired, requests, rows)
 
     def _list_rows(self, requests: Sequence[ImportedRequest]) -> Iterator[ListRow]:
         has_classes = any(request.fit and request.fit.hours and not is_event(request.fit) for request in requests)
@@ -142,14 +146,15 @@ class ListComparison:
                 )  # fmt: skip
                 yield ListRow(index, request, request.names, origin)
 
-    def _untimed(self, request: ImportedRequest) -> ImportedRequest:
-        """Return a row without meeting times, which only its id identifies.
+    def _untimed(self, request: ImportedRequest) -> RowComparison:
+        """Pass on a row without meeting times, which only its id identifies.
 
         It gets an origin only if it has requirements anyway, because those select another policy.
         """
-        if request.fit is None or request.fit.hours:
-            return request
-        return _with_origin(request, request.fit, Origin.of(request.fit)._replace(list_name=self._options.list_name))
+        if request.fit is not None:
+            origin = Origin.of(request.fit)._replace(list_name=self._options.list_name)
+            request = _with_origin(request, request.fit, origin)
+        return RowComparison(request)
 
     def _compare(self, row: ListRow) -> RowComparison:
         if row.candidates:
@@ -163,6 +168,10 @@ class ListComparison:
         if not booking.is_active:
             return self._compare_ended(row, booking)
         if self._pairing.is_own(booking):
+            is_misread = not booking.has_origin and is_event(row.origin.times) and not booking.origin.times.weeks
+            if is_misread and not booking.outcome.fit.weeks and not self._adopts(row):
+                changes = list(self._merger.describe(row, booking, [DATES]))
+                return self._conflict(row, Conflict.MISREAD, [booking], changes)
             return self._compare_booked(row, booking)
         if booking.is_imported and not booking.origin.list_name and self._options.replaces is not False:
             return self._adopt(row, booking, [FieldChange(LIST, "", self._options.list_name)])
@@ -314,10 +323,10 @@ class ListComparison:
         """Compare a row with bookings that have other sections or names, and must be replaced."""
         changes = [FieldChange(SECTIONS, tuple(name for booking in row.former for name in booking.names), row.names)]
         if self._options.replaces is False:
-            return self._conflict(row, Conflict.REGROUPED, row.former, changes)
+            return self._conflict(row, Conflict.MISREAD, row.former, changes)
         if not self._list_wins(row):
             if any(not booking.has_origin and len(booking.names) == len(row.names) == 1 for booking in row.former):
-                return self._conflict(row, Conflict.REGROUPED, row.former, changes)
+                return self._conflict(row, Conflict.MISREAD, row.former, changes)
             for booking in row.former:
                 if self._merger.corrected_fields(booking) or self._loses_exceptions(row, booking):
                     return self._conflict(row, Conflict.CORRECTED, row.former, changes)
@@ -339,7 +348,12 @@ class ListComparison:
     def _permitted(self, row: ListRow, comparison: RowComparison) -> RowComparison:
         """Report a change to another faculty's cross-listed class for its row, if the sender may not make it."""
         allowed = self._context.faculty_ids
-        if allowed is None or self._options.replaces is False or (comparison.conflict and not comparison.amendment):
+        if (
+            not comparison.former
+            or allowed is None
+            or self._options.replaces is False
+            or (comparison.conflict and not comparison.amendment)
+        ):
             return comparison
         if {booking.request.faculty_id for booking in comparison.former} <= {*allowed, row.request.faculty_id}:
             return comparison
@@ -352,9 +366,7 @@ class ListComparison:
         faculty_ids = {request.faculty_id for request in requests}
         faculty_ids.update(faculty_id for faculty_id, _ in self._context.unclear if faculty_id is not None)
         activities = {is_event(row.origin.times) for row in rows}
-        listed_names = (
-            {(request.faculty_id, name) for request in requests for name in request.names} if bookings else ()
-        )
+        listed_names = {(request.faculty_id, name) for request in requests for name in request.names}
         for booking in bookings:
             if booking in self._pairing.paired or booking.request.faculty_id not in faculty_ids:
                 continue

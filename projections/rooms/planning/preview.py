@@ -27,6 +27,7 @@ from projections.rooms.planning.preview_results import PreviewMove as PreviewMov
 from projections.rooms.planning.preview_results import PreviewRow as PreviewRow
 from projections.rooms.planning.preview_results import since_in_effect
 from projections.rooms.planning.preview_rows import RowPreparer
+from projections.rooms.planning.term_bookings import Outcomes
 from projections.rooms.planning.term_bookings import SupersededAllocation as SupersededAllocation
 from projections.rooms.policies.planned import planned_room
 from projections.rooms.state.outcomes import CONFIRMED
@@ -108,7 +109,8 @@ class ImportPreview:
         """Decide the requests in the order in which they will be sent."""
         dry_run, open_term = self._dry_run, self._dry_run.term(term)
         dry_run.since = since_in_effect(options.since, open_term.calendar)
-        comparison = ListComparison(requests, dry_run.state, open_term, options, context)
+        outcomes = list(dry_run.state.finished_in(open_term))
+        comparison = ListComparison(requests, dry_run.state, open_term, outcomes, options, context)
         preparer = RowPreparer(dry_run, open_term, options, context.history)
         rows = [preparer.prepare(index, row) for index, row in enumerate(comparison.rows)]
         if earlier is not None:
@@ -121,17 +123,16 @@ class ImportPreview:
             unlisted=list(map(preparer.unpaired, comparison.unlisted)),
             unclear=[(key, preparer.unpaired(booking)) for key, booking in comparison.unclear],
         )  # fmt: skip
+        room_counts = self._rooms_allocated(open_term, outcomes)
         for booking in preview.withdrawn:
             dry_run.release(booking.transaction_id, booking.faculty_id)
-        room_counts = self._rooms_allocated(term)
         if preview.changed:
             preview = preview._replace(amendments=self._amend(rows, comparison.rows, term, options.by_faculty))
             preview = preview._replace(replacements=self._replace_allocations(rows, term))
         preview = self._decide_rows(preview, rows, term, planner)
         for index, stored_row in preparer.retried.items():
-            result = dry_run.stored_result(stored_row.request)
-            if result.status == rows[index].result.status:  # the log need not repeat a denial every night
-                rows[index] = stored_row._replace(result=result)
+            if stored_row.result.status == rows[index].result.status:  # the log need not repeat a denial every night
+                rows[index] = stored_row
         self._add_room_details(rows, open_term, *room_counts)
         for index, row in enumerate(comparison.rows):
             if row.same_as is not None:
@@ -185,10 +186,10 @@ class ImportPreview:
     def _reserve_rows(self, rows: list[PreviewRow], indexes: Iterable[int], term: str) -> None:
         for index in indexes:
             row = rows[index]
-            if row.seq:
-                rows[index] = row._replace(result=self._dry_run.stored_result(row.request))
-            else:
+            if not row.seq:
                 rows[index] = row._replace(result=self._dry_run.reserve(row.request, row.planned, term))
+            elif row.wish.key in self._dry_run.moved:
+                rows[index] = row._replace(result=self._dry_run.stored_result(row.request))
 
     def _add_room_details(
         self,
@@ -281,12 +282,20 @@ class ImportPreview:
             and rooms[room].seats < seats_during(requirements, times & remaining, term.calendar)
         ]
 
-    def _rooms_allocated(self, term: str) -> tuple[Counter[tuple[int, int]], Mapping[TransactionKey, int]]:
-        """Count the allocated rooms of each program, and of each transaction."""
+    def _rooms_allocated(
+        self, term: Term, outcomes: Outcomes
+    ) -> tuple[Counter[tuple[int, int]], Mapping[TransactionKey, int]]:
+        """Count the allocated and held rooms of each program, and of each transaction."""
         by_program, by_transaction = Counter[tuple[int, int]](), {}
-        for allocation in self._dry_run.state.allocations(self._dry_run.term(term)):
-            by_program[allocation.faculty_id, allocation.program_id] += len(allocation.positions)
-            by_transaction[allocation.faculty_id, allocation.request_id] = len(allocation.positions)
+        for key, outcome in outcomes:
+            if not outcome.released_seq:
+                by_transaction[key] = len(outcome.positions)
+                by_program[key[0], outcome.program_id] += by_transaction[key]
+        for hold in self._dry_run.state.holds.of_term(term):
+            reserved = hold.reserved
+            room_count = len(reserved.classrooms + reserved.labs + reserved.mobile)
+            by_transaction[reserved.faculty_id, hold.request_id] = room_count
+            by_program[reserved.faculty_id, reserved.program_id] += room_count
         return by_program, by_transaction
 
     def _plan(self, preview: ListPreview, term: str, planner: _Planner) -> ListPreview:

@@ -41,9 +41,9 @@ class RowPreparer:
 
     def prepare(self, index: int, comparison: RowComparison) -> PreviewRow:
         request, booking = comparison.request, comparison.booking
-        self._dry_run.program_id(request.faculty_id, request.program)
         if booking is not None:
             return self._served_by(comparison, booking)
+        self._dry_run.program_id(request.faculty_id, request.program)
         row = PreviewRow(
             request, _NO_RESULT, False, 0, self._dry_run.names[request.faculty_id].alike(request.program),
             former=self._allocations(comparison.former), changes=comparison.changes, conflict=comparison.conflict,
@@ -67,11 +67,11 @@ class RowPreparer:
         )  # fmt: skip
 
     def _allocations(self, bookings: Iterable[TermBooking]) -> tuple[SupersededAllocation, ...]:
-        return tuple(booking.superseded(self._term, self._options.since) for booking in bookings)
+        return tuple([booking.superseded(self._term, self._options.since) for booking in bookings])
 
     def _retries(self, index: int, stored_row: PreviewRow) -> bool:
         """Decide whether to try a request without rooms again. One that no room could satisfy always is."""
-        if self._options.again or self._dry_run.stored_result(stored_row.request).status == INVALID:
+        if self._options.again or stored_row.result.status == INVALID:
             self.retried[index] = stored_row
         return index in self.retried
 
@@ -81,9 +81,9 @@ class RowPreparer:
         original = ImportedRequest(row.line, *booking.request[1:])
         if row.key != original.key:
             row = row._replace(transaction_id=original.transaction_id, faculty_id=original.faculty_id)
-        is_amended = comparison.amendment is not None
+        is_amended, result = comparison.amendment is not None, self._dry_run.stored_result(original, outcome)
         return PreviewRow(
-            _with_dates(row, row.fit, self._term.calendar), _NO_RESULT, not is_amended, 0, (),
+            _with_dates(row, row.fit, self._term.calendar), result, not is_amended, 0, (),
             former=self._allocations(comparison.former), is_released=bool(outcome.released_seq), original=original,
             is_amended=is_amended, has_other_features=self._has_other_features(row, booking),
             seq=0 if is_amended else outcome.seq, changes=comparison.changes, conflict=comparison.conflict,
@@ -92,7 +92,7 @@ class RowPreparer:
 
     def _has_other_features(self, row: ImportedRequest, booking: TermBooking) -> bool:
         requirements, current = row.fit or ANY, booking.outcome.fit
-        if not booking.is_active or len(row.names) != len(booking.names):
+        if requirements[1:3] == current[1:3] or not booking.is_active or requirements.also != current.also:
             return False
         room_mask = sum(1 << room for room in booking.outcome.positions)
         preferences = (spelling(label) for label in requirements.wishes if label not in current.wishes)
@@ -103,7 +103,10 @@ class RowPreparer:
         """Return a row without meeting times. It was sent before if its id, or one derived from it, is known."""
         request, latest = row.wish, None
         while (outcome := self._dry_run.outcome(request)) is not None:
-            latest = row._replace(wish=request, is_known=True, is_released=bool(outcome.released_seq), seq=outcome.seq)
+            latest = row._replace(
+                wish=request, result=self._dry_run.stored_result(request, outcome), is_known=True,
+                is_released=bool(outcome.released_seq), seq=outcome.seq,
+            )  # fmt: skip
             if outcome.ending == CONFIRMED and outcome.seq not in self._withdrawn:
                 return latest
             if outcome.seq in self._withdrawn:

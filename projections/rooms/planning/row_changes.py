@@ -82,7 +82,9 @@ class RowMerger:
         return self._differing_fields(row, booking, booking.origin) if is_older_import else []
 
     def _differing_fields(self, row: ListRow, booking: TermBooking, old: Origin) -> list[str]:
-        request, new, fields = row.request, row.origin, []
+        request, new, fields = row.request, row.origin, list[str]()
+        if new[:4] == old[:4] and request.room_counts == booking.request.room_counts:
+            return fields
         if new.seats != old.seats and request.states(SEATS):
             fields.append(SEATS)
         if new.times != old.times:

@@ -87,6 +87,16 @@ class RowPairing:
         self._pair_renamed(active)
         self._pair_regrouped([booking for booking in active if not booking.has_origin])
 
+    def pair_misread_exams(self) -> None:
+        """Pair the exams whose dates an earlier release dropped with the weekly bookings that it made of them."""
+
+        def key(item: _Item) -> Hashable:
+            is_candidate = is_event(item.origin.times) == isinstance(item, ListRow)
+            return (_weekly_key(item), item.origin.seats) if is_candidate else None
+
+        older_imports = (booking for booking in self._bookings if self.is_own(booking) and not booking.has_origin)
+        self._pair_unique([booking for booking in older_imports if booking.is_active], key)
+
     def is_own(self, booking: TermBooking) -> bool:
         """Return whether this list made a booking, and may therefore change it."""
         return booking.is_imported and booking.origin.list_name == self._list_name

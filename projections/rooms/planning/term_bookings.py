@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.meeting_times import Hours, is_weekly
@@ -16,8 +16,11 @@ from projections.rooms.domain.transaction_ids import request_id_of, transaction_
 from projections.rooms.planning.import_ids import TransactionIds, next_id
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.state.outcomes import CONFIRMED, TransactionOutcome
-from projections.rooms.state.term import Term
+from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
+
+Outcomes: TypeAlias = Sequence[tuple[TransactionKey, TransactionOutcome]]
+"""The result of `WriteModel.finished_in`, which is too slow to repeat for a large term."""
 
 
 class ImportHistory(NamedTuple):
@@ -88,16 +91,16 @@ class TermBooking:
 
 
 def term_bookings(
-    state: WriteModel, term: Term, rows: Sequence[ImportedRequest], history: ImportHistory
+    state: WriteModel, term: Term, outcomes: Outcomes, rows: Sequence[ImportedRequest], history: ImportHistory
 ) -> list[TermBooking]:
     """Return the active bookings and the imported requests that were denied or released by hand, oldest first."""
     bookings, recognizer = [], _OlderImports(state, term, rows)
     amended = history.amended or {}
-    for key, outcome in state.finished_in(term):
+    for key, outcome in outcomes:
         original = state.requested(key, outcome)
         request = ImportedRequest(
             0, transaction_id_of(key[1]), key[0], state.programs[key[0], outcome.program_id],
-            outcome.asked_classrooms, outcome.asked_labs, None if original == ANY else original,
+            outcome.asked_classrooms, outcome.asked_labs, original if any(original) else None,
         )  # fmt: skip
         if (origin := Origin.from_stored(outcome.fit.origin)) is not None:
             bookings.append(TermBooking(request, outcome, request.names, origin, is_imported=True, has_origin=True))

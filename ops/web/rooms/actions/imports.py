@@ -23,7 +23,7 @@ from ops.log.reader import furthest, logs_here, place_of, read_committed
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.rooms.services.bulk_submit import BulkSubmission
 from ops.rooms.services.import_limits import ExceededLimit, exceeded_limit
-from ops.rooms.services.import_preview import preview_import, unclear_names
+from ops.rooms.services.import_preview import YOUNG_OBJECTS_MAX, preview_import, unclear_names
 from ops.rooms.services.new_requests import default_start
 from ops.rooms.services.preview_mismatches import MismatchCause, PreviewMismatch
 from ops.rooms.services.term_for_import import import_history
@@ -43,9 +43,6 @@ PREVIEWS_MAX: Final = 8
 
 PREVIEW_WAIT_S: Final = 300.0
 PROGRESS_INTERVAL_S: Final = 0.25
-YOUNG_OBJECTS_MAX: Final = 100_000
-"""The garbage collector's threshold during a preview. At its default, large files would be rescanned many times."""
-
 _preview_slots = threading.BoundedSemaphore(PREVIEWS_MAX)
 
 

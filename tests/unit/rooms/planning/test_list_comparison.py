@@ -322,3 +322,13 @@ def test_section_that_kept_two_rooms_is_recognized_without_the_option(registrar)
     registrar.send("", text, keeps_rooms=True)
     registrar.send("", text)
     assert (registrar.kinds(), len(registrar.rooms())) == (["unchanged"] * 2, 2)
+
+
+def test_exam_that_an_earlier_release_booked_weekly_is_corrected_only_on_request(registrar):
+    registrar.send_as_released("Art,A,30,Mo 8-10,")
+    exam = "Art,A,30,Mo 8-10,16-16"
+    assert registrar.send(exam, WEEKS, **ASKING).rows[0].conflict == Conflict.MISREAD
+    assert registrar.preview(exam, WEEKS).rows[0].former == (), "a script's list never changes what may be a class"
+    registrar.send(exam, WEEKS, adopts=True)
+    [section] = registrar.sections()
+    assert [str(meeting.day) for meeting in section.when.occurrences()] == ["2026-12-14"]

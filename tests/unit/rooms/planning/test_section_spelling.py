@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from nodes.imports.requests import read_requests
-from nodes.imports.section_spelling import with_known_spellings
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
+from projections.rooms.planning.preview import ImportPreview
 from tests.unit.rooms.driver import Driver
 
 TERM = "2025-2"
@@ -22,15 +22,18 @@ def send():
 
     def send(*rows):
         data = "\n".join(("Course;Group;Hours", *rows)).encode()
-        inventory = driver.machine.inventory
-        requests = with_known_spellings(read_requests(data, TERM, {1: "Artes"}, faculty_id=1).requests, inventory, TERM)
+        inventory, machine = driver.machine.inventory, driver.machine.fresh()
+        machine.restore(driver.machine.to_plain())
+        preview = ImportPreview(machine, driver.batches[-1].last_seq, driver.now_us, {1: "Artes"})
+        rows = preview.trials(read_requests(data, TERM, {1: "Artes"}, faculty_id=1).requests, TERM)
+        requests = [row.request for row in rows]
         for request in requests:
             program_id = programs.setdefault(request.program, len(programs) + 1)
             driver.do(
                 Reserve(request.transaction_id, 1, "Artes", program_id, request.program, TERM, 1, 0, fit=request.fit)
             )
             driver.do(Answer(request.transaction_id, 1, accept=True))
-        return requests, len(list(inventory.confirmed(inventory.terms[TERM])))
+        return [request[:7] for request in requests], len(list(inventory.confirmed(inventory.terms[TERM])))
 
     return send
 
@@ -48,8 +51,8 @@ def test_reimporting_a_section_with_another_spelling_creates_no_new_request(send
 def test_two_spellings_of_a_section_name_in_one_file_are_separate_sections(send):
     send("Art;A;Mo 8-10")
     requests, allocations = send("Art;A;Mo 8-10", "Art;a;Mo 8-10")
-    assert ([request.fit.group for request in requests], allocations) == (["A", "a"], 2)
-    assert send("Art;a;Mo 8-10") == ([requests[1]._replace(line=2)], 2)
+    assert ([request[6].group for request in requests], allocations) == (["A", "a"], 2)
+    assert send("Art;a;Mo 8-10") == ([(2, *requests[1][1:])], 2)
 
 
 def test_sections_with_different_numbers_are_not_treated_as_respellings(send):
@@ -60,5 +63,5 @@ def test_sections_with_different_numbers_are_not_treated_as_respellings(send):
 def test_edited_row_reuses_the_stored_section_spelling_and_is_sent_once(send):
     send("Art;01;Mo 8-10")
     edited_import = send("Art;1;Tu 8-10")
-    assert (edited_import[0][0].fit.group, edited_import[1]) == ("01", 2)
+    assert (edited_import[0][0][6].group, edited_import[1]) == ("01", 2)
     assert send("Art;1;Tu 8-10") == send("Art;01;Tu 8-10") == edited_import
