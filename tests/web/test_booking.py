@@ -38,7 +38,7 @@ def rooms_of(site: Site, program: str) -> list[list[str]]:
 def test_event_is_booked_cancelled_and_restored(site: Site, visit: Visitor) -> None:
     page = visit("/hoy")
     page.locator("nav a[href='/pedir/aula']").click()
-    for name, value in {"titulo": "Defensa <b>", "fecha": "2026-10-20", "desde": "11:00", "personas": "30"}.items():
+    for name, value in {"titulo": "Defensa <b>", "fecha": "2026-11-03", "desde": "11:00", "personas": "30"}.items():
         page.locator(f"#{name}").fill(value)
     expect(page.locator("#hasta")).to_have_value("12:00")
     expect(page.locator("#count")).to_have_text("Hay 379 aulas adecuadas libres.")
@@ -50,11 +50,11 @@ def test_event_is_booked_cancelled_and_restored(site: Site, visit: Visitor) -> N
     visit.check_look(page, "meeting")
 
     click(page, "Cancelar sesión")
-    confirm(page, ["Ya no se reúne: 20 de octubre, 11:00–12:00, en B01-C04."])
+    confirm(page, ["Ya no se reúne: 3 de noviembre, 11:00–12:00, en B01-C04."])
     visit.check_look(page, "meeting-cancelled")
     assert rooms_of(site, "Defensa <b>") == [[]]
     click(page, "Deshacer")
-    confirm(page, ["Ahora se reúne: 20 de octubre, 11:00–12:00, en B01-C04."])
+    confirm(page, ["Ahora se reúne: 3 de noviembre, 11:00–12:00, en B01-C04."])
     assert rooms_of(site, "Defensa <b>") == [["B01-C04"]]
     site.run("audit", "check")
 
