@@ -255,7 +255,8 @@ def test_cancelled_single_booking_frees_its_room_and_stays_visible(campus, site)
     campus.book("talk", hours=(), dates=(("2027-03-16", 600, 660),), seats=15)
     site.read_log()
     booked = site.follower.history.wish_of(1).fit
-    campus.correct(amendments=(exact_amendment((1, "talk"), booked, without_meetings(booked)),), exact=True)
+    cancelled = without_meetings(booked, PlacementQuery(site.follower.history, TERM).calendar)
+    campus.correct(amendments=(exact_amendment((1, "talk"), booked, cancelled),), exact=True)
     assert entries(site, "/aulas?fecha=2027-03-16&desde=10:00")["A1"][0].startswith("changed: Sistemas talk")
     assert "has no room" not in site.text("/aulas?fecha=2027-03-16")
 
