@@ -36,8 +36,8 @@ from ops.web.rooms.actions.new_faculties import UnknownFaculties
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.import_columns import REQUEST_FILES, ColumnChooser
+from ops.web.rooms.pages.import_preview import ImportView
 from ops.web.rooms.views.faculty_order import ordered_faculties
-from ops.web.rooms.views.import_preview import ImportView
 from ops.web.rooms.views.localization import refused
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, site_of, texts_in
