@@ -39,7 +39,7 @@ from projections.rooms.decisions.retries import repeat_finished, repeat_hold, wi
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import ID_MAX, Quotas
 from projections.rooms.domain.requested_dates import from_day, has_met, resolve_dates
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import ANY, Requirements, allocation_requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, parse_date, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import event_of, faculty_actor
@@ -131,7 +131,7 @@ def _decide_new(
         unknown_reason = term_reason("the term (semester)", command.term, suffix, _sorted_terms(settings.terms))
         return ReadResult(invalid(command.transaction_id, commands.UNKNOWN_TERM, unknown_reason))
     unsatisfiable = None
-    if command.fit is not None:
+    if command.fit is not None and allocation_requirements(command.fit) is not None:
         unsatisfiable = _refuse_unsatisfiable(settings, command, command.fit, term)
         # A list row that no room could satisfy is recorded, so that it stays on the list of pending decisions.
         if unsatisfiable and not (command.fit.origin and unsatisfiable.code == commands.NO_SUCH_ROOM and term):
@@ -315,7 +315,8 @@ def _select_rooms(
     settings: DecisionSettings, command: Reserve, term: Term
 ) -> tuple[RoomSelection | None, int, tuple[str, ...]]:
     """Return the rooms for a request or None for a denial, the number of the deciding policy, and its shortages."""
-    catalog, classrooms, labs, requirements = term.catalog, command.classrooms, command.labs, command.fit
+    catalog, classrooms, labs = term.catalog, command.classrooms, command.labs
+    requirements = allocation_requirements(command.fit)
     free_mask = term.free_at(() if requirements is None else requirements.times) & catalog.open_to(command.faculty_id)
     selection, policy_number = None, PLANNED
     if (room := command.planned) is not None:
@@ -397,7 +398,7 @@ def _shortages(command: Reserve, selection: RoomSelection | None, free_labs: int
     missing_labs = command.labs - len(selection.labs)
     if not missing_labs and len(selection.classrooms) == command.classrooms:
         return ()
-    are_exhausted = missing_labs and not (free_labs and (command.fit or command.planned))
+    are_exhausted = missing_labs and not (free_labs and (allocation_requirements(command.fit) or command.planned))
     labs_exhausted = (commands.LABS_EXHAUSTED,) if are_exhausted else ()
     is_fully_served = len(selection.classrooms) == command.classrooms and len(selection.mobile) == missing_labs
     return labs_exhausted if is_fully_served else (*labs_exhausted, commands.NOT_ENOUGH_ROOMS)

@@ -191,6 +191,13 @@ _STORED_LENGTHS: Final = [
 ]
 
 
+def allocation_requirements(requirements: Requirements | None) -> Requirements | None:
+    """Return None for a request that has only details or an origin, because those must not affect its rooms."""
+    if requirements is None or requirements.hours or not (requirements.details or requirements.origin):
+        return requirements
+    return None if requirements._replace(details=(), origin=()) == ANY else requirements
+
+
 def section_name(program: str, group: str | None) -> str:
     """Return a section's display name: its program, followed by its group if it has one (`Física 02`)."""
     return f"{program} {group}" if group else program

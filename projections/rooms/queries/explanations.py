@@ -27,7 +27,7 @@ from projections.rooms.domain.meeting_times import (
     weeks_in,
 )
 from projections.rooms.domain.requested_dates import within
-from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.requirements import ANY, Requirements, allocation_requirements, section_name
 from projections.rooms.domain.term_calendar import requested_times
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.store import OccupiedRoom, RequestHistory, RequestParameters
@@ -216,6 +216,8 @@ def reason_of(chronicle: RequestHistory, number: int) -> ResultExplanation:
     if row is None:
         raise KeyError(number)
     parameters = chronicle.wish_at(row, number)
+    if parameters.policy != BY_FIT.number:
+        parameters = parameters._replace(fit=allocation_requirements(parameters.fit))
     requirements = parameters.fit or ANY
     hours = requirements.times
     term = chronicle.terms[parameters.term]

@@ -24,6 +24,7 @@ from projections.rooms.domain.meeting_times import clock, hours_of, weeks_of
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
+from projections.rooms.queries.explanations import reason_of
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.undo import UndoRefused, inverse_of, last_correction
 from tests.unit.rooms.driver import Driver
@@ -378,3 +379,17 @@ def test_section_whose_meetings_all_fall_in_breaks_lacks_no_room(campus):
 def test_retry_after_a_move_from_today_names_only_the_current_room(running):
     running.move("algebra", "A1", "A3", FROM_TODAY)
     assert running.book("algebra", seats=15).now == ("A3",)
+
+
+@pytest.mark.parametrize("fields", [{"details": (("title", "Algebra"),)}, {"origin": (("row", "7"),)}])
+def test_details_and_origin_do_not_affect_allocation(fields):
+    rooms = [Room("A1", "classroom", "A", 20), Room("A2", "classroom", "A", 20)]
+    catalog = Catalog.listed([*rooms, Room("A1+A2", "classroom", "A", 40, parts=("A1", "A2"))])
+    results = []
+    for requirements in (None, Requirements(**fields)):
+        driver = Driver(RoomsMachine(catalog))
+        driver.begin_epoch()
+        result = driver.reserve("talk", 1, 0, fit=requirements, accept=True)
+        history = RequestHistory.of(driver.batches)
+        results.append((result.classrooms, history.wish_of(0).policy, reason_of(history, history.decided[0])))
+    assert results[0] == results[1]
