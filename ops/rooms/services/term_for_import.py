@@ -12,6 +12,7 @@ from nodes.rooms.catalog_file import configured_calendars, configured_catalog
 from nodes.rooms.wire.messages import Receipt
 from ops.terminal.time_zone import configured_zone
 from ops.text.reasons import HOURS_CHANGED, ROW_CHANGED, ROW_MISSING
+from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.history.store import CONFIRMED, NOTE, RELEASED, RESULTS, RequestHistory
 from projections.rooms.planning.preview_results import ListPreview
@@ -32,16 +33,18 @@ def term_details(history: RequestHistory | None, config: ClusterConfig, term: st
     cross_listed = {
         name for row in open_denials(history, term) if (names := names_of_row(history, row))[1:] for name in names
     }
-    series_counts = Counter[str]()
+    series_counts = Counter[tuple[str, int, str, bool]]()
     for row in range(history.rows_until(history.terms[term].opened_seq), len(history.result)):
         parameters = history.wish_of(row)
         if history.result[row] == _CONFIRMED and parameters.term == term and (requirements := parameters.fit):
             names = section_name(history.program_of(row), requirements.group), *requirements.also
             if names[1:]:
                 cross_listed.update(names)
-            for name in names if requirements.origin and not is_event(requirements) else ():
-                series_counts[name] += 1
-    divided = frozenset(name for name, count in series_counts.items() if count > 1)
+            if not is_event(requirements) and (origin := Origin.from_stored(requirements.origin)):
+                # A section's lab, or its tutorial in another list, is no part of the same classes.
+                owner = history.asker_of(row).faculty_id, origin.list_name, parameters.classrooms > 0
+                series_counts.update((name, *owner) for name in names)
+    divided = frozenset(name for (name, *_), count in series_counts.items() if count > 1)
     calendar, catalog = history.terms[term].calendar_at(history.seq), history.terms[term].catalog
     return TermDetails(calendar, catalog, frozenset(cross_listed), configured_zone(), divided)
 
@@ -61,7 +64,7 @@ def import_history(history: RequestHistory | None, term: str) -> ImportHistory:
         has_no_origin = parameters.term == term and not (parameters.fit or ANY).origin
         if has_no_origin and (requirements := _imported_values(history, row)) is not None:
             amended[history.answered[row]] = requirements
-    return ImportHistory(withdrawn, dismissed, amended)
+    return ImportHistory(withdrawn, dismissed, amended, {history.decided[row] for row in open_denials(history, term)})
 
 
 def _reason(history: RequestHistory, seq: int) -> str:
@@ -75,6 +78,8 @@ def _imported_values(history: RequestHistory, row: int) -> Requirements | None:
     for version in history.versions[row][1:]:
         if _reason(history, version.seq) == ROW_CHANGED:
             old, new = (history.wish_at(row, seq).fit or ANY for seq in (version.seq - 1, version.seq))
+            if new.origin:  # the request has none now, so this import was undone
+                continue
             changes = {name: value for name, value in new._asdict().items() if value != getattr(old, name)}
             imported = (imported or history.wish_at(row, 0).fit or ANY)._replace(**changes)
     return imported

@@ -149,11 +149,12 @@ class ListComparison:
     def _untimed(self, request: ImportedRequest) -> RowComparison:
         """Pass on a row without meeting times, which only its id identifies.
 
-        It gets an origin only if it has requirements anyway, because those select another policy.
+        A plain row of an unnamed list gets no origin, so that its event keeps the form that older releases read.
         """
-        if request.fit is not None:
-            origin = Origin.of(request.fit)._replace(list_name=self._options.list_name)
-            request = _with_origin(request, request.fit, origin)
+        if request.fit is not None or self._options.list_name:
+            requirements = request.fit or ANY
+            origin = Origin.of(requirements)._replace(list_name=self._options.list_name)
+            request = _with_origin(request, requirements, origin)
         return RowComparison(request)
 
     def _compare(self, row: ListRow) -> RowComparison:
@@ -392,9 +393,7 @@ class ListComparison:
     def _is_missing(self, booking: TermBooking, faculty_ids: Collection[int], activities: Collection[bool]) -> bool:
         """Return whether a booking came from a list like this one, and still needs a room or a decision."""
         outcome, origin = booking.outcome, booking.origin
-        if not self._pairing.is_own(booking) or outcome.released_seq or outcome.seq in self._context.history.dismissed:
-            return False
-        if not booking.is_active and not (booking.has_origin and outcome.ending == DENIED):
+        if not self._pairing.is_own(booking) or not (booking.is_active or self._is_open_denial(booking)):
             return False
         if not outcome.fit.hours:
             return self._is_untimed and booking.request.key not in self._untimed_keys
@@ -402,6 +401,11 @@ class ListComparison:
         is_covered = is_event(origin.times) in activities or (origin.is_beside_classes and False in activities)
         has_all_faculties = all(faculty_id in faculty_ids for faculty_id, _ in origin.members)
         return is_covered and has_all_faculties and bool(self._merger.meetings(stated_times(outcome.fit), booking))
+
+    def _is_open_denial(self, booking: TermBooking) -> bool:
+        open_denials = self._context.history.open_denials
+        is_denial = booking.has_origin and booking.outcome.ending == DENIED
+        return is_denial and (open_denials is None or booking.outcome.seq in open_denials)
 
 
 def _with_origin(request: ImportedRequest, requirements: Requirements, origin: Origin) -> ImportedRequest:

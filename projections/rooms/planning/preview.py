@@ -136,7 +136,7 @@ class ImportPreview:
         self._add_room_details(rows, open_term, *room_counts)
         for index, row in enumerate(comparison.rows):
             if row.same_as is not None:
-                rows[index] = rows[row.same_as]._replace(wish=rows[index].wish)
+                rows[index] = _as_classmate(rows[index].wish, rows[row.same_as])
         return preview
 
     def _decide_rows(self, preview: ListPreview, rows: list[PreviewRow], term: str, planner: _Planner) -> ListPreview:
@@ -333,6 +333,15 @@ class ImportPreview:
             planned_room(open_term.catalog, free_mask, request.classrooms, request.labs, request.fit, row.planned)
             is not None
         )
+
+
+def _as_classmate(request: ImportedRequest, lead: PreviewRow) -> PreviewRow:
+    """Return a row that shares the request of `lead`, the row that stands for their cross-listed class."""
+    if lead.original is not None or lead.is_refused:
+        return lead._replace(wish=request)
+    # The class gets a new request. Its old one must not be sent again with this row's values.
+    request = request._replace(transaction_id=lead.wish.transaction_id, faculty_id=lead.wish.faculty_id)
+    return lead._replace(wish=request, original=lead.wish)
 
 
 def _mark_refused(row: PreviewRow, refusal: Result) -> PreviewRow:

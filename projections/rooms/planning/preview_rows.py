@@ -119,14 +119,16 @@ class RowPreparer:
     def _as_new_request(self, row: PreviewRow) -> PreviewRow:
         """Give a section an unused id and the meetings that the primary will book, and drop unknown preferences."""
         request, calendar, since = row.wish, self._term.calendar, self._dry_run.since
-        while self._dry_run.outcome(request) is not None:
+        had_rooms = bool(row.former) and self._options.replaces is not False
+        while (outcome := self._dry_run.outcome(request)) is not None:
+            had_rooms = had_rooms or bool(outcome.released_seq)
             request = request._replace(transaction_id=next_id(request.transaction_id))
         requirements = request.fit or ANY
         missing_labels = [label for label in requirements.wishes if spelling(label) not in self._labelled]
         if missing_labels or requirements.wishes[LABELS_ASKED_MAX:]:
             preferences = [label for label in requirements.wishes if label not in missing_labels]
             requirements = requirements._replace(wishes=tuple(preferences[:LABELS_ASKED_MAX]))
-        if row.former and self._options.replaces is not False:
+        if had_rooms:
             requirements = without_past(requirements, calendar, since)
         if date_scope(calendar, since).is_default:
             requirements = requirements._replace(since=since)

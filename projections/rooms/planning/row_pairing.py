@@ -84,6 +84,7 @@ class RowPairing:
             if bookings is active:
                 self._pair_cross_listed(active)
             self._pair_remaining(bookings)
+        self._pair_resized(active)
         self._pair_renamed(active)
         self._pair_regrouped([booking for booking in active if not booking.has_origin])
 
@@ -153,6 +154,17 @@ class RowPairing:
                 self.paired.update(candidates)
                 for row in rows:
                     row.candidates = candidates
+
+    def _pair_resized(self, bookings: Iterable[TermBooking]) -> None:
+        """Pair a short course that has become so short that it counts as an event, or the reverse.
+
+        At least half of the weeks must remain, because an exam can take place at the hours of its class.
+        """
+        for rows, candidates in self._groups(bookings, lambda item: (_weekly_key(item), room_kind(item))):
+            if len(rows) == len(candidates) == 1 and self._may_change(rows[0], candidates[0]):
+                new_weeks, old_weeks = rows[0].origin.times.weeks, candidates[0].origin.times.weeks
+                if 2 * (new_weeks & old_weeks).bit_count() >= (new_weeks | old_weeks).bit_count() > 0:
+                    self._pair(rows[0], candidates[0])
 
     def _pair_renamed(self, bookings: Iterable[TermBooking]) -> None:
         """Pair rows whose section got another name. Their times must be the same, as an id may be a row number."""

@@ -30,11 +30,13 @@ class ImportHistory(NamedTuple):
     - `dismissed`: someone dismissed their denial
     - `amended`: for requests without an origin that an import amended, the values that it last imported. None if
       that is unknown; all their amendments then count as imported
+    - `open_denials`: the denials that still need a decision; None if that is unknown
     """
 
     withdrawn: Collection[int] = frozenset()
     dismissed: Collection[int] = frozenset()
     amended: Mapping[int, Requirements] | None = None
+    open_denials: Collection[int] | None = None
 
 
 class SupersededAllocation(NamedTuple):
@@ -109,6 +111,8 @@ def term_bookings(
             bookings.append(TermBooking(request, outcome, request.names, origin, is_imported=True))
         elif outcome.fit.hours and outcome.ending == CONFIRMED:
             bookings.append(TermBooking(request, outcome, request.names, Origin.of(outcome.fit), is_imported=False))
+    confirmed = {booking.outcome.seq: booking for booking in bookings if booking.outcome.ending == CONFIRMED}
+    bookings = [booking for booking in bookings if not _is_failed_change(booking, confirmed)]
     replaced = {seq for booking in bookings for seq in booking.origin.replaces}.union(history.withdrawn)
     bookings = [
         booking
@@ -116,6 +120,17 @@ def term_bookings(
         if booking.is_active or (booking.is_imported and booking.outcome.seq not in replaced)
     ]
     return sorted(bookings, key=lambda booking: booking.outcome.seq)
+
+
+def _is_failed_change(booking: TermBooking, confirmed: Mapping[int, TermBooking]) -> bool:
+    """Return whether a request got no rooms while the booking that it was to replace still had its own.
+
+    The row then still stands for that booking, which must not count as missing.
+    """
+    if booking.outcome.ending == CONFIRMED:
+        return False
+    replaced = (confirmed[seq] for seq in booking.origin.replaces if seq in confirmed)
+    return any(old.is_active or old.outcome.released_seq > booking.outcome.seq for old in replaced)
 
 
 class _OlderImports:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from projections.rooms.commands import CANCELED, DENIED, INVALID, Amendment, CloseTerm
+from projections.rooms.commands import CANCELED, DENIED, INVALID, Amendment, CloseTerm, Release
 from projections.rooms.domain.meeting_times import hours_of, weeks_of
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.changed_rows import match_rows
 from projections.rooms.planning.list_comparison import Conflict
 from projections.rooms.queries.pending_decisions import names_of_row, open_denials
+from projections.rooms.queries.undo import inverse_of, last_correction
 from tests.unit.rooms.planning.campus import TERM
 from tests.unit.rooms.planning.registrar import HEADER, OPERATOR, Registrar
 
@@ -332,3 +333,78 @@ def test_exam_that_an_earlier_release_booked_weekly_is_corrected_only_on_request
     registrar.send(exam, WEEKS, adopts=True)
     [section] = registrar.sections()
     assert [str(meeting.day) for meeting in section.when.occurrences()] == ["2026-12-14"]
+
+
+def test_section_keeps_its_room_if_the_rooms_for_its_change_are_taken_after_the_preview(registrar):
+    changed = "Art,A,20,Tu 8-10,2,0"
+    registrar.send("Art,A,20,Mo 8-10,1,0", LABS)
+    preview = registrar.preview(changed, LABS)
+    others = [registrar.book(name, 35, "TU 08:00-10:00") for name in ("Law A", "Bio A")]
+    assert registrar.request(preview.rows[0]).status == DENIED
+    registrar.send(changed, LABS, again=True, releases_missing=True)
+    assert (registrar.kinds(), registrar.rooms()[0]) == (["unplaced"], "Art A 20 MO 08 computers")
+    registrar.driver.do(Release(others[0], 1, OPERATOR, "by hand"))
+    for kind in ("changed", "unchanged"):
+        registrar.send(changed, LABS)
+        assert registrar.kinds() == [kind]
+    assert [room[9:11] for room in registrar.rooms() if room.startswith("Art")] == ["TU", "TU"]
+
+
+def test_rows_of_a_cross_listed_class_share_the_request_that_replaces_it(registrar):
+    registrar.send("1,Art,A,10,Mo 8-10,K\n1,Law,B,15,Mo 8-10,K", CLASSES, cross_listed=True)
+    registrar.send("Art,A,10,We 8-10,pc\nLaw,B,15,We 8-10,pc")
+    assert registrar.rooms() == ["Art A / Law B 25 WE 08 computers"]
+    assert [row.transaction_id for row in registrar.report.rows] == [registrar.sections()[0].transaction_id] * 2
+
+
+def test_denial_that_was_solved_is_not_missing(registrar):
+    registrar.send("Art,A,80,Mo 8-10,\nLaw,A,80,Mo 8-10,")
+    registrar.release(0)
+    registrar.book("Law A", 80, "MO 08:00-10:00")
+    registrar.send("Law,A,80,Mo 8-10,")
+    assert registrar.kinds() == ["unchanged"]
+
+
+def test_hand_booking_is_safe_again_after_the_import_that_took_it_over_is_undone(registrar):
+    registrar.book("Art A", 30, "MO 08:00-10:00")
+    registrar.send("Art,A,30,Mo 9-11,", adopts=True)
+    history = registrar.history
+    registrar.driver.do(inverse_of(history, last_correction(history), "undo", OPERATOR, "mistake"))
+    registrar.send("Law,A,30,Tu 8-10,", releases_missing=True)
+    assert registrar.rooms()[0] == "Art A 30 MO 08 computers"
+
+
+def test_tutorial_in_another_list_does_not_divide_a_section_that_names_two_rooms(registrar):
+    lectures = "Course,Section,Students,Hours,Room\nArt,A,20,Mo 8-10,plain\nArt,A,20,Tu 8-10,large"
+    registrar.send("", lectures)
+    registrar.send("Art,A,20,Th 8-10,", list_name="tutorials")
+    registrar.send("", lectures)
+    assert registrar.kinds() == ["unchanged"]
+
+
+def test_named_lists_without_meeting_times_are_kept_apart():
+    registrar, header = Registrar(), "Course,Classrooms\n"
+    registrar.send("Art,1", header, list_name="day")
+    registrar.send("Law,1", header, releases_missing=True)
+    assert registrar.names() == {"Art", "Law"}
+    registrar.send("Bio,1", header, list_name="day")
+    assert registrar.kinds() == ["new", "Art"]
+
+
+@pytest.mark.parametrize(("old", "new", "meetings"), [("1-4", "1-3", [3]), ("1-3", "1-4", [4]), ("1-4", "4-4", [4, 1])])
+def test_short_course_can_change_its_length_and_an_exam_at_its_hours_is_new(registrar, old, new, meetings):
+    registrar.send(f"Art,A,30,Mo 8-10,{old}", WEEKS)
+    for _ in range(2):
+        registrar.send(f"Art,A,30,Mo 8-10,{new}", WEEKS, **ASKING)
+    assert registrar.kinds() == ["unchanged"]
+    assert [len(section.when.occurrences()) for section in registrar.sections()] == meetings
+
+
+def test_row_that_returns_in_a_running_term_does_not_book_its_past_meetings_again(registrar):
+    both = "Art,A,80,Mo 8-10,1-12\nLaw,A,30,Tu 8-10,"
+    registrar.send(both, WEEKS)
+    registrar.send("Law,A,30,Tu 8-10,", WEEKS, since="2026-10-05", releases_missing=True)
+    for kind in ("new", "unchanged"):
+        registrar.send(both, WEEKS, since="2026-10-12")
+        assert registrar.kinds() == [kind, "unchanged"]
+    assert str(registrar.sections()[-1].when.occurrences()[0].day) == "2026-10-12"
