@@ -84,7 +84,7 @@ class RowPreparer:
         is_amended, result = comparison.amendment is not None, self._dry_run.stored_result(original, outcome)
         return PreviewRow(
             _with_dates(row, row.fit, self._term.calendar), result, not is_amended, 0, (),
-            former=self._allocations(comparison.former), is_released=bool(outcome.released_seq), original=original,
+            former=self._allocations(comparison.former), is_released=booking.is_released, original=original,
             is_amended=is_amended, has_other_features=self._has_other_features(row, booking),
             seq=0 if is_amended else outcome.seq, changes=comparison.changes, conflict=comparison.conflict,
             corrections=comparison.corrections, postponed=comparison.postponed,

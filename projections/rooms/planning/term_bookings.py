@@ -66,7 +66,12 @@ class TermBooking:
     @property
     def is_active(self) -> bool:
         """Whether it was confirmed and has not been released."""
-        return self.outcome.ending == CONFIRMED and not self.outcome.released_seq
+        return self.outcome.ending == CONFIRMED and not self.is_released
+
+    @property
+    def is_released(self) -> bool:
+        """Whether its rooms were released, or all its meetings were cancelled."""
+        return bool(self.outcome.released_seq) or self.outcome.fit.is_cancelled
 
     def belongs_to(self, name: str, faculty_id: int) -> bool:
         """Return whether one of its names may be this faculty's. Only an origin records those of further names."""

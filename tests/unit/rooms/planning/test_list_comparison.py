@@ -91,6 +91,14 @@ def test_release_by_hand_stays_until_the_row_has_new_times_and_the_list_wins(reg
     assert registrar.rooms() == ["Art A 35 MO 08 plain"], "the first version of the row is not mistaken for released"
 
 
+def test_section_whose_meetings_were_all_cancelled_counts_as_released(registrar):
+    registrar.send("Art,A,35,Mo 8-10,")
+    registrar.amend(0, cancels=True)
+    seq = registrar.seq
+    registrar.send("Art,A,62,Mo 8-10,")
+    assert (registrar.report.rows[0].status, registrar.seq) == (CANCELED, seq)
+
+
 def test_midterm_booked_by_hand_is_not_taken_for_the_final(registrar):
     registrar.send("Art,A,30,Mo 8-10,", WEEKS)
     registrar.book("Art A", 30, "TH 14:00-16:00", weeks=weeks_of(["4"]))
