@@ -9,6 +9,7 @@ Examples:
 from __future__ import annotations
 
 import os
+import signal
 import subprocess
 import sys
 import sysconfig
@@ -108,7 +109,9 @@ def _run_with(python: str) -> int:
         [packages] = Path(environment).glob("lib/*/site-packages")
         (packages / "packages.pth").write_text(f"{sysconfig.get_path('purelib')}\n{THIS.root}\n", encoding="utf-8")
         command = [f"{environment}/bin/python", "-m", "tests.bench.comparison", *sys.argv[1:]]
-        return subprocess.run(command, check=False).returncode
+        with subprocess.Popen(command) as process:
+            signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches the child, which must stop its servers
+            return process.wait()
 
 
 if __name__ == "__main__":

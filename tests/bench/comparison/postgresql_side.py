@@ -129,7 +129,7 @@ SELECT pg_advisory_xact_lock_shared(1);
         encoding="utf-8",
     )
     command = [
-        database.programs / "pgbench", "--no-vacuum", "--log", f"--file={script}", f"--protocol={protocol}",
+        str(database.programs / "pgbench"), "--no-vacuum", "--log", f"--file={script}", f"--protocol={protocol}",
         f"--client={clients}", f"--transactions={warm_up_steps + 1 + len(numbers) // clients}", "--max-tries=10",
         f"--define=step={-warm_up_steps}", database.address,
     ]  # fmt: skip
@@ -158,7 +158,7 @@ SELECT pg_advisory_xact_lock_shared(1);
 
 @contextmanager
 def _session(database: PostgreSQL) -> Iterator[subprocess.Popen[str]]:
-    command = [database.programs / "psql", "-XAtq", database.address]
+    command = [str(database.programs / "psql"), "-XAtq", database.address]
     with subprocess.Popen(
         command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, **database.process_options
     ) as process:
