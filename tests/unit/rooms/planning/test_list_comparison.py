@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from ops.rooms.services.correction_effects import exact_amendment
 from projections.rooms.commands import CANCELED, DENIED, INVALID, Amendment, CloseTerm, Release
 from projections.rooms.domain.meeting_times import hours_of, weeks_of
 from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.requested_dates import without_meetings
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.planning.changed_rows import match_rows
 from projections.rooms.planning.list_comparison import Conflict
@@ -93,7 +95,10 @@ def test_release_by_hand_stays_until_the_row_has_new_times_and_the_list_wins(reg
 
 def test_section_whose_meetings_were_all_cancelled_counts_as_released(registrar):
     registrar.send("Art,A,35,Mo 8-10,")
-    registrar.amend(0, cancels=True)
+    [section] = registrar.sections()
+    cancelled = without_meetings(section.fit, registrar.report.calendar)
+    amendment = exact_amendment((1, section.transaction_id), section.fit, cancelled)
+    registrar.correct("cancelled", amendments=(amendment,), exact=True)
     seq = registrar.seq
     registrar.send("Art,A,62,Mo 8-10,")
     assert (registrar.report.rows[0].status, registrar.seq) == (CANCELED, seq)
