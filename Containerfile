@@ -1,4 +1,4 @@
-# A whole cluster and its web interface in one container; see docs/deploy.md.
+# A whole cluster and its web interface in one container; see docs/operate/install.md.
 # BASE can be any image based on Debian with Python 3.11 or newer and its venv module.
 ARG BASE=python:3.12-slim
 

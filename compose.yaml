@@ -1,4 +1,4 @@
-# Aulario with Prometheus and Grafana; see docs/deploy.md.
+# Aulario with Prometheus and Grafana; see docs/operate/install.md.
 #
 #   docker compose up --detach --wait
 #   docker compose exec aulario aulario web link

@@ -1,4 +1,5 @@
 """Replication and failover: the replica and the witness as pure state machines, and the messages between them.
 
-Start with `es.replication.replica`. The rules (R1-R17) and invariants (I1-I9) cited here are in docs/replication.md.
+Start with `es.replication.replica`. The rules (R1-R17) and invariants (I1-I9) cited here are in
+docs/internals/replication.md.
 """

@@ -1,4 +1,4 @@
-"""Check a simulated cluster against the replication invariants I1–I8 and rule R13 of docs/replication.md.
+"""Check a simulated cluster against the replication invariants I1–I8 and rule R13 of docs/internals/replication.md.
 
 Also checks that the log respects real-time order, and that rebuilding the witness's membership record from any set of
 disks loses no committed event (R10). I9 is checked by the application.

@@ -28,7 +28,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "Requests are not answered until a server becomes primary."
-              runbook_url: "docs/alerts.md#noprimary"
+              runbook_url: "docs/operate/troubleshooting.md#noprimary"
               summary: "Cluster c has no primary"
   - name: "NoPrimary: no server answers at all"
     interval: 5s
@@ -53,7 +53,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "Requests are not answered until a server becomes primary."
-              runbook_url: "docs/alerts.md#noprimary"
+              runbook_url: "docs/operate/troubleshooting.md#noprimary"
               summary: "Cluster c has no primary"
   - name: "NoPrimary: a failover between two scrapes is no alert"
     interval: 5s
@@ -96,7 +96,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "The one with the lower epoch is cut off and cannot commit. Equal epochs indicate a bug."
-              runbook_url: "docs/alerts.md#twoprimaries"
+              runbook_url: "docs/operate/troubleshooting.md#twoprimaries"
               summary: "2 servers of cluster c report the primary role"
   - name: "TwoPrimaries: one is right"
     interval: 5s
@@ -133,7 +133,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "Two logs of c differ. Acknowledgements rejected so far: 1."
-              runbook_url: "docs/alerts.md#digestmismatch"
+              runbook_url: "docs/operate/troubleshooting.md#digestmismatch"
               summary: "server-a received an acknowledgement for a different log"
   - name: "BackupMissing: the primary goes on alone"
     interval: 15s
@@ -162,7 +162,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "A server is not in sync. New events have one copy fewer, and another failure may stop the service."
-              runbook_url: "docs/alerts.md#backupmissing"
+              runbook_url: "docs/operate/troubleshooting.md#backupmissing"
               summary: "Copies left in cluster c: 1"
   - name: "BackupMissing: a backup that is counted in again within a minute"
     interval: 15s
@@ -209,7 +209,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "A server is not in sync. New events have one copy fewer, and another failure may stop the service."
-              runbook_url: "docs/alerts.md#backupmissing"
+              runbook_url: "docs/operate/troubleshooting.md#backupmissing"
               summary: "Copies left in cluster c: 1"
   - name: "NothingCommits: the backup and the witness are gone"
     interval: 5s
@@ -230,7 +230,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "The primary is waiting for a missing copy and cannot continue alone without the witness."
-              runbook_url: "docs/alerts.md#nothingcommits"
+              runbook_url: "docs/operate/troubleshooting.md#nothingcommits"
               summary: "Cluster c has committed nothing for 35s"
   - name: "NothingCommits: a deposed primary that cannot hear of it stops nobody"
     interval: 5s
@@ -267,7 +267,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "A backup of c is not keeping up. It slows every commit until it is dropped."
-              runbook_url: "docs/alerts.md#laghigh"
+              runbook_url: "docs/operate/troubleshooting.md#laghigh"
               summary: "server-b is 1m 3s behind its primary"
   - name: "LagHigh: a moment's lag"
     interval: 5s
@@ -300,7 +300,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "Service continues, but failover is impossible: it stops if an in-sync server fails now."
-              runbook_url: "docs/alerts.md#witnessmissing"
+              runbook_url: "docs/operate/troubleshooting.md#witnessmissing"
               summary: "The witness of cluster c does not respond"
   - name: "WitnessMissing: a restart of it"
     interval: 5s
@@ -337,7 +337,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "Its programs cannot request rooms. Other faculties are not affected."
-              runbook_url: "docs/alerts.md#facultymissing"
+              runbook_url: "docs/operate/troubleshooting.md#facultymissing"
               summary: "faculty-1 of cluster c does not respond"
       - alertname: NoFaculty
         eval_time: 3m
@@ -350,7 +350,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "Programs cannot request rooms until their faculty runs again."
-              runbook_url: "docs/alerts.md#nofaculty"
+              runbook_url: "docs/operate/troubleshooting.md#nofaculty"
               summary: "No faculty of cluster c responds"
       - alertname: FacultyMissing
         eval_time: 210s
@@ -377,7 +377,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "It can be neither primary nor backup. If no server of c reaches it, nothing commits."
-              runbook_url: "docs/alerts.md#enginemissing"
+              runbook_url: "docs/operate/troubleshooting.md#enginemissing"
               summary: "server-a cannot reach the engine that holds the log"
   - name: "FailoverSlow: four seconds, on an older server"
     interval: 15s
@@ -406,7 +406,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "Measured from the old primary's last beacon until the new primary could serve."
-              runbook_url: "docs/alerts.md#failoverslow"
+              runbook_url: "docs/operate/troubleshooting.md#failoverslow"
               summary: "A failover of cluster c took 4s"
   - name: "FailoverSlow: half a second, and a client that came late"
     interval: 15s
@@ -446,7 +446,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "Primaries keep failing, and clients wait each time. Planned switchovers are not counted."
-              runbook_url: "docs/alerts.md#failoverflapping"
+              runbook_url: "docs/operate/troubleshooting.md#failoverflapping"
               summary: "Cluster c had 3 failovers in 15 minutes"
   - name: "FailoverFlapping: one is no flapping"
     interval: 1m
@@ -481,7 +481,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "99th percentile of the last five minutes. A write longer than stall_ms makes a server seem dead."
-              runbook_url: "docs/alerts.md#fsyncslow"
+              runbook_url: "docs/operate/troubleshooting.md#fsyncslow"
               summary: "The disk of server-b takes 298ms for a write"
   - name: "FsyncSlow: a good disk"
     interval: 30s
@@ -512,7 +512,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "At this rate, the monthly error budget of 1% is spent in about two days."
-              runbook_url: "docs/alerts.md#latencyslo"
+              runbook_url: "docs/operate/troubleshooting.md#latencyslo"
               summary: "20% of the requests of c are slower than half a second"
   - name: "LatencySLO: a bad minute in a good hour"
     interval: 1m
@@ -541,7 +541,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "The servers' queues are full. Faculties retry; programs wait longer or receive UNAVAILABLE."
-              runbook_url: "docs/alerts.md#overloaded"
+              runbook_url: "docs/operate/troubleshooting.md#overloaded"
               summary: "Cluster c refuses 20 requests a second"
   - name: "Overloaded: a server that does not lead says so, and a faculty that is full"
     interval: 15s
@@ -572,7 +572,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "A program or faculty has reached a quota. Its requests are refused until an operator frees it."
-              runbook_url: "docs/alerts.md#limitreached"
+              runbook_url: "docs/operate/troubleshooting.md#limitreached"
               summary: "Cluster c refused 300 requests because a quota is exhausted"
   - name: "LimitReached: a faculty registers no further programs, and the servers hear of none"
     interval: 15s
@@ -593,7 +593,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "A program or faculty has reached a quota. Its requests are refused until an operator frees it."
-              runbook_url: "docs/alerts.md#limitreached"
+              runbook_url: "docs/operate/troubleshooting.md#limitreached"
               summary: "Cluster c refused 300 requests because a quota is exhausted"
   - name: "LimitReached: what passes by itself is no matter of limits"
     interval: 15s
@@ -625,7 +625,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "Classrooms are lent as labs while they last; then requests are denied. The log names the term."
-              runbook_url: "docs/alerts.md#labsexhausted"
+              runbook_url: "docs/operate/troubleshooting.md#labsexhausted"
               summary: "A term of cluster c has run out of labs or rooms"
       - alertname: LabsExhausted
         eval_time: 25m
@@ -660,7 +660,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "Faculties are not answering proposals in time. The rooms are free again."
-              runbook_url: "docs/alerts.md#expiryspike"
+              runbook_url: "docs/operate/troubleshooting.md#expiryspike"
               summary: "40 holds of cluster c expired within five minutes"
   - name: "ExpirySpike: both servers count the same dozen"
     interval: 30s
@@ -695,7 +695,7 @@ tests:
               socket: "requests"
             exp_annotations:
               description: "A peer keeps connecting without a valid key, or with the key of another role."
-              runbook_url: "docs/alerts.md#authrefusals"
+              runbook_url: "docs/operate/troubleshooting.md#authrefusals"
               summary: "server-a refused 8 peers on requests: unknown_key"
   - name: "AuthRefusals: a probe of the port that says nothing"
     interval: 15s
@@ -733,7 +733,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "A former primary can send but not receive, so it does not step down. Its messages are ignored."
-              runbook_url: "docs/alerts.md#staleepochwrites"
+              runbook_url: "docs/operate/troubleshooting.md#staleepochwrites"
               summary: "server-b keeps receiving messages from an old epoch"
   - name: "StaleEpochWrites: what was under way when the role changed"
     interval: 15s
@@ -765,7 +765,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "4% is free. A server whose disk is full stops acknowledging."
-              runbook_url: "docs/alerts.md#diskfilling"
+              runbook_url: "docs/operate/troubleshooting.md#diskfilling"
               summary: "The disk of server-a is almost full, or will be within a day"
   - name: "DiskFilling: a fifth is free, and gone tonight"
     interval: 1m
@@ -785,7 +785,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "19.6% is free. A server whose disk is full stops acknowledging."
-              runbook_url: "docs/alerts.md#diskfilling"
+              runbook_url: "docs/operate/troubleshooting.md#diskfilling"
               summary: "The disk of server-a is almost full, or will be within a day"
   - name: "DiskFilling: a fifth is free, and stays"
     interval: 1m
@@ -819,7 +819,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "No messages can be sent until a lock service registers."
-              runbook_url: "docs/alerts.md#nolockservice"
+              runbook_url: "docs/operate/troubleshooting.md#nolockservice"
               summary: "The messenger c has no lock service"
   - name: "NoLockService: one answers, and reaches nobody"
     interval: 5s
@@ -839,7 +839,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "No messages can be sent until a lock service registers."
-              runbook_url: "docs/alerts.md#nolockservice"
+              runbook_url: "docs/operate/troubleshooting.md#nolockservice"
               summary: "The messenger c has no lock service"
   - name: "NoLockService: the other one takes its place"
     interval: 5s
@@ -882,7 +882,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "New messages have fewer copies. With fewer than two stores, none can be sent."
-              runbook_url: "docs/alerts.md#storemissing"
+              runbook_url: "docs/operate/troubleshooting.md#storemissing"
               summary: "Stores left in the messenger c: 4"
       - alertname: StorageDown
         eval_time: 1m35s
@@ -895,7 +895,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "Sending and reading messages need two stores, and fail with NO_QUORUM."
-              runbook_url: "docs/alerts.md#storagedown"
+              runbook_url: "docs/operate/troubleshooting.md#storagedown"
               summary: "The messenger c has too few stores: 1"
   - name: "StorageDown and StoreMissing: a store restarts"
     interval: 5s
@@ -937,7 +937,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "They read too slowly. Missed events are not sent again; each client is notified of their number."
-              runbook_url: "docs/alerts.md#screensmissevents"
+              runbook_url: "docs/operate/troubleshooting.md#screensmissevents"
               summary: "Clients of the messenger c missed 12 events within five minutes"
   - name: "Prometheus restarts and the servers do not: their last samples have no staleness marker"
     interval: 5s
@@ -967,7 +967,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "Requests are not answered until a server becomes primary."
-              runbook_url: "docs/alerts.md#noprimary"
+              runbook_url: "docs/operate/troubleshooting.md#noprimary"
               summary: "Cluster c has no primary"
       - alertname: BackupMissing
         eval_time: 90s
@@ -977,7 +977,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "A server is not in sync. New events have one copy fewer, and another failure may stop the service."
-              runbook_url: "docs/alerts.md#backupmissing"
+              runbook_url: "docs/operate/troubleshooting.md#backupmissing"
               summary: "Copies left in cluster c: 0"
       - alertname: NothingCommits
         eval_time: 90s
@@ -1006,7 +1006,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "They keep serving, but a failover may change the answers. `aulario status` shows the digests."
-              runbook_url: "docs/alerts.md#statemismatch"
+              runbook_url: "docs/operate/troubleshooting.md#statemismatch"
               summary: "The servers of cluster c computed different states from the same log"
       - alertname: StateMismatch
         eval_time: 30m
@@ -1016,7 +1016,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "They keep serving, but a failover may change the answers. `aulario status` shows the digests."
-              runbook_url: "docs/alerts.md#statemismatch"
+              runbook_url: "docs/operate/troubleshooting.md#statemismatch"
               summary: "The servers of cluster c computed different states from the same log"
       - alertname: StateMismatch
         eval_time: 32m
@@ -1041,7 +1041,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "A server of c has or had a wrong clock. Events may get wrong timestamps."
-              runbook_url: "docs/alerts.md#clockskew"
+              runbook_url: "docs/operate/troubleshooting.md#clockskew"
               summary: "Log time differs from the clock of server-a by 1h 0m 0s"
           - exp_labels:
               cluster: "c"
@@ -1049,7 +1049,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "A server of c has or had a wrong clock. Events may get wrong timestamps."
-              runbook_url: "docs/alerts.md#clockskew"
+              runbook_url: "docs/operate/troubleshooting.md#clockskew"
               summary: "Log time differs from the clock of server-b by 1m 0s"
       - alertname: ClockSkew
         eval_time: 8m
@@ -1071,7 +1071,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "The servers keep running. The log of the affected process has the exception."
-              runbook_url: "docs/alerts.md#applicationerrors"
+              runbook_url: "docs/operate/troubleshooting.md#applicationerrors"
               summary: "The application of cluster c failed on a request or timer"
       - alertname: ApplicationErrors
         eval_time: 12m
@@ -1111,7 +1111,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "Measured from the old primary's last beacon until the new primary could serve."
-              runbook_url: "docs/alerts.md#failoverslow"
+              runbook_url: "docs/operate/troubleshooting.md#failoverslow"
               summary: "A failover of cluster c took 4s"
       - alertname: FailoverSlow
         eval_time: 12m
@@ -1136,7 +1136,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "Primaries keep failing, and clients wait each time. Planned switchovers are not counted."
-              runbook_url: "docs/alerts.md#failoverflapping"
+              runbook_url: "docs/operate/troubleshooting.md#failoverflapping"
               summary: "Cluster c had 3 failovers in 15 minutes"
       - alertname: FailoverFlapping
         eval_time: 16m
@@ -1189,7 +1189,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "A program or faculty has reached a quota. Its requests are refused until an operator frees it."
-              runbook_url: "docs/alerts.md#limitreached"
+              runbook_url: "docs/operate/troubleshooting.md#limitreached"
               summary: "Cluster c refused 1 requests because a quota is exhausted"
       - alertname: LabsExhausted
         eval_time: 1m
@@ -1199,7 +1199,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "Classrooms are lent as labs while they last; then requests are denied. The log names the term."
-              runbook_url: "docs/alerts.md#labsexhausted"
+              runbook_url: "docs/operate/troubleshooting.md#labsexhausted"
               summary: "A term of cluster c has run out of labs or rooms"
       - alertname: ExpirySpike
         eval_time: 1m
@@ -1209,7 +1209,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "Faculties are not answering proposals in time. The rooms are free again."
-              runbook_url: "docs/alerts.md#expiryspike"
+              runbook_url: "docs/operate/troubleshooting.md#expiryspike"
               summary: "21 holds of cluster c expired within five minutes"
       - alertname: ScreensMissEvents
         eval_time: 1m
@@ -1219,7 +1219,7 @@ tests:
               severity: "warning"
             exp_annotations:
               description: "They read too slowly. Missed events are not sent again; each client is notified of their number."
-              runbook_url: "docs/alerts.md#screensmissevents"
+              runbook_url: "docs/operate/troubleshooting.md#screensmissevents"
               summary: "Clients of the messenger c missed 7 events within five minutes"
       - alertname: AuthRefusals
         eval_time: 1m
@@ -1232,7 +1232,7 @@ tests:
               socket: "requests"
             exp_annotations:
               description: "A peer keeps connecting without a valid key, or with the key of another role."
-              runbook_url: "docs/alerts.md#authrefusals"
+              runbook_url: "docs/operate/troubleshooting.md#authrefusals"
               summary: "server-a refused 3 peers on requests: unknown_key"
       - alertname: LimitReached
         eval_time: 7m

@@ -17,7 +17,8 @@ _RULES_RUN: Final = f"cluster:rsm_primaries:sum{{{CLUSTER}}}"
 """Exists while Prometheus evaluates the rules for this cluster. Only then is the absence of alerts good news."""
 
 FIRING_ALERTS: Final = Panel(
-    "Firing alerts", "Critical alerts are red, and warnings are yellow. Each has a section in docs/alerts.md.", COUNT,
+    "Firing alerts",
+    "Critical alerts are red, and warnings are yellow. Each has a section in docs/operate/troubleshooting.md.", COUNT,
     (
         Query(f"2 * max by (cluster, alertname) ({firing('critical')})", "{{alertname}}"),
         Query(f"max by (cluster, alertname) ({firing('warning')})", "{{alertname}}"),

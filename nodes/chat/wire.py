@@ -1,4 +1,4 @@
-"""Message types, validation and encoding of the chat protocol (docs/messages.md).
+"""Message types, validation and encoding of the chat protocol (docs/use/messages.md).
 
 A message is one map, encoded as msgpack or JSON. In a request, the field `tipo` is the request type and
 `transaction_id` matches the reply to it. A reply has a `code`, which is OK or an error code. A message without

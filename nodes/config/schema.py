@@ -1,7 +1,7 @@
 """The keys that `aulario.toml` accepts, with a validator and a description for each.
 
 A validator returns the value to use, or raises ValueError stating the requirement. An unknown key is an error that
-suggests the closest known key. The tables in docs/configuration.md are generated from this module (`python -m
+suggests the closest known key. The tables in docs/reference/configuration.md are generated from this module (`python -m
 tests.docs.configuration_page`).
 """
 
@@ -268,13 +268,14 @@ TOP_SCALARS: Mapping[str, ConfigKey] = {
     "catalog": ConfigKey(
         _path,
         "path of a CSV file or spreadsheet",
-        "the [list](lists.md) of rooms that a new term opens with: columns `id`, `kind` (`classroom` or `lab`), "
+        "the [list](../use/lists.md) of rooms that a new term opens with: columns `id`, `kind` (`classroom` or `lab`), "
         "`building`, `seats`, or equivalent titles",
     ),
     "catalog_reserves_rooms": ConfigKey(
         _flag,
         "`true` or `false`",
-        "whether a faculty column in `catalog` [reserves rooms](lists.md#rooms-of-a-faculty); `false` ignores it",
+        "whether a faculty column in `catalog` [reserves rooms](../use/lists.md#rooms-of-a-faculty); "
+        "`false` ignores it",
     ),
     "time_zone": ConfigKey(
         _time_zone,
@@ -285,7 +286,7 @@ TOP_SCALARS: Mapping[str, ConfigKey] = {
     "application": ConfigKey(
         _one_of(*APPLICATIONS),
         _either(APPLICATIONS),
-        "the application to run: room allocation, or [group messaging](messages.md)",
+        "the application to run: room allocation, or [group messaging](../use/messages.md)",
     ),
     "base_port": ConfigKey(
         _integer,
@@ -355,7 +356,8 @@ FACULTY: Mapping[str, ConfigKey] = {
     "one_round_trip": ConfigKey(
         _flag,
         "`true` or `false`",
-        "accept proposals in advance, so that a request takes [one round trip](architecture.md#one-round-trip) to the "
+        "accept proposals in advance, so that a request takes "
+        "[one round trip](../develop/architecture.md#one-round-trip) to the "
         "server instead of two. Applies only to `async`. New clusters set it to `true`",
     ),
     "endpoint": _zmq("receives requests from the faculty's programs"),

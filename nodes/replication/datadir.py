@@ -35,7 +35,7 @@ REBUILD_CONDITION: Final = (
     "nothing was changed; this log may be the only copy, so keep it unless aulario status shows another server up "
     "and in sync; in that case, to rebuild it from that server"
 )
-"""The start of all advice to replace a log. It states the precondition of docs/alerts.md."""
+"""The start of all advice to replace a log. It states the precondition of docs/operate/troubleshooting.md."""
 
 
 class RegisterMissing(EsError):

@@ -104,7 +104,7 @@ def _reserving_faculties(config: ClusterConfig) -> Mapping[int, str]:
 
 
 def load_catalog(path: Path | None, faculties: Mapping[int, str] | None = None) -> Catalog:
-    """Load a catalog from a room file (docs/lists.md), or return the default catalog if `path` is None.
+    """Load a catalog from a room file (docs/use/lists.md), or return the default catalog if `path` is None.
 
     `faculties` maps ids to names, for rooms that the file reserves for a faculty. Raises ConfigError listing every
     problem.

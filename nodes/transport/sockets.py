@@ -177,7 +177,7 @@ def _seed() -> None:
     """Seed the C library's rand(), which libzmq 4.3.5 uses without seeding.
 
     A ROUTER assigns consecutive routing ids, starting at a value from rand(). A peer that claims an id before it is
-    assigned to another peer crashes the process (docs/security.md).
+    assigned to another peer crashes the process (docs/operate/security.md).
     """
     ctypes.CDLL(None).srand(ctypes.c_uint(int.from_bytes(os.urandom(4))))
 

@@ -1,4 +1,4 @@
-"""Exit statuses, and the conversion of exceptions to error messages (docs/commands.md)."""
+"""Exit statuses, and the conversion of exceptions to error messages (docs/reference/commands.md)."""
 
 from __future__ import annotations
 

@@ -48,7 +48,7 @@ ReasonValues: TypeAlias = Mapping[str, str | int | Sequence[str]]
 
 
 class ReasonCode(StrEnum):
-    """The codes of a `DetailedReason`. They refine NOT_FREE and NO_SUCH_ROOM; docs/clients.md lists their values."""
+    """The codes of a `DetailedReason`. They refine NOT_FREE and NO_SUCH_ROOM (docs/reference/zeromq.md)."""
 
     NO_OTHER_ROOM = "NO_OTHER_ROOM"
     ROOM_TAKEN = "ROOM_TAKEN"

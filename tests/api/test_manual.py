@@ -1,4 +1,4 @@
-"""The commands of docs/api.md work as printed."""
+"""The commands of docs/reference/http-api.md work as printed."""
 
 import json
 import re
@@ -22,7 +22,9 @@ curl() {{ command curl --fail-with-body --noproxy '*' --retry 30 "$@"; }}
 
 def examples():
     """Return each `$ ` command with its continuation lines, and the output that is printed below it."""
-    blocks = re.findall(r"^```\n(.*?)^```", (REPOSITORY / "docs/api.md").read_text(), re.MULTILINE | re.DOTALL)
+    blocks = re.findall(
+        r"^```\n(.*?)^```", (REPOSITORY / "docs/reference/http-api.md").read_text(), re.MULTILINE | re.DOTALL
+    )
     pairs = []
     for example in (text for block in blocks for text in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]):
         command, _, output = example.partition("\n")

@@ -1,6 +1,6 @@
 """A standalone `nats-server` for tests, with its own data directory.
 
-It has two users: one with full access, and one with the permissions that docs/jetstream.md lists.
+It has two users: one with full access, and one with the permissions that docs/operate/nats.md lists.
 """
 
 from __future__ import annotations

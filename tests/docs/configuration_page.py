@@ -1,4 +1,4 @@
-"""`python -m tests.docs.configuration_page`: write the tables of docs/configuration.md from the schema.
+"""`python -m tests.docs.configuration_page`: write the tables of docs/reference/configuration.md from the schema.
 
 Each table is between two marker comments; the text around them is written by hand.
 """
@@ -16,7 +16,7 @@ from nodes.config.cluster import PROFILES, TIMING_ORDERS, ServiceConfig, default
 from nodes.config.file import load
 from nodes.config.jetstream import JetStreamConfig
 
-PAGE: Final = Path(__file__).parents[2] / "docs/configuration.md"
+PAGE: Final = Path(__file__).parents[2] / "docs/reference/configuration.md"
 ROOT: Final = Path("/")
 DEFAULT: Final = load(None, {}, {}, root=ROOT)
 TIMING_RANGE: Final = schema.TIMING["grace_ms"].values

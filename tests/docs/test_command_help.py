@@ -92,14 +92,14 @@ def command_in(line: str) -> str | None:
 
 
 def test_commands_page_has_an_example_of_every_subcommand() -> None:
-    page = (REPOSITORY / "docs/commands.md").read_text(encoding="utf-8")
+    page = (REPOSITORY / "docs/reference/commands.md").read_text(encoding="utf-8")
     page_examples = re.findall(r"^\| `aulario (.+?)` \| \S.+ \|$", page, re.MULTILINE)
     assert {command_in(example) for example in page_examples} == EXPECTED | {"web"}
 
 
 def documented() -> Iterator[tuple[str, str]]:
     """Yield (document, command line) for every `aulario …` in a code block or in backquotes."""
-    for path in sorted([*REPOSITORY.glob("*.md"), *REPOSITORY.glob("docs/*.md"), *REPOSITORY.glob("tests/*.md")]):
+    for path in sorted([*REPOSITORY.glob("*.md"), *REPOSITORY.glob("docs/**/*.md"), *REPOSITORY.glob("tests/*.md")]):
         text = path.read_text(encoding="utf-8")
         for line in re.findall(r"(?:^\s*\$? ?|`)(?:\.venv/bin/)?aulario ([a-z][^`\n]*)", text, re.MULTILINE):
             yield path.name, line

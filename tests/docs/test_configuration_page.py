@@ -1,4 +1,4 @@
-"""The tables in docs/configuration.md match the schema, and its examples are valid."""
+"""The tables in docs/reference/configuration.md match the schema, and its examples are valid."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The commands and systemd units in docs/deploy.md work."""
+"""The commands and systemd units in docs/operate/install.md work."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from ops.terminal.exit_codes import INTEGRITY, REFUSED, USAGE
 from tests.unit.ops.command import aulario
 
 DOCS = Path(__file__).parents[2] / "docs"
-PAGE = (DOCS / "deploy.md").read_text(encoding="utf-8")
+PAGE = (DOCS / "operate/install.md").read_text(encoding="utf-8")
 
 
 def test_documented_deployment_gives_each_machine_its_own_systemd_units_and_keys(tmp_path: Path) -> None:

@@ -12,8 +12,9 @@ from nodes.rooms.wire.schema import FORBIDDEN, NOT_ACTIVE, STATUSES
 from projections.rooms import commands
 
 ROOT = Path(__file__).parents[2]
-PAGES = {page.name: page for page in (*ROOT.glob("*.md"), *ROOT.glob("docs/*.md"), *ROOT.glob("tests/*.md"))}
-REPLICATION = PAGES["replication.md"].read_text(encoding="utf-8")
+PATTERNS = ("*.md", "docs/**/*.md", "tests/*.md")
+PAGES = {str(page.relative_to(ROOT)): page for pattern in PATTERNS for page in ROOT.glob(pattern)}
+REPLICATION = PAGES["docs/internals/replication.md"].read_text(encoding="utf-8")
 
 
 def test_documented_role_transitions_match_the_code() -> None:
@@ -26,7 +27,7 @@ def test_documented_role_transitions_match_the_code() -> None:
 def test_every_status_and_code_is_documented() -> None:
     constants = {name for name, value in vars(commands).items() if name == value}
     codes = {*constants, NOT_ACTIVE, FORBIDDEN} - {*STATUSES, commands.LABS_EXHAUSTED}  # the last one is an alert
-    clients = PAGES["clients.md"].read_text(encoding="utf-8")
+    clients = PAGES["docs/reference/zeromq.md"].read_text(encoding="utf-8")
     statuses = clients.split("| status |")[1].split("\n\n")[0]
     for word in (*STATUSES, *codes):
         assert f"`{word}`" in statuses, f"{word} is not in the table of statuses"
@@ -70,7 +71,7 @@ def test_every_documented_replication_rule_has_a_test_named_after_it() -> None:
 
 
 def test_every_rule_that_the_code_cites_is_documented() -> None:
-    requirements = PAGES["requirements.md"].read_text(encoding="utf-8")
+    requirements = PAGES["tests/requirements.md"].read_text(encoding="utf-8")
     documented = set(re.findall(r"^\| ((?:A|CP)\d+) \|", requirements, re.MULTILINE))
     for folder in ("es", "projections", "nodes", "ops"):
         for path in (ROOT / folder).rglob("*.py"):
@@ -81,7 +82,9 @@ def test_every_rule_that_the_code_cites_is_documented() -> None:
 def test_every_message_on_the_troubleshooting_page_is_in_the_source() -> None:
     modules = (path for top in ("es", "nodes", "ops") for path in (ROOT / top).rglob("*.py"))
     sources = "".join(path.read_text(encoding="utf-8") for path in modules)
-    table = PAGES["alerts.md"].read_text(encoding="utf-8").split("| message |")[1].split("\n\n")[0]
+    table = (
+        PAGES["docs/operate/troubleshooting.md"].read_text(encoding="utf-8").split("| message |")[1].split("\n\n")[0]
+    )
     fragments = re.findall(r"`([^`]+)`", " ".join(row.split("|")[1] for row in table.splitlines()[2:]))
     assert len(fragments) > 5
     assert [fragment for fragment in fragments if fragment not in sources] == []

@@ -1,4 +1,4 @@
-"""The permissions table in docs/security.md lists exactly the keys and messages that the code allows."""
+"""The permissions table in docs/operate/security.md lists exactly the keys and messages that the code allows."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from pathlib import Path
 from nodes.rooms.permissions import ROLES
 from nodes.rooms.wire import schema
 
-PAGE = (Path(__file__).parents[2] / "docs/security.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[2] / "docs/operate/security.md").read_text(encoding="utf-8")
 MESSAGE_NAME = re.compile(r"\b[A-Z][A-Za-z]{2,}\b")
 
 

@@ -23,7 +23,7 @@ def texts(table: dict[str, Any]) -> Iterator[str]:
 
 
 def read(language: str) -> str:
-    return (ROOT / "docs" / PAGES[language]).read_text(encoding="utf-8")
+    return (ROOT / "docs/use" / PAGES[language]).read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("language", PAGES)

@@ -1,4 +1,4 @@
-"""docs/reliability.md names every proof that `make prove` runs, with the command that runs it again."""
+"""docs/internals/reliability.md names every proof that `make prove` runs, with the command that runs it again."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import pytest
 
 from tests.prove.all import PROOFS
 
-PAGE = (Path(__file__).parents[2] / "docs/reliability.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[2] / "docs/internals/reliability.md").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("name", PROOFS)

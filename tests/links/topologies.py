@@ -1,4 +1,4 @@
-"""The fault scenarios ("topologies") to test, each with the cluster's expected behavior (docs/replication.md)."""
+"""The fault scenarios ("topologies") to test, with their expected behavior (docs/internals/replication.md)."""
 
 from __future__ import annotations
 

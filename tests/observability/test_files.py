@@ -78,14 +78,14 @@ def test_example_routing_sends_each_alert_to_its_receiver(labels: list[str], rec
 def test_every_alert_has_a_runbook_section_with_its_meaning_and_remedy() -> None:
     alerts = rules("alerts.yml")
     assert tuple(alerts) == ALERT_NAMES
-    text = (REPOSITORY / "docs/alerts.md").read_text(encoding="utf-8")
+    text = (REPOSITORY / "docs/operate/troubleshooting.md").read_text(encoding="utf-8")
     for name, rule in alerts.items():
         (severity,) = re.findall(r"severity: (\w+)", rule)
         assert re.search(rf"^\| {severity}: .*\b{name}\b", text, re.MULTILINE), name
         section = re.search(rf"^### {name}\n(.*?)(?=^##|\Z)", text, re.MULTILINE | re.DOTALL)
         assert section is not None, name
         assert len(section[1].strip().split("\n\n")) == 2, f"{name} needs two paragraphs: meaning and remedy"
-        assert f"runbook_url: docs/alerts.md#{name.lower()}\n" in rule
+        assert f"runbook_url: docs/operate/troubleshooting.md#{name.lower()}\n" in rule
 
 
 def test_every_recorded_series_is_explained() -> None:
@@ -107,7 +107,7 @@ def test_grafana_provisioning_does_not_override_the_default_data_source() -> Non
     source = (GRAFANA / "provisioning/datasources/prometheus.yml").read_text(encoding="utf-8")
     assert "isDefault" not in source
     (path,) = re.findall(r"path: (.+)", (GRAFANA / "provisioning/dashboards/aulario.yml").read_text(encoding="utf-8"))
-    assert path in (REPOSITORY / "docs/monitoring.md").read_text(encoding="utf-8")
+    assert path in (REPOSITORY / "docs/operate/monitoring.md").read_text(encoding="utf-8")
     for board in BOARDS:
         document = json.loads(board.read_text(encoding="utf-8"))
         assert f"uid: {document['templating']['list'][0]['current']['value']}\n" in source

@@ -56,7 +56,7 @@ def test_container_ports_match_the_defaults_and_are_published_on_loopback():
     lists = "".join(re.findall(r"ports:\n((?: +- .*\n)+)", COMPOSE))
     published = [re.sub(r"\$\{\w+:-(.*)\}", r"\1", port) for port in re.findall(r'- "?([^"\n]+)', lists)]
     assert published == [f"127.0.0.1:{port}:{port}" for port in (WEB_PORT, 9090, 3000)]
-    page = (ROOT / "docs/deploy.md").read_text()
+    page = (ROOT / "docs/operate/install.md").read_text()
     assert all(f"`http://{port.rpartition(':')[0]}`" in page for port in published)
 
 

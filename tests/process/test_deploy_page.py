@@ -1,4 +1,4 @@
-"""The commands in docs/deploy.md set up three servers on separate machines, and add a third server to a pair."""
+"""docs/operate/install.md: set up three servers on separate machines, and add a third server to a pair."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ops.config.directory import config_in_force
 from tests.process.reader import Example, Reader, examples_in
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, aulario, environ, spawn, wait_for
 
-PAGE = (REPOSITORY / "docs/deploy.md").read_text(encoding="utf-8")
+PAGE = (REPOSITORY / "docs/operate/install.md").read_text(encoding="utf-8")
 HOME = "/srv/aulario"
 READY = "ready: …\n"
 FIRST, OTHERS = slice(1), slice(1, None)
@@ -29,7 +29,7 @@ PROCESSES = {("server", "b"): 12, ("witness",): 13, ("faculty", "1"): 13, ("serv
 
 
 class Machines:
-    """Simulates each machine in docs/deploy.md with a directory and an unused loopback address."""
+    """Simulates each machine in docs/operate/install.md with a directory and an unused loopback address."""
 
     def __init__(self, root: Path) -> None:
         self._root = root

@@ -1,4 +1,4 @@
-"""A cluster that stores its log in NATS (docs/jetstream.md). Pass `--engine` to run all cluster tests on NATS."""
+"""A cluster that stores its log in NATS (docs/operate/nats.md). Pass `--engine` to run all cluster tests on NATS."""
 
 from __future__ import annotations
 

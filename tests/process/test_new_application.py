@@ -1,4 +1,4 @@
-"""The example programs in docs/new-application.md run and print the output shown."""
+"""The example programs in docs/develop/new-application.md run and print the output shown."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from ops.lab.scratch_directory import free_base_port
 from tests.process.reader import HOME, normalized
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, environ
 
-PAGE = (REPOSITORY / "docs/new-application.md").read_text(encoding="utf-8")
+PAGE = (REPOSITORY / "docs/develop/new-application.md").read_text(encoding="utf-8")
 PROGRAMS = REPOSITORY / "docs/examples/lockers"
 SESSIONS = re.findall(r"^```\n(\$ .*?)^```$", PAGE, re.DOTALL | re.MULTILINE)
 

@@ -1,4 +1,4 @@
-"""docs/alerts.md: each recovery procedure prints the output shown and leaves a healthy cluster."""
+"""docs/operate/troubleshooting.md: each recovery procedure prints the output shown and leaves a healthy cluster."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 from tests.process.reader import Example, Reader, examples_in, normalized
 from tests.process.running_cluster import REPOSITORY
 
-PAGE = (REPOSITORY / "docs/alerts.md").read_text(encoding="utf-8")
+PAGE = (REPOSITORY / "docs/operate/troubleshooting.md").read_text(encoding="utf-8")
 PROCESSES = ("witness", "server a", "server b", "faculty 1")
 WITNESS, A, B, FACULTY = (f"aulario {process} --dir cluster" for process in PROCESSES)
 UP = Example("aulario up --dir cluster --faculties 1", "ready: …\n")

@@ -1,4 +1,4 @@
-"""docs/registrar.md: the commands run in order and give the results that the guide describes."""
+"""docs/use/registrar.md: the commands run in order and give the results that the guide describes."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ ASK_FIRST = ("aulario term open", "aulario request --file")
 
 
 def test_guide_commands_give_the_described_results(tmp_path: Path) -> None:
-    page = (REPOSITORY / "docs/registrar.md").read_text(encoding="utf-8")
+    page = (REPOSITORY / "docs/use/registrar.md").read_text(encoding="utf-8")
     reader = Reader(tmp_path / "home")
     reader.environ["AULARIO_TERM"] = "2026-2"
     reader.environ["AULARIO_NOW"] = "2026-07-27"

@@ -11,7 +11,13 @@ import pytest
 from tests.process.reader import Example, Reader, examples_in, is_long_running, normalized
 from tests.process.running_cluster import REPOSITORY, wait_for
 
-PAGES = ("README.md", "docs/commands.md", "docs/security.md", "docs/lists.md", "docs/terms.md")
+PAGES = (
+    "README.md",
+    "docs/reference/commands.md",
+    "docs/operate/security.md",
+    "docs/use/lists.md",
+    "docs/use/terms.md",
+)
 UP = Example("aulario up", "ready: …\nterm: …\nrooms: …\n")
 
 
@@ -36,7 +42,7 @@ def test_commands_print_the_output_shown_on_the_page(page: str, tmp_path: Path) 
 
 def test_the_audit_page_finds_the_previous_occupant_of_a_room(tmp_path: Path) -> None:
     """Run the manual's example, replacing "last Tuesday" with a time between the first request and the room move."""
-    first, *rest = examples_in((REPOSITORY / "docs/audit.md").read_text(encoding="utf-8"))
+    first, *rest = examples_in((REPOSITORY / "docs/use/audit.md").read_text(encoding="utf-8"))
     last_tuesday = "2026-12-22 14:30"
     assert any(last_tuesday in example.command for example in rest)
     reader = Reader(tmp_path / "home", in_terminal=True)

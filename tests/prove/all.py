@@ -1,4 +1,4 @@
-"""`python -m tests.prove.all`: run every proof and print the table of docs/reliability.md.
+"""`python -m tests.prove.all`: run every proof and print the table of docs/internals/reliability.md.
 
 A proof is a long-running reliability check: a command that prints one JSON object. Running all of them at full length
 takes hours.

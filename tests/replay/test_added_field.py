@@ -1,4 +1,4 @@
-"""Appending a field to `Requirements`, as docs/contributing.md describes, changes nothing that was stored."""
+"""Appending a field to `Requirements`, as docs/develop/contributing.md describes, changes nothing that was stored."""
 
 from __future__ import annotations
 

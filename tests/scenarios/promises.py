@@ -1,4 +1,4 @@
-"""Patterns that each scenario's trace must contain, even after `--rewrite` (see the faults in docs/replication.md)."""
+"""Patterns that each scenario's trace must contain, even after `--rewrite` (docs/internals/replication.md)."""
 
 from __future__ import annotations
 
@@ -151,4 +151,4 @@ PROMISES: dict[str, tuple[str, ...]] = {
         r"^w register 5: primary a, in sync a, b", r"^a crashed", r"^client total: b says the total is 6",
     ),
 }  # fmt: skip
-"""For each scenario, the lines that show, in order, that the fault was handled as docs/replication.md describes."""
+"""For each scenario, the lines that show, in order, the behavior that docs/internals/replication.md describes."""

@@ -16,7 +16,7 @@ from tests.scenarios.promises import PROMISES
 from tests.scenarios.rooms_vocabulary import RoomsVocabulary
 
 HERE = Path(__file__).parent
-PAGE = (HERE.parents[1] / "docs/replication.md").read_text(encoding="utf-8")
+PAGE = (HERE.parents[1] / "docs/internals/replication.md").read_text(encoding="utf-8")
 SCRIPTS = sorted(HERE.glob("*.txt"))
 VOCABULARIES = (LEDGER, RoomsVocabulary())
 FAULTS = 19
@@ -24,7 +24,7 @@ FAULTS = 19
 
 
 def fault_table() -> dict[str, list[str]]:
-    """Return each fault's scenarios, as linked in docs/replication.md."""
+    """Return each fault's scenarios, as linked in docs/internals/replication.md."""
     table = PAGE.split("| fault | behaviour | scenarios |\n|---|---|---|\n")[1].split("\n\n")[0]
     rows = [line.strip("|").split("|") for line in table.splitlines()]
     return {fault.strip(): re.findall(r"/scenarios/(\w+)\.txt\)", scenarios) for fault, _, scenarios in rows}

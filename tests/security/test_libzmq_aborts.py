@@ -1,4 +1,4 @@
-"""Reproduces the two libzmq 4.3.5 aborts that an authenticated peer can trigger, as described in docs/security.md.
+"""Reproduces the two libzmq 4.3.5 aborts that an authenticated peer can trigger (docs/operate/security.md).
 
 If one of these tests fails, libzmq has fixed the bug and that page needs updating.
 """

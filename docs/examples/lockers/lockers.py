@@ -1,4 +1,4 @@
-"""A deterministic state machine that lends lockers for an hour. See docs/new-application.md."""
+"""A deterministic state machine that lends lockers for an hour. See docs/develop/new-application.md."""
 
 from es.machine import Accepted, Event, ReadResult, UnknownEvent
 

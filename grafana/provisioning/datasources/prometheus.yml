@@ -1,4 +1,4 @@
-# PROMETHEUS_URL and PROMETHEUS_INTERVAL come from Grafana's environment; see docs/monitoring.md.
+# PROMETHEUS_URL and PROMETHEUS_INTERVAL come from Grafana's environment; see docs/operate/monitoring.md.
 # PROMETHEUS_INTERVAL is the scrape interval (5s), from which Grafana derives steps and ranges. It defaults to 15s.
 # Not marked as the default data source: Grafana does not start if two provisioned sources are.
 apiVersion: 1

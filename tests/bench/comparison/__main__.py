@@ -1,4 +1,4 @@
-"""Compare Aulario with PostgreSQL and with another checkout, in interleaved rounds. See docs/performance.md.
+"""Compare Aulario with PostgreSQL and with another checkout, in interleaved rounds. See docs/internals/performance.md.
 
 \b
 Examples:

@@ -1,4 +1,4 @@
-"""The wire schema, message by message (docs/clients.md)."""
+"""The wire schema, message by message (docs/reference/zeromq.md)."""
 
 from __future__ import annotations
 

@@ -163,7 +163,7 @@ def test_refusals_that_name_other_bookings_are_translated():
 
 
 def test_every_reason_code_is_documented_with_its_values():
-    page = (REPOSITORY / "docs" / "clients.md").read_text(encoding="utf-8")
+    page = (REPOSITORY / "docs/reference/zeromq.md").read_text(encoding="utf-8")
     replies = *refused_dates(), *refused_by_other_bookings()
     reasons = [refusal[1:3] for refusal in REFUSALS] + [(res.reason.code, res.reason.values) for res in replies]
     assert {code for code, _ in reasons} == set(ReasonCode)
