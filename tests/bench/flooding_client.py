@@ -3,7 +3,8 @@
 Each client is a process, `python -m tests.bench.flooding_client`. It reads one JSON line of settings from stdin and
 prints FLOODING once it has started. When stdin closes, it prints its counters as JSON. There are three kinds:
 
-- requests: sends arrays of 1,000 valid room requests that it never confirms, or a program's valid requests.
+- requests: sends arrays of 1,000 valid room requests that it never confirms, or a program's valid requests,
+  alternately single and in full arrays.
 - garbage: sends meaningless frames of all sizes and never reads a reply.
 - burn: sends nothing and only uses CPU time, to distinguish the effect of a flood from that of a busy machine.
 """
@@ -19,7 +20,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass
-from itertools import count
+from itertools import cycle
 from threading import Event, Thread
 from typing import Any, Final
 
@@ -27,6 +28,7 @@ import click
 import msgpack
 import zmq
 
+from nodes.rooms.wire import PROGRAM_ARRAY_MESSAGES_MAX
 from nodes.transport.encoding import ARRAY_MESSAGES_MAX, Encoding, whole
 from nodes.transport.sockets import Socket
 from tests.bench.target import Caller, Target
@@ -158,14 +160,17 @@ def _of_kind(settings: Settings, caller: Caller) -> Iterator[bytes]:
     principal = settings.target.own
     requests = [
         caller.request(f"{settings.run}-{principal}-{_ROUND.decode()}-{number}", f"flood-{principal}", 1, 0)
-        for number in range(1 if caller.is_program else ARRAY_MESSAGES_MAX)
+        for number in range(PROGRAM_ARRAY_MESSAGES_MAX if caller.is_program else ARRAY_MESSAGES_MAX)
     ]
-    return _numbered(whole(requests, Encoding.MSGPACK))
+    payloads = [whole(requests, Encoding.MSGPACK)]
+    if caller.is_program:
+        payloads = [requests[0], *payloads] if settings.pattern == "async" else [requests[0]]
+    return _numbered(payloads)
 
 
-def _numbered(payload: bytes) -> Iterator[bytes]:
+def _numbered(payloads: Sequence[bytes]) -> Iterator[bytes]:
     """Yield payloads with new transaction ids. Replacing a counter in the bytes is cheaper than encoding again."""
-    for frame in count(1):
+    for frame, payload in enumerate(cycle(payloads), start=1):
         yield payload.replace(_ROUND, b"%08d" % frame)
 
 

@@ -60,7 +60,8 @@ def test_well_behaved_client_is_served_while_other_clients_flood_the_server(
         wait_for(lambda: dropped(server["http"], kind) > before, f"a flood of {kind}")
         for _ in range(TRANSACTIONS):
             request = sol(term, 1, 0)
-            assert polite.ask(request)["tipo"] == "PROP"
+            reply = polite.ask(request)
+            assert reply["tipo"] == "PROP", reply
             assert journal.saw(request["faculty_id"], polite.ask(ack(request)))["status"] == "ACCEPTED"
     assert running.active()["pid"] == server["pid"]
     assert resident_mib(server["pid"]) - before_mib < GROWTH_MIB_MAX
