@@ -97,13 +97,14 @@ class DryRun:
             labs=request.labs,
             fit=as_sent(request.fit, self.since),
             planned=planned_room_id,
+            accept=True,
         )
         return self._machine.decide(reserve, self._now_us)
 
     def reserve(self, request: ImportedRequest, planned_room_id: str | None, term: str) -> Result:
         decision = self.decide_request(request, planned_room_id, term)
         self._evolve(decision)
-        if isinstance(decision.answer, Proposal):
+        if isinstance(decision.answer, Proposal):  # it was already pending
             decision = self._machine.decide(
                 Answer(request.transaction_id, request.faculty_id, accept=True), self._now_us
             )

@@ -174,8 +174,11 @@ class ImportPreview:
         assert preview.plan is not None
         for index, room in zip(section_indexes, preview.plan.rooms, strict=True):
             rows[index] = rows[index]._replace(planned=room)
+        planned_indexes = [index for index in section_indexes if rows[index].planned]
+        # Planned rooms do not depend on the order, and one faculty's requests need not wait for each other.
+        planned_indexes.sort(key=lambda index: rows[index].wish.faculty_id)
         preview = preview._replace(
-            planned=[*(index for index in section_indexes if rows[index].planned), *preview.planned],
+            planned=[*planned_indexes, *preview.planned],
             last=[index for index in section_indexes if not rows[index].planned],
         )
         if preview.moves:  # repeat these requests, to show the rooms that they have after the moves
