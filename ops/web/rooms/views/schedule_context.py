@@ -49,7 +49,13 @@ class ScheduleContext(NamedTuple):
         return self.builder.translate("today.with_year", date=text, year=str(self.day.year))
 
     def term_line(self, days: tuple[date, ...]) -> str:
-        """Say where these days lie in the term: `Term 2026-2, week 7 of 16.`"""
+        """Say where these days lie in the term, and whether it is closed: `Term 2026-2, week 7 of 16.`"""
+        line = self._position_in_term(days)
+        if self.builder.is_open:
+            return line
+        return f"{line} {self.builder.translate('today.term.closed', term=self.schedule.term)}"
+
+    def _position_in_term(self, days: tuple[date, ...]) -> str:
         translate, term, calendar = self.builder.translate, self.schedule.term, self.schedule.calendar
         if calendar is None:
             return translate("schedule.undated", term=term)
@@ -57,8 +63,7 @@ class ScheduleContext(NamedTuple):
         if day is None:
             first, last = (f"{date_in_words(end, translate)} ({end.year})" for end in (calendar.first, calendar.last))
             return translate("schedule.outside", term=term, first=first, last=last)
-        line = translate("today.term.week", term=term, week=calendar.week_of(day), weeks=calendar.week_count)
-        return line if self.builder.is_open else f"{line} {translate('today.term.closed', term=term)}"
+        return translate("today.term.week", term=term, week=calendar.week_of(day), weeks=calendar.week_count)
 
 
 def schedule_context(

@@ -143,6 +143,15 @@ def test_past_times_closed_terms_and_readers_get_no_booking_links(campus, site):
     assert list(entries(site, "/aulas?fecha=2027-03-08")) == ["A1"]
 
 
+@pytest.mark.parametrize("query", [f"{TERM}&fecha={MONDAY}", f"{TERM}&fecha=2027-06-01", f"undated&fecha={MONDAY}"])
+def test_grid_says_that_its_term_is_closed(campus, site, query):
+    campus.book("other", term="undated")
+    assert "is closed" not in site.text(f"/aulas?periodo={query}")
+    for term in (TERM, "undated"):
+        campus.do(CloseTerm(term, OPERATOR))
+    assert "is closed." in site.text(f"/aulas?periodo={query}")
+
+
 @pytest.mark.parametrize(
     ("start", "end"), [("07:00", "08:00"), ("09:55", "10:30"), ("10:00", "12:05"), ("13:00", "14:00")]
 )
