@@ -55,7 +55,8 @@ def in_words(
     if reason.is_planned:
         sentences.append(translate("reason.planned"))
     elif reason.building is not None:
-        sentences.append(translate(f"reason.together{fitting}", building=reason.building))
+        count = reason.classrooms + reason.labs + reason.mobile
+        sentences.append(translate(f"reason.together{fitting}", building=reason.building, count=count))
     elif reason.code != NOT_ENOUGH:
         sentences.append(translate("reason.apart"))
     return " ".join(sentences)

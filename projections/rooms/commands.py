@@ -79,7 +79,7 @@ class DetailedReason(str):
         return reason
 
 
-@added_fields("planned", "accept")
+@added_fields("planned", "accept", later=[("planned_only",)])
 class Reserve(NamedTuple):
     """Ask the server to propose rooms and hold them until the faculty answers.
 
@@ -89,6 +89,7 @@ class Reserve(NamedTuple):
     - `hold_ms`: how long to hold the rooms; None for the configured time
     - `planned`: the id of the room to choose, provided that it is free and suitable (`policies.planned`)
     - `accept`: accept the proposal in advance, so that the server confirms the rooms in the same decision
+    - `planned_only`: refuse the request, without an event, instead of choosing a room other than `planned`
     """
 
     transaction_id: str
@@ -105,6 +106,7 @@ class Reserve(NamedTuple):
     hold_ms: int | None = None
     planned: str | None = None
     accept: bool = False
+    planned_only: bool = False
 
     def asks_like(self, other: Reserve | None) -> bool:
         """Return whether `other` is the same request, ignoring the options and what `Requirements.identity` omits."""

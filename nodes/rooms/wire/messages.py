@@ -52,12 +52,12 @@ FORBIDDEN: Final = "FORBIDDEN"
 """The code of INVALID for a request that the client's key is not authorized to make."""
 
 
-@added_fields("planned")
+@added_fields("planned", later=[("planned_only",)])
 class ProgramRequest(NamedTuple):
     """A program's request to its faculty.
 
     If `term` is None, the faculty uses its configured term. If `transaction_id` is None, the faculty generates one.
-    `planned` is the id of the room that a plan chose for the request.
+    `planned` is the id of the room that a plan or a user chose for the request; see `Reserve` for `planned_only`.
     """
 
     program: str
@@ -69,6 +69,7 @@ class ProgramRequest(NamedTuple):
     fit: Requirements | None = None
     checks: bool = False
     planned: str | None = None
+    planned_only: bool = False
 
 
 class Receipt(NamedTuple):

@@ -252,7 +252,7 @@ def _propose(
     request_id: str | bytes,
     now_us: int,
     sender_day: str = "",
-) -> Accepted | Refused:
+) -> Decision:
     """Choose rooms for a new request, or deny it.
 
     Expired proposals are cleaned up slightly after their deadline (requirement A9), so rooms may be about to become
@@ -280,6 +280,9 @@ def _propose(
     hold_ms, accept = command.hold_ms or settings.hold_ms, command.accept
     if shortages and state.holds.are_overdue(now_us):
         return Refused(Result(command.transaction_id, commands.UNAVAILABLE, *NOT_EXPIRED_YET))
+    if command.planned_only and command.planned is not None and selection is None:
+        reason = cut(f"room {command.planned} is not free or does not suit the request")
+        return ReadResult(invalid(command.transaction_id, commands.NOT_FREE, reason))
     request_fields = faculty_id, command.program_id, term.number, classrooms, labs, command.partial, policy_number
     reply: Proposal | Result
     if selection is None:
@@ -321,7 +324,7 @@ def _select_rooms(
     selection, policy_number = None, PLANNED
     if (room := command.planned) is not None:
         selection = planned_room(catalog, free_mask, classrooms, labs, requirements or ANY, room)
-    if selection is None:
+    if selection is None and (room is None or not command.planned_only):
         policy = settings.policy if requirements is None else BY_FIT
         selection = choose(policy, catalog, free_mask, classrooms, labs, command.partial, requirements)
         policy_number = policy.number

@@ -187,7 +187,7 @@ class ResultExplanation(NamedTuple):
     - `kept`, `kept_for`: suitable free rooms reserved for other faculties, and the names of those faculties
     - `taken`, `taken_more`: if rooms were missing, some suitable rooms with the requests that occupied them, and the
       number of further such rooms
-    - `is_planned`: whether the room was chosen by the plan of an import
+    - `is_planned`: whether the sender chose the room: a user, or the plan of an import
     """
 
     code: str
@@ -263,8 +263,6 @@ def reason_of(chronicle: RequestHistory, number: int) -> ResultExplanation:
             hourly_rooms = (rooms for occupant, rooms in occupancy.groups if chronicle.hours(occupant.row))
             shared_count = (suitable_rooms & reduce(or_, hourly_rooms, 0)).bit_count()
 
-    # A room that the user chose is sent as a planned room too.
-    is_named = any(room in requirements.needs for room in catalog.names(selection.classrooms + selection.labs))
     return ResultExplanation(
         code=_result_code(selection, missing_count),
         asked_classrooms=parameters.classrooms,
@@ -283,7 +281,7 @@ def reason_of(chronicle: RequestHistory, number: int) -> ResultExplanation:
         kept_for=catalog.keepers(reserved_rooms),
         taken=unavailable,
         taken_more=omitted_count,
-        is_planned=planned_selection is not None and not is_named,
+        is_planned=planned_selection is not None,
     )
 
 

@@ -27,7 +27,7 @@ from ops.web.rooms.views.links import BOOKING_PATH, clock_time, day_url, meeting
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
-from projections.rooms.commands import ACCEPTED, DENIED
+from projections.rooms.commands import ACCEPTED, NOT_FREE
 from projections.rooms.domain.meeting_times import DAYS
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.overview import nearest_day
@@ -121,10 +121,8 @@ def routes(
         if response is None or response.status == UNKNOWN:
             return _redirect(WAITING, values)
         if response.status != ACCEPTED:
-            if response.receipt is not None:  # so that the form no longer lists the room as free
-                await follower.reads(response.receipt.seq)
             refusal = {"rechazo": response.code or "other", "detalle": in_words(response.reason, translate)}
-            if response.status == DENIED:
+            if response.code == NOT_FREE:
                 refusal = {"rechazo": "JUST_TAKEN"}
             return _redirect(BOOKING_PATH, values | {"id": str(uuid4())} | refusal)
         number = await wait_for_number(follower, faculty_id, values["id"])

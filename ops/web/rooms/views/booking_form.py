@@ -79,15 +79,10 @@ class BookingForm:
         assert self.room is not None
         title = composed(self._values["titulo"])
         details = valid_details([("title", title), ("contact", self._values["contacto"])])
-        # Requiring the room makes the servers deny the request, instead of choosing another room, if it was just taken.
-        # `planned` decides if a building or a feature has the same name as the room.
-        features = [need for need in self._requirements.needs if spelling(need) != spelling(self.room.id)]
-        requirements = self._requirements._replace(
-            needs=(*features, self.room.id), details=tuple(pair for pair in details if pair[1])
-        )
+        requirements = self._requirements._replace(details=tuple(pair for pair in details if pair[1]))
         labs = int(self.room.kind == LAB)
         return ProgramRequest(
-            title, 1 - labs, labs, term, transaction_id=self._values["id"], fit=requirements, planned=self.room.id
+            title, 1 - labs, labs, term, self._values["id"], fit=requirements, planned=self.room.id, planned_only=True
         )
 
     def when_in_words(self) -> str:
@@ -169,9 +164,8 @@ class BookingForm:
 
     def _read_features(self) -> tuple[str, ...]:
         features = tuple(labels_in(self._values["necesita"]))
-        most = LABELS_ASKED_MAX - 1  # the room itself is one more
-        if len(features) > most:
-            raise InvalidField("necesita", self._translate("book.wrong.features", most=most))
+        if len(features) > LABELS_ASKED_MAX:
+            raise InvalidField("necesita", self._translate("book.wrong.features", most=LABELS_ASKED_MAX))
         return features
 
     def _read_times(self) -> Requirements:

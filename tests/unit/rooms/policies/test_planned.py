@@ -47,6 +47,18 @@ def test_a_planned_room_that_is_taken_is_ignored():
     assert driver.allocate("second", 1, 0, fit=REQUIREMENTS, planned="large").classrooms == ("computers",)
 
 
+@pytest.mark.parametrize("planned", ["large", "lab", "unknown"])
+def test_request_for_only_an_unavailable_room_is_refused_without_an_event(planned):
+    driver = campus()
+    options = {"fit": REQUIREMENTS, "planned_only": True, "accept": True}
+    first = driver.reserve("first", 1, 0, planned="large", **options)
+    batches = len(driver.batches)
+    refusal = driver.reserve("second", 1, 0, planned=planned, **options)
+    assert (first.classrooms, refusal.status, refusal.code) == (("large",), "INVALID", "NOT_FREE")
+    assert len(driver.batches) == batches
+    assert driver.reserve("first", 1, 0, planned="large", **options) == first
+
+
 def test_a_retry_may_change_or_omit_the_planned_room():
     driver = campus()
     proposal = driver.reserve("t", 1, 0, fit=REQUIREMENTS, planned="large")
@@ -61,7 +73,7 @@ def test_explanation_says_that_the_room_was_planned():
     driver.allocate("t", 0, 1, fit=REQUIREMENTS, planned="large")
     history = RequestHistory.of(driver.batches)
     reason = reason_of(history, history.decided[0])
-    assert (reason.labs, reason.mobile, "was planned" in in_words(reason, "en")) == (0, 1, True)
+    assert (reason.labs, reason.mobile, "chosen in advance" in in_words(reason, "en")) == (0, 1, True)
 
 
 def test_planned_room_round_trips_in_program_and_server_requests():
@@ -71,4 +83,5 @@ def test_planned_room_round_trips_in_program_and_server_requests():
     ):
         assert fields_of(message)["prevista"] == "A-101"
         assert decode(fields_of(message)) == message
+        assert decode(fields_of(message._replace(planned_only=True))).planned_only
         assert "prevista" not in fields_of(message._replace(planned=None))

@@ -10,7 +10,7 @@ from ops.cluster.sign_in_codes import new_code
 from ops.text.translations import texts_of
 from ops.web.authentication import UserSessions
 from ops.web.rooms.views.booking_form import FIELDS, BookingForm
-from projections.rooms.commands import CloseTerm, OpenTerm, Release
+from projections.rooms.commands import Change, CloseTerm, OpenTerm, Release
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import hours_of
 from projections.rooms.history.store import RequestHistory
@@ -89,10 +89,15 @@ def test_form_books_the_chosen_room_on_the_dates_that_it_shows(campus, repetitio
     form = BookingForm(values, 1, Availability.of(RequestHistory.of(campus.batches), TERM), texts_of("en"))
     assert not form.errors
     request = form.request(TERM)
-    campus.reserve("event", request.classrooms, request.labs, term=TERM, fit=request.fit, accept=True)
+    options = {"fit": request.fit, "planned": request.planned, "planned_only": request.planned_only}
+    campus.reserve("event", request.classrooms, request.labs, term=TERM, accept=True, **options)
     assert campus.meetings("event") == [f"{day} 23:00 A3" for day in days]
     assert [f"{meeting.day:%m-%d}" for meeting in form.meetings] == days
     assert dict(request.fit.details) == {"title": "Defense", "contact": "Ana"}
+
+    assert campus.reserve("rival", 1, 0, term=TERM, accept=True, **options).code == "NOT_FREE"
+    campus.correct(closes=("A3",), changes=(Change(1, "event", "A3", None),))
+    assert campus.meetings("event") == [f"{day} 23:00 A1" for day in days]
 
 
 @pytest.mark.parametrize(

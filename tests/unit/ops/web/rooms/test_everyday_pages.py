@@ -89,9 +89,11 @@ def test_navigation_marks_only_the_nearest_entry(site, path, label):
     assert re.findall(r'aria-current="page">([^<]*)', site.get(path).partition("</header>")[0]) == [label]
 
 
-@pytest.mark.parametrize(("needs", "is_planned"), [((), True), (("A3",), False)])
-def test_room_that_the_user_chose_is_not_explained_as_part_of_a_list(site, needs, is_planned):
-    site.campus.reserve("talk", 1, 0, term=TERM, fit=Requirements(hours=MONDAY, needs=needs), planned="A3")
+def test_single_room_is_explained_in_the_singular(site):
+    assert "The room is in building A." in site.text(site.request_url)
+
+
+def test_room_that_the_sender_chose_is_explained_as_such(site):
+    site.campus.reserve("talk", 1, 0, term=TERM, fit=Requirements(hours=MONDAY), planned="A3")
     site.read_log()
-    text = site.text(f"/solicitudes/{site.follower.history.decided[-1]}")
-    assert ("planned together" in text) == is_planned
+    assert "chosen in advance" in site.text(f"/solicitudes/{site.follower.history.decided[-1]}")
