@@ -27,6 +27,7 @@ from es.log.snapshot import Projection, catch_up
 from es.machine import Machine
 from es.replication import events as kernel
 from es.replication.fold import Fold
+from ops.rooms.services.meeting_changes import MeetingSelection
 from projections.rooms.commands import (
     Amendment,
     Answer,
@@ -48,6 +49,7 @@ from projections.rooms.events import VERSIONS
 from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
+from projections.rooms.queries.effects import booking_at
 from projections.rooms.queries.undo import inverse_of
 from tests.unit.rooms.driver import START, Driver
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, LABELLED
@@ -121,6 +123,7 @@ def full_history() -> Driver:
     restrict_rooms(driver)
     add_term_dates(driver)
     add_dated_bookings(driver)
+    cancel_bookings(driver)
     for event in OTHER_KERNEL_EVENTS:
         driver.commit(kernel.APPLICATION, kernel.record(event))
     return driver
@@ -248,6 +251,21 @@ def add_dated_bookings(driver: Driver) -> None:
         correction = CorrectPlacements(name, term, "operator:ana", name, amendments=(amendment,))
         driver.do(correction._replace(since=today, first=day, last=day))
     driver.do(CorrectPlacements("dismiss", term, "operator:ana", "online", dismisses=((1, "too large"),)))
+
+
+def cancel_bookings(driver: Driver) -> None:
+    """Cancel all meetings of two bookings, and restore those of the second."""
+    term = "2029-1"
+    for name, day in (("cancelled", "2029-02-15"), ("restored", "2029-02-22")):
+        requirements = Requirements(group=name, dates=((day, 840, 900),))
+        driver.do(Reserve(name, 1, "F1", 1, "P1", term, 1, 0, False, requirements, planned="A2", accept=True))
+        history = RequestHistory.of(driver.batches)
+        booking = booking_at(history, *history.rows_with(name), history.seq)
+        [meeting] = booking.dated(booking.meetings).occurrences()
+        base = CorrectPlacements(f"cancel {name}", term, "operator:ana", "speaker is ill")
+        driver.do(MeetingSelection(booking, booking.calendar, meeting, "A2").cancel(base))
+    history = RequestHistory.of(driver.batches)
+    driver.do(inverse_of(history, history.seq, "restore", "operator:ana", "recovered"))
 
 
 def projections() -> tuple[Projection, ...]:
