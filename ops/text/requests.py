@@ -13,7 +13,7 @@ from ops.text.room_ranges import shortened
 from ops.text.translations import Translations, texts_of
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
-from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, REJECTED, RELEASED, RequestHistory
+from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, REJECTED, RequestHistory
 from projections.rooms.queries.explanations import FEWER, MOBILE, NOT_ENOUGH, WHOLE, ResultExplanation
 from projections.rooms.queries.request_schedules import DatedMove, Revision, revisions_of
 from projections.rooms.queries.requests import EndEvent, RequestLifecycle
@@ -182,7 +182,8 @@ def steps(
         actor_name = lifecycle.faculty if is_own else actor_in_words(lifecycle.ended.actor, translate)
         reason = reason_in_words(lifecycle.ended, translate)
         reason_suffix = f": {reason}" if reason else "."
-        end_key = f"{section}.released" if lifecycle.result == RELEASED else "story.closed"
+        is_term_end = lifecycle.ended.seq == history.terms[lifecycle.term].closed_seq
+        end_key = "story.closed" if is_term_end else f"{section}.released"
         yield LifecycleStep(*lifecycle.ended[:2], translate(end_key, who=actor_name, why=reason_suffix))
 
 

@@ -11,6 +11,7 @@ import msgpack
 from es.log.snapshot import Snapshot, catch_up, restore, state_digest
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.placements import PlacementQuery
 from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
 
@@ -73,3 +74,9 @@ def test_stored_snapshots_of_layout_3_have_the_meetings_that_were_booked() -> No
     requirements = history.wish_of(series).fit
     assert (requirements.title, requirements.seats, requirements.seats_on(date(2029, 1, 22))) == ("Genética", 25, 20)
     assert history.unsatisfiable == history.dismissed.keys() == {refused}
+
+
+def test_stored_booking_without_meetings_is_released() -> None:
+    allocations = AllocationHistory(restored_history("rooms-cancelled")).of("2029-1")
+    states = {allocation.group: (allocation.state, allocation.classrooms) for allocation in allocations}
+    assert (states["cancelled"], states["restored"]) == (("released", []), ("confirmed", ["A2"]))

@@ -52,7 +52,7 @@ def test_event_is_booked_cancelled_and_restored(site: Site, visit: Visitor) -> N
     click(page, "Cancelar sesión")
     confirm(page, ["Ya no se reúne: 3 de noviembre, 11:00–12:00, en B01-C04."])
     visit.check_look(page, "meeting-cancelled")
-    assert rooms_of(site, "Defensa <b>") == [[]]
+    assert rooms_of(site, "Defensa <b>") == []
     click(page, "Deshacer")
     confirm(page, ["Ahora se reúne: 3 de noviembre, 11:00–12:00, en B01-C04."])
     assert rooms_of(site, "Defensa <b>") == [["B01-C04"]]

@@ -455,6 +455,19 @@ class RequestHistory:
         """Return what the request at this row index asks for, including all amendments."""
         return self.wishes.values[self.wish[row]]
 
+    def cancelled_seq(self, row: int) -> int:
+        """Return the correction that cancelled all of a request's meetings, or 0 if it has any."""
+        seq = 0
+        for version in reversed(self.versions.get(row, ())):
+            if not (self.wishes.values[version.wish].fit or ANY).is_cancelled:
+                break
+            seq = version.seq
+        return seq
+
+    def result_of(self, row: int) -> str:
+        """Return a request's result as it is reported. A booking whose meetings were all cancelled is RELEASED."""
+        return RELEASED if self.cancelled_seq(row) else RESULTS[self.result[row]]
+
     def wish_at(self, row: int, seq: int) -> RequestParameters:
         """Return what a request asked for after event `seq`. For any earlier event, that is the original request."""
         version = self._version(row, seq)

@@ -28,7 +28,7 @@ from projections.rooms.queries.upcoming import running_day, upcoming_times
 CONFIRMED: Final = "confirmed"
 RELEASED: Final = "released"
 CLOSED: Final = "closed"
-"""Allocation states: active, released, or ended by closing the term."""
+"""Allocation states: active, released or with all meetings cancelled, or ended by closing the term."""
 MOVED: Final = "moved"
 """The state of a period in a room's history that ended when the allocation was moved to another room."""
 
@@ -164,6 +164,10 @@ class _AllocationVersion(NamedTuple):
     def positions(self) -> tuple[int, ...]:
         return self.rooms.classrooms + self.rooms.labs + self.rooms.mobile
 
+    @property
+    def is_cancelled(self) -> bool:
+        return self.fit is not None and self.fit.is_cancelled
+
     def times(self) -> Mapping[int, Times]:
         return {placement.room: placement.times for placement in self.placements}
 
@@ -276,8 +280,8 @@ class AllocationHistory:
         )
 
     def _allocated_rooms(self, term: str) -> list[RoomSelection]:
-        results, released_code = self._history.result, RESULTS.index(store.RELEASED)
-        return [self._current_version(row).rooms for row in self._rows.get(term, ()) if results[row] != released_code]
+        rows = (row for row in self._rows.get(term, ()) if self._history.result_of(row) != store.RELEASED)
+        return [self._current_version(row).rooms for row in rows]
 
     def use(self) -> Mapping[str, TermSummary]:
         """Return the totals of all terms by name, in the order in which they were opened."""
@@ -413,8 +417,8 @@ class AllocationHistory:
             placements = schedule_of(history, allocation.request, today=self._today).placements
             if any(dated_times.stored != Times.of(dated_times.hours) for _, dated_times in placements):
                 allocation.placements = tuple(placements)
-        if ended_seq := history.ended[row]:
-            allocation.state = RELEASED if RESULTS[history.result[row]] == store.RELEASED else CLOSED
+        if ended_seq := (is_corrected and history.cancelled_seq(row)) or history.ended[row]:
+            allocation.state = RELEASED if history.result_of(row) == store.RELEASED else CLOSED
             allocation.ended = history.ts_us(ended_seq)
             allocation.ended_by, allocation.reason = self._actor_and_reason(ended_seq)
         return allocation
@@ -470,10 +474,12 @@ class AllocationHistory:
             day = self._today if is_added_or_ended else self._first_affected_day(term, old_version, new_version)
             old_version, new_version = self._from_day(row, old_version, day), self._from_day(row, new_version, day)
         old_positions, new_positions = set(old_version.positions), set(new_version.positions)
-        if not old_version.seq:
+        if not old_version.seq or (old_version.is_cancelled and new_positions):
             change = ADDED
         elif new_version.seq == term.closed_seq:
             change = CLOSED
+        elif new_version.is_cancelled:
+            change = RELEASED
         elif new_positions == old_positions and old_version.fit != new_version.fit:
             change = AMENDED
         elif new_positions == old_positions:

@@ -74,6 +74,7 @@ class AllocationsFromExport:
                 self._placements[body["term"]].set_dates(body, self.terms[body["term"]].allocations)
             case "Corrected" if self._placements[body["term"]].is_needed(body, self._active_allocations):
                 self._placements[body["term"]].correct(body, self._active_allocations, event["ts"])
+                self._update_cancellations(event)
             case "Corrected":
                 changes_by_transaction: dict[Transaction, dict[str, Mapping[str, Any]]] = {}
                 for change in body["changes"]:
@@ -98,6 +99,17 @@ class AllocationsFromExport:
         """Yield all allocations, term by term."""
         for term in self.terms.values():
             yield from term.allocations
+
+    def _update_cancellations(self, event: Mapping[str, Any]) -> None:
+        """End the allocations whose meetings a correction all cancelled, and resume those that it restored."""
+        body = event["body"]
+        for transaction in map(_transaction, body.get("amendments", ())):
+            allocation = self._active_allocations[transaction]
+            if self._placements[body["term"]].is_cancelled(transaction):
+                _end(allocation, RELEASED, event, body["reason"])
+            else:
+                allocation.state = CONFIRMED
+                allocation.ended = allocation.ended_by = allocation.reason = None
 
     def _rename(self, term: str, names: Mapping[str, str]) -> None:
         if not names:
@@ -138,9 +150,9 @@ class AllocationsFromExport:
     def _close(self, term: TermAllocations, event: Mapping[str, Any]) -> None:
         term.closed, term.closed_by = event["ts"], event["actor"]
         for allocation in term.allocations:
-            if allocation.state == CONFIRMED:
-                _end(allocation, CLOSED, event, None)
-                del self._active_allocations[allocation.faculty_id, allocation.transaction_id]
+            transaction = allocation.faculty_id, allocation.transaction_id
+            if self._active_allocations.get(transaction) is allocation:
+                _end(self._active_allocations.pop(transaction), CLOSED, event, None)
         self._proposals = {
             transaction: proposal for transaction, proposal in self._proposals.items() if proposal["term"] != term.term
         }
@@ -151,5 +163,7 @@ def _transaction(body: Mapping[str, Any]) -> Transaction:
 
 
 def _end(allocation: Allocation, state: str, event: Mapping[str, Any], reason: str | None) -> None:
+    if allocation.state != CONFIRMED:  # all its meetings were cancelled earlier
+        return
     allocation.state, allocation.ended, allocation.ended_by = state, event["ts"], event["actor"]
     allocation.reason = reason

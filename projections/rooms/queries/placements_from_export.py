@@ -58,6 +58,9 @@ class ExportedPlacements:
                 for room, dated_times in allocation.placements
             )
 
+    def is_cancelled(self, transaction: tuple[int, Any]) -> bool:
+        return self._requirements[transaction].is_cancelled
+
     @staticmethod
     def is_needed(body: _Body, active: _Active) -> bool:
         """Return whether a correction does more than replace rooms for all meetings."""

@@ -89,6 +89,11 @@ class RequestLifecycle(NamedTuple):
         return (*self.classrooms, *self.mobile, *self.labs) if self.now is None else self.now
 
     @property
+    def is_restorable(self) -> bool:
+        """Whether it counts as released only because a correction, which can be undone, cancelled all its meetings."""
+        return self.result == RELEASED and self.ended is None
+
+    @property
     def called(self) -> str:
         """The display name: the program, followed by its section if it has one (`Física 02`)."""
         return section_name(self.program, self.group)
@@ -194,6 +199,10 @@ class RequestQuery:
             return any(search_text in name for name in names)
 
         is_wanted = history.result[:rows].translate(bytes(code in codes for code in range(256)))
+        if results is not None:
+            for row in history.versions:
+                if row < rows:
+                    is_wanted[row] = history.result_of(row) in results
         row = rows
         while (row := is_wanted.rfind(1, 0, row)) >= 0:
             requester, parameters = history.asker[row], history.wish_of(row)
@@ -222,7 +231,7 @@ class RequestQuery:
         return RequestLifecycle(
             number=history.decided[row],
             transaction_id=history.transaction_id(row),
-            result=result,
+            result=history.result_of(row),
             faculty_id=requester.faculty_id,
             faculty=history.faculties[requester.faculty_id],
             program_id=requester.program_id,

@@ -38,7 +38,11 @@ def routes(follower: LogFollower) -> Sequence[BaseRoute]:
         }
         entries = list(history_of(lifecycle, follower, translate))
         is_changeable, last_change = may_change(person, lifecycle), entries[0].seq
-        may_undo = is_changeable and last_change and undo_actor(person, follower.history, last_change)
+        may_undo = (
+            (is_changeable or lifecycle.is_restorable)
+            and last_change
+            and undo_actor(person, follower.history, last_change)
+        )
         place = {"periodo": lifecycle.term, "fecha": str(day)}
         return page(
             request,

@@ -24,7 +24,7 @@ from ops.text.room_ranges import shortened
 from ops.text.shortfalls import blocked_rows, remedy_in_words
 from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import may_change, speaker_for
-from ops.web.rooms.actions.permissions import may_dismiss
+from ops.web.rooms.actions.permissions import may_dismiss, undo_actor
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.links import meeting_url, undo_url
@@ -47,7 +47,6 @@ from projections.rooms.history.store import (
 )
 from projections.rooms.queries.explanations import reason_of
 from projections.rooms.queries.request_schedules import (
-    Revision,
     Schedule,
     past_placements_of,
     revisions_of,
@@ -184,7 +183,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseR
             may_release=speaker_for(person_of(request), lifecycle) is not None,
             may_change=may_change(person_of(request), lifecycle),
             may_dismiss=may_dismiss(person_of(request), history, lifecycle),
-            restore_url=_restore_url(history, revisions) if _is_cancelled(lifecycle) else "",
+            restore_url=_restore_url(request, history, number) if lifecycle.is_restorable else "",
             left_s=_left_s(request, lifecycle),
             ask_again=_prefilled_form_url(lifecycle) if lifecycle.result in (DENIED, REJECTED, EXPIRED) else None,
         )
@@ -233,11 +232,10 @@ def _row(history: RequestHistory, lifecycle: RequestLifecycle, translate: Transl
         if schedule.unplaced is not None:
             problem = with_dates(translate("placements.no_room"), schedule.unplaced, translate)
     is_dismissed = history.row_of(lifecycle.number) in history.dismissed
-    result = RELEASED if _is_cancelled(lifecycle) else lifecycle.result
     return RequestListRow(
         lifecycle,
         asked=rooms_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs),
-        result=translate("request.dismissed" if is_dismissed else f"request.results.{result}"),
+        result=translate("request.dismissed" if is_dismissed else f"request.results.{lifecycle.result}"),
         when=meetings_in_words(schedule.when, translate),
         rooms=rooms,
         problem=problem,
@@ -245,14 +243,11 @@ def _row(history: RequestHistory, lifecycle: RequestLifecycle, translate: Transl
     )
 
 
-def _is_cancelled(lifecycle: RequestLifecycle) -> bool:
-    return lifecycle.result == CONFIRMED and (lifecycle.fit or ANY).is_cancelled
-
-
-def _restore_url(history: RequestHistory, revisions: Sequence[Revision]) -> str:
-    """Return the URL that undoes the cancellation of a booking's last meetings, and leads to the first of them."""
-    cancellation = [revision for revision in revisions if not revision.before.is_cancelled][-1]
-    number, seq = cancellation.request, cancellation.seq
+def _restore_url(request: Request, history: RequestHistory, number: int) -> str:
+    """Return the URL that undoes the cancellation of a booking's last meetings, or "" if the user may not."""
+    seq = history.cancelled_seq(history.rows_until(number) - 1)
+    if undo_actor(person_of(request), history, seq) is None:
+        return ""
     meetings = schedule_of(history, number, seq - 1).when.occurrences()
     return undo_url(seq, meeting_url(number, meetings[0].day, meetings[0].start) if meetings else "")
 
@@ -281,7 +276,7 @@ def _rooms(
 
 def _headline(lifecycle: RequestLifecycle, schedule: Schedule, translate: Translations) -> str:
     values = {"program": lifecycle.called, "count": len(lifecycle.rooms)}
-    if _is_cancelled(lifecycle):
+    if (lifecycle.fit or ANY).is_cancelled:
         return translate("meeting.cancelled_headline", **values)
     lost_its_rooms = lifecycle.result == CONFIRMED and schedule.unplaced is not None and not lifecycle.rooms
     if lost_its_rooms or (lifecycle.result == DENIED and lifecycle.asked_classrooms + lifecycle.asked_labs == 1):

@@ -115,7 +115,7 @@ def history_of(lifecycle: RequestLifecycle, follower: LogFollower, translate: Tr
     def day_of(seq: int) -> str:
         return date_in_words(local(history.ts_us(seq)).date(), translate)
 
-    if lifecycle.result == RELEASED and (ended := lifecycle.ended) is not None:
+    if (ended := lifecycle.ended) is not None and ended.seq != history.terms[lifecycle.term].closed_seq:
         effect = effect_between(booking_at(history, row, ended.seq - 1), booking_at(history, row, ended.seq))
         actor = actor_name(ended.actor, follower, translate)
         yield HistoryEntry(day_of(ended.seq), sentences_of(effect, translate), actor, reason_in_words(ended, translate))

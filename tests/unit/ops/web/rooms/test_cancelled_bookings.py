@@ -1,0 +1,65 @@
+"""Every view reports a booking whose meetings were all cancelled as released, until that is undone."""
+
+from __future__ import annotations
+
+import pytest
+
+from ops.rooms.options.allocation_filter import AllocationFilter
+from projections.rooms.commands import CloseTerm, Release
+from projections.rooms.history.export import EventExporter
+from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.allocations import AllocationHistory
+from projections.rooms.queries.allocations_from_export import AllocationsFromExport
+from tests.unit.ops.rooms.test_meeting_changes import base, select
+from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401 - an automatic fixture
+from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, TERM, Campus
+
+SEQUELS = {
+    "nothing": lambda campus: None,
+    "release": lambda campus: campus.do(Release("course", 1, OPERATOR, "later")),
+    "close": lambda campus: campus.do(CloseTerm(TERM, OPERATOR)),
+    "undo": lambda campus: campus.undo(),
+}
+
+
+@pytest.fixture
+def campus():
+    campus = Campus()
+    campus.book("course", seats=15)
+    campus.do(select(campus, "02-22 08", later=True).cancel(base(campus)))
+    return campus
+
+
+@pytest.mark.parametrize("sequel", SEQUELS)
+def test_allocations_and_the_export_agree(campus, sequel):
+    SEQUELS[sequel](campus)
+    history, exporter, from_export = RequestHistory.of(campus.batches), EventExporter(), AllocationsFromExport()
+    for batch in campus.batches:
+        for event in exporter.feed(batch):
+            from_export.take(event)
+    [allocation] = AllocationHistory(history).all()
+    is_restored = sequel == "undo"
+    assert (allocation.state, allocation.ended_by) == (("confirmed", None) if is_restored else ("released", OPERATOR))
+    assert list(from_export.all()) == [allocation]
+    assert len(list(AllocationFilter(None, None, None, None, False).allocations(history))) == is_restored
+    assert AllocationHistory(history).use()[TERM].allocations == is_restored
+
+
+def test_changes_say_released_and_added(campus):
+    campus.undo()
+    changes = AllocationHistory(RequestHistory.of(campus.batches)).changes(TERM, 0, every_step=True)
+    assert [change.change for change in changes] == ["added", "released", "added"]
+
+
+@pytest.mark.parametrize("sequel", SEQUELS)
+def test_pages_and_the_api_agree(campus, tmp_path, sequel):
+    SEQUELS[sequel](campus)
+    site, result = Site(campus, tmp_path), "confirmed" if sequel == "undo" else "released"
+    [row] = site.api("/requests")["requests"]
+    assert row["result"] == result
+    for other in ("confirmed", "released", "closed"):
+        assert len(site.api(f"/requests?result={other}")["requests"]) == (other == result)
+        assert ("Sistemas course" in site.text(f"/solicitudes?resultado={other}")) == (other == result)
+    assert ("/deshacer" in site.get(f"/solicitudes/{row['seq']}")) == (sequel == "nothing")
+    panel = site.get(f"/reunion?solicitud={row['seq']}&fecha=2027-03-15&hora=08:00")
+    assert ("/deshacer" in panel) == (sequel in ("nothing", "undo"))
