@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.meeting_times import do_meet
 from projections.rooms.domain.name_matching import name_key
+from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.term_calendar import InvalidDates
@@ -34,6 +35,7 @@ class TermRequest(NamedTuple):
     current: Requirements
     result: str
     section: PlacedSection | None
+    origin: Origin | None = None
 
 
 class RowMatches(NamedTuple):
@@ -62,6 +64,7 @@ class TermRequests:
                     current=requirements,
                     result=RESULTS[history.result[row]],
                     section=section and section.from_day(today),
+                    origin=Origin.from_stored(requirements.origin),
                 )
                 programs = requester.program, history.program_of(row)
                 names = (section_name(program, requirements.group) for program in programs)
@@ -118,9 +121,9 @@ class TermRequests:
                     matched[row.transaction_id] = request = unmatched[0 if confirmed else -1]
                     matched_keys.add((name, request.number))
 
-        for test in (_is_identical, _has_same_values, _has_same_times, self._is_rescheduled):
+        for test in (_was_imported, _is_identical, _has_same_values, _has_same_times, self._is_rescheduled):
             assign(test, confirmed=True)
-        for test in (_has_same_values, _has_same_times, _overlaps):
+        for test in (_was_imported, _has_same_values, _has_same_times, _overlaps):
             assign(test, confirmed=False)
         return RowMatches(matched, frozenset(ambiguous))
 
@@ -134,18 +137,36 @@ class TermRequests:
         ]
 
     def _is_rescheduled(self, row: ImportedRequest, request: TermRequest) -> bool:
-        """Return whether a request is for a row's class at other times, and the row was not requested after it."""
+        """Return whether a request is for a row's class at other times, and the row has no request of its own.
+
+        A row's own request, which has no room, no longer counts once a later one of its list has taken its place.
+        """
         requirements = row.fit or ANY
-        is_later = any(
-            candidate.section is None and candidate.number > request.number and _has_same_times(row, candidate)
+        has_own_request = any(
+            candidate.section is None and _has_same_times(row, candidate) and not _may_replace(request, candidate)
             for candidate in self._candidates(row)
         )
         is_named = bool(requirements.group) and _is_same_activity(requirements, request.current)
-        return not is_later and (is_named or _overlaps(row, request))
+        return not has_own_request and (is_named or _overlaps(row, request))
 
 
 def _name(row: ImportedRequest) -> str:
     return name_key(section_name(row.program, (row.fit or ANY).group))
+
+
+def _may_replace(later: TermRequest, earlier: TermRequest) -> bool:
+    if later.number < earlier.number:
+        return False
+    return earlier.origin is None or (later.origin is not None and later.origin.list_name == earlier.origin.list_name)
+
+
+def _was_imported(row: ImportedRequest, request: TermRequest) -> bool:
+    """Return whether a request was last imported with a row's values, whatever was changed by hand since."""
+    if request.origin is None or row.room_counts != request.counts:
+        return False
+    values = Origin.of(row.fit or ANY)
+    is_same_demand = (values.seats, values.needs) == (request.origin.seats, request.origin.needs)
+    return is_same_demand and _state_same_times(values.times, request.origin.times)
 
 
 def _is_identical(row: ImportedRequest, request: TermRequest) -> bool:
@@ -163,9 +184,8 @@ def _has_same_values(row: ImportedRequest, request: TermRequest) -> bool:
 
 def _has_same_times(row: ImportedRequest, request: TermRequest) -> bool:
     requirements = row.fit or ANY
-    return bool(requirements.hours) and any(
-        _state_same_times(requirements, version) for version in (request.current, request.original)
-    )
+    versions = request.current, request.original, request.origin.times if request.origin else ANY
+    return bool(requirements.hours) and any(_state_same_times(requirements, version) for version in versions)
 
 
 def _state_same_times(first: Requirements, other: Requirements) -> bool:

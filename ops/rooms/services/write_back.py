@@ -23,6 +23,7 @@ from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import is_scheduled, meetings
 from projections.rooms.domain.requirements import ANY
+from projections.rooms.history.store import DENIED
 from projections.rooms.planning.preview import ImportedRequest
 from projections.rooms.policies.best_fit import suited
 from projections.rooms.queries.placements import PlacedSection
@@ -129,8 +130,9 @@ def _result(
 ) -> tuple[str, str]:
     """Return a row's rooms and note."""
     requirements = row.fit or ANY
-    if request is None:
-        # Servers refuse a request that no room could satisfy without logging it.
+    is_unsatisfiable = request is not None and request.result == DENIED and not suited(requests.catalog, requirements)
+    if request is None or is_unsatisfiable:
+        # Earlier releases did not log a request that no room could satisfy.
         if suited(requests.catalog, requirements):
             return "", translate("copy.not_requested", term=requests.term)
         largest = max((room.seats for room in requests.catalog.rooms), default=0)

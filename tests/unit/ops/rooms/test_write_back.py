@@ -22,6 +22,7 @@ from projections.rooms.domain.meeting_times import hours_of
 from projections.rooms.domain.requirements import Requirements
 from tests.unit.imports.files import open_document, workbook
 from tests.unit.rooms.decisions.test_dates import ANA, FALL, MO_WE, TERM, TWO_WEEKS, Campus
+from tests.unit.rooms.planning.registrar import Registrar
 
 FACULTIES = {1: "Science", 2: "Arts"}
 HEADER = "Course,Section,Students,Hours\n"
@@ -257,3 +258,24 @@ def test_import_archive_keeps_only_the_newest_files(tmp_path, monkeypatch):
     assert len(store.files()) == 3
     (tmp_path / "web" / "lists" / key).write_bytes(b"damaged")
     assert store.load(key) is None
+
+
+def test_row_without_a_room_does_not_get_that_of_another_list_or_of_a_booking_made_by_hand():
+    registrar, rows = Registrar(), "Art,A,30,Mo 8-10\nLaw,A,300,Mo 8-10\n"
+    registrar.send(rows, HEADER)
+    registrar.release(0)
+    registrar.send("Art,A,20,Th 16-17", HEADER, list_name="tutorials")
+    registrar.book("Law A", 20, "FR 16:00-17:00")
+    assert results(registrar, HEADER + rows) == [
+        ("", "the room was released"),
+        ("", "no room is large enough: the largest has 90 seats"),
+    ]
+
+
+def test_row_finds_its_booking_after_changes_by_its_list_and_by_hand():
+    registrar = Registrar()
+    registrar.book("Art A", 20, "TH 16:00-17:00")
+    registrar.send("Art,A,40,Mo 8-10", HEADER)
+    registrar.send("Art,A,40,Tu 8-10", HEADER)
+    registrar.amend(0, hours=hours_of(["WE 08:00-10:00"]))
+    assert results(registrar, HEADER + "Art,A,40,Tu 8-10") == [("plain", "allocated for other times: Wed 8:00-10:00")]
