@@ -48,7 +48,7 @@ from ops.rooms.services.import_sending import send_import
 from ops.rooms.services.new_requests import booked_times, default_start
 from ops.rooms.services.preview_mismatches import MismatchCause, cause_of
 from ops.rooms.services.submit import FOR_WHOLE_WEEK
-from ops.rooms.services.term_for_import import import_history, stored_receipts, term_details
+from ops.rooms.services.term_for_import import corrected_since, import_history, stored_receipts, term_details
 from ops.terminal.confirmation import confirmed
 from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.listing import print_listing
@@ -123,6 +123,8 @@ def request_all(
         requests = count(len(parsed_file.requests if preview is None else preview.pending), "request")
         consequences = _consequences(preview) if parsed_file.has_hours else ""
         confirmed(f"{new_faculties.question} {requests} for term {printable(target.term)}{consequences}?", assume_yes)
+        if preview is not None and not assume_yes:
+            _require_current(preview, target)
         new_faculties.add()
     exit_code = _send_all(terminal, preview, output)
     if parsed_file.left_out:
@@ -146,6 +148,17 @@ def _require_sendable(file: Path, parsed_file: RequestImport, preview: ListPrevi
         raise CommandExit(f"{file}: no row could be interpreted; nothing was sent", REFUSED)
     if (limit := exceeded_limit(parsed_file.requests, None if preview is None else preview.rows)) is not None:
         raise CommandExit(f"{file}: {limit}; nothing was sent", REFUSED)
+
+
+def _require_current(preview: ListPreview, target: ImportTarget) -> None:
+    """Raise CommandExit if the import would overwrite a correction that was made while it awaited confirmation."""
+    if not (preview.changed or preview.withdrawn):
+        return
+    if names := from_longest_log(
+        target.cluster, RequestHistory(), partial(corrected_since, preview=preview), quiet=True
+    ):
+        message = f"{printable(names[0])} was changed after the preview; nothing was sent. Run the command again"
+        raise CommandExit(message, REFUSED)
 
 
 def _from_history(target: ImportTarget) -> tuple[TermDetails, ImportHistory]:
@@ -205,6 +218,7 @@ class _Terminal:
 
     def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
         """Preview the unsent requests again, print what changes for them, and ask whether to send them."""
+        self._context = self._context._replace(history=_from_history(self.target)[1])
         preview = self.preview(options, earlier)
         if preview is None:
             return None

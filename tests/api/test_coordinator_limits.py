@@ -255,6 +255,26 @@ def test_coordinators_import_does_not_replace_another_facultys_section_of_the_sa
     assert set(re.findall(r"'faculty_id': (\d+)", str(events_after(writer, seq)))) == {"1"}
 
 
+def settled_page(browser, url):
+    wait_for(lambda: "<progress" not in browser.page(url), "the import")
+    return browser.page(url)
+
+
+def test_import_is_previewed_again_for_another_role_and_after_a_correction(writer, operator, coordinator):
+    url = operator.upload("/pedir/lista", SECTIONS + "1,Law,10,Fr 12-14", periodo=writer.term).headers["Location"]
+    operator.post(url)
+    [number] = set(re.findall(r'href="/solicitudes/(\d+)"', settled_page(operator, url)))
+    url = operator.upload("/pedir/lista", SECTIONS + "1,Law,20,Fr 12-14", periodo=writer.term).headers["Location"]
+    seq = writer.last_seq()
+    coordinator.post(url)
+    assert "out of date" in settled_page(coordinator, url)
+    carry_out(operator, Attempt("POST", f"/solicitudes/{number}/cambiar", "inscritos=15"), {})
+    assert [event["type"] for event in events_after(writer, seq)] == ["Corrected"]
+    coordinator.post(url)
+    assert "1 conflicting" in settled_page(coordinator, url)
+    assert len(events_after(writer, seq)) == 1
+
+
 def test_every_form_has_an_attempt(api):
     attempts = (*FOR_OWN_FACULTY.values(), *FOR_OPERATORS.values())
     tried = {re.sub(r"\{.*?\}", "*", attempt.url.partition("?")[0]) for attempt in attempts if attempt.method == "POST"}

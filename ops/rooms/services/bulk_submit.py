@@ -134,8 +134,8 @@ class BulkSubmission:
     def follow(self, preview: ListPreview) -> None:
         """Send the remaining requests as in this preview, which must cover the whole import."""
         rows, self.preview = preview.rows, preview
-        self._steps = [
-            [rows[index].wish for index in step if not rows[index].seq]
+        self._steps = [  # the rows of a cross-listed class share one request
+            list({rows[index].wish.key: rows[index].wish for index in step if not rows[index].seq}.values())
             for step in (preview.first, preview.planned, preview.last)
         ]
         self._requests = {row.wish.transaction_id: row.wish for row in rows if not (row.seq or row.is_refused)}

@@ -43,6 +43,8 @@ def send_import(
         if is_unattended and attempt > REPLANS_MAX:
             return
         options = options_for_rest(submission.preview.options, causes)
+        if all(booking.transaction_id in submission.withdrawn for booking in submission.preview.withdrawn):
+            options = options._replace(releases_missing=False)  # only what the first preview showed is released
         if is_unattended and attempt == REPLANS_MAX:
             options, submission.pauses_on_mismatch = options._replace(move=False), False
         preview = front_end.replan(options, submission.preview)

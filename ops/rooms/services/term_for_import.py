@@ -85,6 +85,18 @@ def _imported_values(history: RequestHistory, row: int) -> Requirements | None:
     return imported
 
 
+def corrected_since(history: RequestHistory, preview: ListPreview) -> list[str]:
+    """Return the sections that a preview would change or release, and that someone has corrected since."""
+    affected = {allocation[:2] for row in preview.changed for allocation in row.former}
+    affected.update(booking[:2] for booking in preview.withdrawn)
+    return [
+        names_of_row(history, row)[0]
+        for row, versions in history.versions.items()
+        if versions[-1].seq > preview.seq
+        and (history.transaction_id(row), history.asker_of(row).faculty_id) in affected
+    ]
+
+
 def stored_receipts(history: RequestHistory, preview: ListPreview) -> dict[str, Receipt]:
     """Return, by transaction id, the receipt that a retry would get for each row that need not be sent."""
     copies, end = 1, history.seq

@@ -44,7 +44,7 @@ class ImportPreview:
     """
 
     def __init__(self, machine: RoomsMachine, seq: int, now_us: int, faculties: Mapping[int, str]) -> None:
-        self._dry_run = DryRun(machine, seq, now_us, faculties)
+        self._dry_run, self._seq = DryRun(machine, seq, now_us, faculties), seq
 
     def trials(
         self, wishes: Sequence[ImportedRequest], term: str, *, again: bool = False, replaces: bool = False
@@ -121,7 +121,7 @@ class ImportPreview:
         preview = ListPreview(
             rows, options, (), calendar=open_term.calendar, missing=list(map(preparer.unpaired, comparison.missing)),
             unlisted=list(map(preparer.unpaired, comparison.unlisted)),
-            unclear=[(key, preparer.unpaired(booking)) for key, booking in comparison.unclear],
+            unclear=[(key, preparer.unpaired(booking)) for key, booking in comparison.unclear], seq=self._seq,
         )  # fmt: skip
         room_counts = self._rooms_allocated(open_term, outcomes)
         for booking in preview.withdrawn:

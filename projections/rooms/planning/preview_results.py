@@ -101,7 +101,7 @@ class PreviewMove(NamedTuple):
     fit: Requirements
 
 
-@added_fields("missing", "unlisted", "unclear")
+@added_fields("missing", "unlisted", "unclear", "seq")
 class ListPreview(NamedTuple):
     """The previewed result of a whole import, and the steps that produce it.
 
@@ -118,6 +118,7 @@ class ListPreview(NamedTuple):
     moves_refused: Why the servers would refuse the moves. The plan then has none.
     is_plan_dropped: Whether there is no plan because it would leave out a row that file order serves.
     missing, unlisted, unclear: The bookings without a row; see `ListComparison`.
+    seq: The last event of the state that it was compared with.
     """
 
     rows: Sequence[PreviewRow]
@@ -137,6 +138,7 @@ class ListPreview(NamedTuple):
     missing: Sequence[UnpairedBooking] = ()
     unlisted: Sequence[UnpairedBooking] = ()
     unclear: Sequence[tuple[tuple[int | None, str], UnpairedBooking]] = ()
+    seq: int = 0
 
     @property
     def withdrawn(self) -> Sequence[UnpairedBooking]:

@@ -66,6 +66,7 @@ class ImportJob:
     - `differences`: the results that differ from the preview, each with its cause
     - `submission`: set once sending has started
     - `refusal`: why the servers refused the changes of an earlier preview
+    - `was_outdated`: whether the preview replaces one that the user confirmed, and that could no longer be sent
     - `error`: the error that stopped the sending
     - `file`: the uploaded file, until it is stored for download as `stored_key` or storing fails with `store_error`
     """
@@ -86,6 +87,7 @@ class ImportJob:
     differences: list[tuple[PreviewMismatch, MismatchCause]] = field(default_factory=list)
     submission: BulkSubmission | None = None
     refusal: str | None = None
+    was_outdated: bool = False
     error: str | None = None
     review: FileReview | None = None
     unknown: UnknownFaculties | None = None
@@ -124,7 +126,7 @@ class ImportJob:
             history=import_history(history, self.term), unclear=unclear_names(self.parsed_file)
         )
         self.planning, self.submission, self.error = PlanningProgress(), None, None
-        self.differences, self.refusal = [], None
+        self.differences, self.refusal, self.was_outdated = [], None, False
         self._previewed.clear()
         await run_in_threadpool(_preview_slots.acquire)
         threading.Thread(target=self._finish_refresh, args=(config, earlier_preview), daemon=True).start()

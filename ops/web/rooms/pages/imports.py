@@ -22,7 +22,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.requests import read_requests
 from ops.rooms.services.bulk_submit import BulkSubmission, ImportTarget
-from ops.rooms.services.term_for_import import term_details
+from ops.rooms.services.term_for_import import corrected_since, term_details
 from ops.rooms.services.write_back import ReadOptions
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
@@ -205,8 +205,21 @@ class _ImportPages:
         if is_interrupted or (job.submission is None and _apply_choices(job, fields, person)):
             await self._refresh(job, person)
         elif (job.submission is None or job.error is not None) and job.exceeded is None:
-            await self._start_sending(request, job, person)
+            if self._is_outdated(job, person):
+                await self._refresh(job, person)
+                job.was_outdated = True
+            else:
+                await self._start_sending(request, job, person)
         return RedirectResponse(request.url.path, 303)
+
+    def _is_outdated(self, job: ImportJob, person: SignedInUser) -> bool:
+        """Return whether a preview's changes were made for another role, or would overwrite a newer correction."""
+        preview = job.preview
+        if preview is None or not (preview.changed or preview.withdrawn) or not may_replace(person, preview):
+            return False
+        if job.options.by_faculty != (operator_of(person) is None):
+            return True
+        return job.submission is None and bool(corrected_since(self._follower.history, preview))
 
     async def _refresh(self, job: ImportJob, person: SignedInUser | None) -> None:
         job.options = job.options._replace(by_faculty=operator_of(person) is None)
@@ -222,7 +235,7 @@ class _ImportPages:
         if job.submission is None:
             target = ImportTarget(self._config, ClusterOptions(self._directory), job.term, job.options.since)
             job.submission = BulkSubmission(job.requests, target, preview, operator=operator)
-        job.is_sending, job.error, job.refusal, job.differences = True, None, None, []
+        job.is_sending, job.error, job.refusal, job.differences, job.was_outdated = True, None, None, [], False
         sender = ImportSender(job, self._config, self._follower, approve=lambda _preview: False)
         threading.Thread(target=_send, args=(job, sender), daemon=True).start()
         await job.store_file(FileStore(self._directory))
