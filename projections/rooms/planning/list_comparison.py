@@ -163,7 +163,7 @@ class ListComparison:
         if row.former:
             return self._compare_regrouped(row)
         if (booking := row.booking) is None:
-            return self._compare_new(row)
+            return self._compare_new(row) if row.misread_as is None else self._compare_misread(row, row.misread_as)
         if row.classmates:
             return self._compare_class(row, booking)
         if not booking.is_active:
@@ -319,6 +319,16 @@ class ListComparison:
         if not fields or (is_dismissed and not has_new_times):
             return RowComparison(self._new_request(row, [booking]), retries=booking)
         return RowComparison(self._new_request(row, [booking]), changes=changes)
+
+    def _compare_misread(self, row: ListRow, booking: TermBooking) -> RowComparison:
+        """Compare a row that an earlier release denied under another name, or took for a repetition of another row."""
+        is_retried = self._options.again and not booking.outcome.released_seq
+        if not (is_retried or self._list_wins(row) or self._options.replaces is False):
+            return self._conflict(row, Conflict.MISREAD, [booking], [FieldChange(SECTIONS, booking.names, row.names)])
+        comparison = self._compare_new(row)
+        if booking.is_active or comparison.former:
+            return comparison
+        return comparison._replace(request=self._new_request(row, [booking]))
 
     def _compare_regrouped(self, row: ListRow) -> RowComparison:
         """Compare a row with bookings that have other sections or names, and must be replaced."""

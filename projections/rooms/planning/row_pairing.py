@@ -22,6 +22,7 @@ class ListRow:
     - `booking`: the booking that it stands for. If that is a cross-listed class, `classmates` are all its rows
     - `former`: the bookings that only a new request can replace, because their sections or names differ
     - `candidates`: the bookings of which it is unclear whether the row stands for one
+    - `misread_as`: the request, under a shorter name, with which an earlier release gave it no room of its own
     """
 
     index: int
@@ -32,6 +33,7 @@ class ListRow:
     classmates: Sequence[ListRow] = ()
     former: Sequence[TermBooking] = ()
     candidates: Sequence[TermBooking] = ()
+    misread_as: TermBooking | None = None
 
     @property
     def is_open(self) -> bool:
@@ -86,7 +88,7 @@ class RowPairing:
             self._pair_remaining(bookings)
         self._pair_resized(active)
         self._pair_renamed(active)
-        self._pair_regrouped([booking for booking in active if not booking.has_origin])
+        self._pair_regrouped(own)
 
     def pair_misread_exams(self) -> None:
         """Pair the exams whose dates an earlier release dropped with the weekly bookings that it made of them."""
@@ -236,36 +238,61 @@ class RowPairing:
                 row.candidates = [*row.candidates, booking]
 
     def _pair_regrouped(self, bookings: Sequence[TermBooking]) -> None:
-        """Pair the bookings that an earlier release made from the same rows, because it read fewer columns.
+        """Pair the requests that an earlier release made from the same rows, because it read fewer columns.
 
-        Reading more columns turns `BIOL` into `BIOL 1400` and `BIOL 2300`, or joins rows into one section. A booking
-        counts if open rows with its enrollment and all words of its name cover each of its meetings.
+        Reading more columns turns `BIOL` into `BIOL 1400` and `BIOL 2300`, or joins rows into one section. A request
+        counts if open rows cover each of its meetings.
         """
-        unpaired = self._unpaired(bookings)
-        by_meeting = defaultdict[Hashable, list[ListRow]](list)
-        for row in self._rows if unpaired else ():
+        unpaired = self._unpaired(booking for booking in bookings if not booking.has_origin)
+        if not unpaired:
+            return
+        successors = _Successors(self._rows, {booking.request.course for booking in self.paired})
+        covered, misread = set[tuple[ListRow, Hashable]](), []
+        for booking in sorted(unpaired, key=lambda booking: -booking.origin.seats):
+            by_meeting = successors.of(booking)
+            if not all(by_meeting.values()):
+                continue
+            if booking.request.course not in successors.listed_courses:
+                misread += [(row, booking) for rows in by_meeting.values() for row in rows]
+            if booking.is_active:
+                chosen = [
+                    (min(rows, key=lambda row: ((row, meeting) in covered, row.origin.seats)), meeting)
+                    for meeting, rows in by_meeting.items()
+                ]
+                covered.update(chosen)
+                self._replace(dict.fromkeys(row for row, _ in chosen), booking)
+        for row, booking in misread:
+            if row.is_open and (row.misread_as is None or row.misread_as.is_active):
+                row.misread_as = booking
+
+
+class _Successors:
+    """Find the rows from which an earlier release may have made a request."""
+
+    def __init__(self, rows: Sequence[ListRow], paired_courses: set[tuple[int, str]]) -> None:
+        self.listed_courses = paired_courses | {row.request.course for row in rows}
+        self._rows = defaultdict[Hashable, list[ListRow]](list)
+        for row in rows:
             for meeting in meetings(row.origin.times.hours):
-                by_meeting[row.request.faculty_id, (row.request.fit or ANY).group, meeting].append(row)
-        listed_courses = {booking.request.course for booking in self.paired}
-        listed_courses.update(row.request.course for row in self._rows)
+                for word in set(row.request.program.split()):
+                    self._rows[row.request.faculty_id, (row.request.fit or ANY).group, word, meeting].append(row)
 
-        def is_successor(row: ListRow, booking: TermBooking) -> bool:
-            program = booking.request.program
-            has_words = {*program.split()} <= {*row.request.program.split()}
-            has_name = row.request.program == program if booking.request.course in listed_courses else has_words
-            is_same_size = row.origin.seats == booking.origin.seats and room_kind(row) == room_kind(booking)
-            is_same_activity = is_event(row.origin.times) == is_event(booking.origin.times)
-            overlaps = do_meet(booking.outcome.hours, row.origin.times.times)
-            return has_name and is_same_size and is_same_activity and overlaps
+    def of(self, booking: TermBooking) -> dict[Hashable, list[ListRow]]:
+        """Return the possible rows for each of a request's meetings."""
+        key = booking.request.faculty_id, booking.outcome.fit.group, *booking.request.program.split()[:1]
+        return {
+            meeting: [row for row in self._rows.get((*key, meeting), ()) if self._is_successor(row, booking)]
+            for meeting in meetings(booking.outcome.fit.hours)
+        }
 
-        for booking in unpaired:
-            section = booking.request.faculty_id, booking.outcome.fit.group
-            successors = [
-                next((row for row in by_meeting.get((*section, meeting), ()) if is_successor(row, booking)), None)
-                for meeting in meetings(booking.outcome.fit.hours)
-            ]
-            if None not in successors:
-                self._replace(filter(None, dict.fromkeys(successors)), booking)
+    def _is_successor(self, row: ListRow, booking: TermBooking) -> bool:
+        program = booking.request.program
+        has_words = {*program.split()} <= {*row.request.program.split()}
+        has_name = row.request.program == program if booking.request.course in self.listed_courses else has_words
+        # A row's enrollment may now be the larger of two columns.
+        has_size = row.origin.seats >= booking.origin.seats and room_kind(row) == room_kind(booking)
+        is_same_activity = is_event(row.origin.times) == is_event(booking.origin.times)
+        return has_name and has_size and is_same_activity and do_meet(booking.outcome.hours, row.origin.times.times)
 
 
 def _name_key(item: _Item) -> Hashable:

@@ -421,3 +421,21 @@ def test_row_that_returns_in_a_running_term_does_not_book_its_past_meetings_agai
         registrar.send(both, WEEKS, since="2026-10-12")
         assert registrar.kinds() == [kind, "unchanged"]
     assert str(registrar.sections()[-1].when.occurrences()[0].day) == "2026-10-12"
+
+
+def test_rows_that_an_earlier_release_read_without_course_numbers_and_actual_enrollments_book_nothing(registrar):
+    registrar.send_as_released("BIOL,A,20,Mo 8-10,\nBIOL,A,25,Mo 8-10,")
+    seq = registrar.seq
+    preview = registrar.send("BIOL 1400,A,28,Mo 8-10,\nBIOL 2300,A,25,Mo 8-10,", **ASKING)
+    assert ([row.conflict for row in preview.rows], preview.missing) == ([Conflict.MISREAD] * 2, [])
+    assert registrar.seq == seq
+
+
+def test_rows_that_an_earlier_release_denied_or_merged_under_a_shorter_name_are_booked_only_on_request(registrar):
+    registrar.send_as_released("ART,A,80,Mo 8-10,\nLAW,A,80,Mo 8-10,\nLAW,A,80,Tu 8-10,\nBIO,A,20,We 8-10,")
+    rows = "ART 1,A,80,Mo 8-10,\nLAW 1,A,80,Mo 8-10,\nLAW 2,A,80,Tu 8-10,\nBIO 1,A,20,We 8-10,\nBIO 2,A,20,We 8-10,"
+    seq = registrar.seq
+    registrar.send(rows, **ASKING)
+    assert (registrar.seq, registrar.kinds(), denied(registrar)) == (seq, ["conflicting"] * 5, ["LAW A"])
+    registrar.send(rows, again=True, **ASKING)
+    assert (registrar.names(), denied(registrar)) == ({"ART A", "BIO A", "LAW 2 A", "BIO 2 A"}, ["LAW 1 A"])
