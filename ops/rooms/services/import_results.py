@@ -201,6 +201,9 @@ class ImportReport:
             yield translate(
                 "imports.notes.by_hand", bookings=allocations_in_words(first.hand_bookings, calendar, translate)
             )
+        if first.other_lists:
+            bookings = allocations_in_words(first.other_lists, calendar, translate)
+            yield translate("imports.notes.other_list", bookings=bookings)
         if first.former and not self._changes_bookings:
             yield translate("imports.notes.added", bookings=allocations_in_words(first.former, calendar, translate))
         elif first.is_amended and not first.changes:

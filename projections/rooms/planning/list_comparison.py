@@ -72,6 +72,7 @@ class RowComparison(NamedTuple):
     - `retries`: the request without rooms that `request` repeats. It is worth sending only if it now gets a room
     - `same_as`: the index of the row that changes the cross-listed class of both
     - `hand_bookings`: for a new row, its section's bookings by hand that no row stands for
+    - `other_lists`: for a new row, its section's bookings at overlapping times that other lists made
     """
 
     request: ImportedRequest
@@ -85,6 +86,7 @@ class RowComparison(NamedTuple):
     retries: TermBooking | None = None
     same_as: int | None = None
     hand_bookings: Sequence[TermBooking] = ()
+    other_lists: Sequence[TermBooking] = ()
 
 
 class ListComparison:
@@ -117,9 +119,12 @@ class ListComparison:
             self._pairing.pair_misread_exams()
         unpaired = [booking for booking in bookings if booking not in self._pairing.paired]
         self._hand_bookings = defaultdict[Hashable, list[TermBooking]](list)
+        self._other_lists = defaultdict[Hashable, list[TermBooking]](list)
         for booking in unpaired:
-            for name in () if booking.is_imported else booking.names:
-                self._hand_bookings[booking.request.faculty_id, name].append(booking)
+            if booking.is_active and not self._pairing.is_own(booking):
+                by_name = self._other_lists if booking.is_imported else self._hand_bookings
+                for name in booking.names:
+                    by_name[booking.request.faculty_id, name].append(booking)
         self._left_over = {booking.outcome.seq: booking for booking in unpaired if booking.is_active}
         compared = {row.index: self._permitted(row, self._compare(row)) for row in rows}
         self.rows = [compared.get(index) or self._untimed(request) for index, request in enumerate(requests)]
@@ -197,14 +202,16 @@ class ListComparison:
         return RowComparison(row.request, former=bookings, changes=changes, conflict=conflict)
 
     def _overlapping_hand_bookings(self, row: ListRow) -> list[TermBooking]:
+        return self._overlapping(row, self._hand_bookings_of(row))
+
+    def _overlapping(self, row: ListRow, bookings: Sequence[TermBooking]) -> list[TermBooking]:
+        meetings = self._merger.meetings
         return [
             booking
-            for booking in self._hand_bookings_of(row)
+            for booking in bookings
             if is_event(booking.origin.times) == is_event(row.origin.times)
             and room_kind(booking) == room_kind(row)
-            and self._merger.meetings(row.origin.times, booking).overlaps(
-                self._merger.meetings(booking.origin.times, booking)
-            )
+            and meetings(row.origin.times, booking).overlaps(meetings(booking.origin.times, booking))
         ]
 
     def _hand_bookings_of(self, row: ListRow) -> list[TermBooking]:
@@ -214,7 +221,8 @@ class ListComparison:
 
     def _compare_new(self, row: ListRow) -> RowComparison:
         if not (overlapping := self._overlapping_hand_bookings(row)):
-            return RowComparison(self._new_request(row), hand_bookings=self._hand_bookings_of(row))
+            others = self._overlapping(row, self._other_lists.get((row.request.faculty_id, row.names[0]), ()))
+            return RowComparison(self._new_request(row), hand_bookings=self._hand_bookings_of(row), other_lists=others)
         booking = overlapping[0]
         fields = self._merger.changed_fields(row, booking)
         changes = list(self._merger.describe(row, booking, fields))

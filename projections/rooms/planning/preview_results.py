@@ -31,7 +31,7 @@ class UnpairedBooking(NamedTuple):
     is_denied: bool
 
 
-@added_fields("seq", "changes", "conflict", "corrections", "postponed", "hand_bookings", "times")
+@added_fields("seq", "changes", "conflict", "corrections", "postponed", "hand_bookings", "times", "other_lists")
 class PreviewRow(NamedTuple):
     """The previewed result of one imported request.
 
@@ -48,7 +48,7 @@ class PreviewRow(NamedTuple):
     too_small: The rooms that it keeps although its enrollment exceeds their capacity.
     has_other_features: Whether the row's features or preferences differ from those that its request keeps.
     seq: The event that decided its request, if `result` is final and there is no need to send it.
-    changes, conflict, corrections, postponed, hand_bookings: See `RowComparison`.
+    changes, conflict, corrections, postponed, hand_bookings, other_lists: See `RowComparison`.
     times: The meetings that its request has, if it was ever corrected.
     """
 
@@ -73,6 +73,7 @@ class PreviewRow(NamedTuple):
     postponed: Sequence[str] = ()
     hand_bookings: Sequence[SupersededAllocation] = ()
     times: Hours = ()
+    other_lists: Sequence[SupersededAllocation] = ()
 
     @property
     def request(self) -> ImportedRequest:

@@ -48,6 +48,7 @@ class RowPreparer:
             request, _NO_RESULT, False, 0, self._dry_run.names[request.faculty_id].alike(request.program),
             former=self._allocations(comparison.former), changes=comparison.changes, conflict=comparison.conflict,
             hand_bookings=self._allocations(comparison.hand_bookings),
+            other_lists=self._allocations(comparison.other_lists),
         )  # fmt: skip
         if comparison.conflict is not None:
             return row._replace(result=Result(request.transaction_id, DENIED, CONFLICT), is_refused=True)

@@ -439,3 +439,12 @@ def test_rows_that_an_earlier_release_denied_or_merged_under_a_shorter_name_are_
     assert (registrar.seq, registrar.kinds(), denied(registrar)) == (seq, ["conflicting"] * 5, ["LAW A"])
     registrar.send(rows, again=True, **ASKING)
     assert (registrar.names(), denied(registrar)) == ({"ART A", "BIO A", "LAW 2 A", "BIO 2 A"}, ["LAW 1 A"])
+
+
+def test_new_row_has_a_note_if_another_list_has_booked_its_section_at_that_time(registrar):
+    registrar.send("Art,A,30,Mo 8-10,\nLaw,A,30,Mo 8-10,", list_name="lectures")
+    registrar.preview("Art,A,31,Mo 8-10,\nLaw,A,30,Th 8-10,")
+    assert [row.notes for row in registrar.report.rows] == [
+        ["a list with another name has already booked the section at this time: computers Mon 8:00–10:00"],
+        [],
+    ]
