@@ -210,11 +210,14 @@ def _rescheduled(
     # One flag covers all meetings, so those that stay must not start or stop meeting in breaks.
     if was_series and not is_series:
         unchanged_spans = outside(unchanged_spans, breaks)
+        # A break may have been added over a moved meeting. It resumes only where a regular meeting would.
+        skipped_days = breaks - (scope.times & series_days(target._replace(cancelled=()), calendar))
+        moved = {meeting: span for meeting, span in moved.items() if not skipped_days.overlaps(Times((span,)))}
     elif is_series and not was_series and within(unchanged_spans, breaks):
         changed, is_series = outside(changed, breaks), False
     spans = (*unchanged_spans, *changed, *moved.values())
     if not spans:
         raise InvalidDates(f"there would be no meeting{target.when}")
-    if not is_series and target.dates:
+    if not is_series and moved:
         return _as_listed_dates(target, spans, calendar)
     return with_schedule(target._replace(dates=tuple(moved)), spans, is_series)

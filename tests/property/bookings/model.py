@@ -203,11 +203,13 @@ class Section:
             skips_breaks = False
         unchanged = self.without(days).planned
         in_breaks = {meeting for meeting in unchanged | regular if term.is_break(meeting.day)}
+        moved = {meeting for meeting in self.moved if not any(overlap(meeting, other) for other in regular)}
         if self.skips_breaks and not skips_breaks:
             unchanged -= in_breaks
+            booked_days = days & replace(target, cancelled=frozenset()).series_days(term)
+            moved = {meeting for meeting in moved if meeting.day in booked_days or not term.is_break(meeting.day)}
         elif skips_breaks and not self.skips_breaks and unchanged & in_breaks:
             regular, skips_breaks = regular - in_breaks, False
-        moved = {meeting for meeting in self.moved if not any(overlap(meeting, other) for other in regular)}
         planned = unchanged | regular | moved
         if moved and not skips_breaks:
             return self.as_dates(planned)

@@ -349,6 +349,23 @@ def test_amendment_of_weeks_can_skip_term_breaks(running):
     assert running.meetings("algebra") == ["03-15 08:00 A1", "03-29 08:00 A1"]
 
 
+@pytest.mark.parametrize(
+    ("scope", "week", "expected"),
+    [
+        (FROM_TODAY, "5", [*PAST[:1], *PAST[2:], "03-22 08:00 A1"]),
+        ({"first": "2027-03-15"}, "2", [*PAST[:1], *PAST[2:]]),
+        ({}, "5", ["03-22 08:00 A1"]),
+        ({}, "2", ["03-02 10:00 A1"]),
+    ],
+)
+def test_moved_meeting_in_a_break_resumes_only_if_its_week_is_booked(running, scope, week, expected):
+    running.amend("algebra", on("2027-03-01"), dates=(("2027-03-02", 600, 720),))
+    running.set_dates(TERM, None, None, (("2027-03-01", "2027-03-05", "Strike"),))
+    result = running.amend("algebra", scope, weeks=weeks_of([week]), skips_breaks=True)
+    assert isinstance(result, TermChangeResult)
+    assert running.meetings("algebra") == expected
+
+
 def test_room_cannot_be_renamed_to_one_that_an_overlapping_term_uses_at_the_same_time(running):
     rooms = (Room("B1", "classroom", "A", 20), *ROOMS.rooms[1:])
     running.do(OpenTerm("open", "short", rooms, OPERATOR))
