@@ -47,7 +47,8 @@ class _Reopening:
         parts, scope = set[str]().union(*map(corrections.parts_of, rooms)), corrections.date_scope.times
         closed_times = {ids[room]: times for room, times in term.closures_at(self._seq).items()}
         self._unavailable = {room: times - scope if room in parts else times for room, times in closed_times.items()}
-        for section in corrections.sections:
+        released_sections = corrections.query.released_sections if corrections.query else ()
+        for section in (*corrections.sections, *released_sections):
             for room, dated_times in section.placements:
                 self._occupy(room, dated_times.times)
         for use in uses_in_other_terms(self._history, term, self._seq):
@@ -128,7 +129,14 @@ class _Reopening:
         lifted_times = union(self._lifted[seq].get(part, NEVER) for part in parts)
         taken_times = union(self._unavailable.get(part, NEVER) for part in parts)
         blocked_times = occupied(self._corrections.calendar, taken_times, is_weekly(hours))
-        return (lost_times & whole_meetings(hours, lifted_times)) - whole_meetings(hours, blocked_times)
+        available_times = lost_times - whole_meetings(hours, blocked_times)
+        times = available_times & whole_meetings(hours, lifted_times)
+        if not times:
+            return NEVER
+        # A closure from today also moves the earlier days of a section that has no meeting times or has not met yet.
+        scope, requirements = self._corrections.date_scope, self._history.wish_at(row, self._seq).fit or ANY
+        earlier_days = scope.for_request(requirements, self._corrections.calendar).times - scope.times
+        return times | (available_times & earlier_days)
 
     def _occupy(self, room: str, times: Times) -> None:
         for part in self._corrections.parts_of(room):

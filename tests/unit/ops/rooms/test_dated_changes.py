@@ -179,6 +179,32 @@ def test_displaced_section_returns_from_today_unless_it_has_outgrown_the_room(ca
     assert campus.days_in("Algebra", "A-2")[-1] == last_day_away
 
 
+def close_from_today(campus, room):
+    apply(campus, CorrectionBuilder(campus.history, campus.command(), FROM_TODAY).close([room], move=True))
+
+
+def reopen_and_return(campus, room, today):
+    builder = CorrectionBuilder(campus.history, campus.command(), CorrectionScope(today=today))
+    campus.do(builder.reopen([room])._replace(changes=return_changes(builder, [room])))
+
+
+@pytest.mark.parametrize(("reopening_day", "days_away"), [(TODAY, []), (october(15), [TODAY, october(14)])])
+def test_displaced_all_week_section_returns_for_all_days_on_which_the_room_is_open(campus, reopening_day, days_away):
+    campus.book("Office")
+    close_from_today(campus, "A-2")
+    reopen_and_return(campus, "A-2", reopening_day)
+    assert campus.days_in("Office", "A-3") == days_away
+
+
+def test_displaced_section_does_not_return_during_a_past_meeting_of_a_released_section(campus):
+    campus.book("Office")
+    close_from_today(campus, "A-2")
+    assert campus.book("Exam", "MO 08:00-10:00", weeks=["7"]) == ("A-2",)
+    campus.do(Release("Exam", 1, ANA, "over", since=str(TODAY)))
+    reopen_and_return(campus, "A-2", TODAY)
+    assert campus.days_in("Office", "A-3") == [october(12)]
+
+
 def test_retry_of_a_correction_is_recognized_on_a_later_day_unless_its_changes_differ(campus):
     campus.book("Biology", *MO_WE)
     changes = Change(*ALGEBRA, "A-1", None), Change(1, "Biology", "A-2", None)
