@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import re
 import signal
 import subprocess
@@ -25,7 +26,7 @@ from ops.config.directory import prepare
 from ops.lab.scratch_directory import free_base_port
 from projections.chat.group_membership import CreateGroup, Join, Leave
 from tests.process.running_chat import Guest, Party, RunningChat, party, running_chat, until
-from tests.process.running_cluster import aulario, environ
+from tests.process.running_cluster import aulario, environ, wait_for
 from tests.unit.ops.command import REPOSITORY, json_lines
 from tests.waiting import WITHIN_S
 
@@ -218,6 +219,23 @@ def test_client_is_notified_when_its_user_joins_or_leaves_a_group(chat: RunningC
             await until(lambda: groups()[-1] == initial_groups, "one less")
 
     asyncio.run(scenario())
+
+
+def test_trace_without_a_group_finds_an_authors_messages_in_every_group(chat: RunningChat, campus: Path) -> None:
+    async def scenario() -> None:
+        async with party(chat, {"tracy": ["north", "south"], "tom": ["north"]}) as clients:
+            await clients.users["tracy"].person.send("north", "first")
+            await clients.users["tom"].person.send("north", "from another author")
+            await clients.users["tracy"].person.send("south", "second")
+
+    def traced() -> set[tuple[str, str]]:
+        result = aulario("chat", "trace", "--author", "tracy", "-o", "json", "--dir", campus)
+        return {(row["group"], row["text"]) for row in map(json.loads, result.stdout.splitlines())}
+
+    asyncio.run(scenario())
+    wait_for(lambda: traced() == {("north", "first"), ("south", "second")}, "both messages of the author")
+    empty = aulario("chat", "trace", "south", "--author", "tom", "--dir", campus)
+    assert (empty.returncode, empty.stdout, empty.stderr) == (0, "", "tom has not written to south\n")
 
 
 def test_message_numbers_keep_increasing_after_a_lock_service_failover(chat: RunningChat, campus: Path) -> None:
