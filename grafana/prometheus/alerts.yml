@@ -1,4 +1,5 @@
-# Alerts. Each has a section in docs/operate/troubleshooting.md and tests in alerts_test.yml. They need the rules in recording.yml.
+# Alerts. Each has a section in docs/operate/troubleshooting.md and tests in alerts_test.yml. They need the rules in
+# recording.yml. The external label aulario_source, the URL of your copy of the repository, completes each runbook_url.
 #
 # increase() extrapolates to fractions and misses events before a process's first scrape. Rules that count events
 # therefore take the first of these that applies:
@@ -17,7 +18,7 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} has no primary"
           description: "Requests are not answered until a server becomes primary."
-          runbook_url: docs/operate/troubleshooting.md#noprimary
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#noprimary"
 
       - alert: TwoPrimaries
         expr: |
@@ -28,7 +29,7 @@ groups:
         annotations:
           summary: "{{ $value }} servers of cluster {{ $labels.cluster }} report the primary role"
           description: "The one with the lower epoch is cut off and cannot commit. Equal epochs indicate a bug."
-          runbook_url: docs/operate/troubleshooting.md#twoprimaries
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#twoprimaries"
 
       - alert: DigestMismatch
         expr: |
@@ -39,7 +40,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} received an acknowledgement for a different log"
           description: "Two logs of {{ $labels.cluster }} differ. Acknowledgements rejected so far: {{ $value }}."
-          runbook_url: docs/operate/troubleshooting.md#digestmismatch
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#digestmismatch"
 
       - alert: StateMismatch
         expr: |
@@ -50,7 +51,7 @@ groups:
         annotations:
           summary: "The servers of cluster {{ $labels.cluster }} computed different states from the same log"
           description: "They keep serving, but a failover may change the answers. `aulario status` shows the digests."
-          runbook_url: docs/operate/troubleshooting.md#statemismatch
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#statemismatch"
 
       - alert: BackupMissing
         expr: |
@@ -64,7 +65,7 @@ groups:
           summary: "Copies left in cluster {{ $labels.cluster }}: {{ $value }}"
           description:
             "A server is not in sync. New events have one copy fewer, and another failure may stop the service."
-          runbook_url: docs/operate/troubleshooting.md#backupmissing
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#backupmissing"
 
       - alert: NothingCommits
         expr: |
@@ -75,7 +76,7 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} has committed nothing for {{ $value | humanizeDuration }}"
           description: "The primary is waiting for a missing copy and cannot continue alone without the witness."
-          runbook_url: docs/operate/troubleshooting.md#nothingcommits
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#nothingcommits"
 
       - alert: LagHigh
         expr: |
@@ -86,7 +87,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind its primary"
           description: "A backup of {{ $labels.cluster }} is not keeping up. It slows every commit until it is dropped."
-          runbook_url: docs/operate/troubleshooting.md#laghigh
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#laghigh"
 
       - alert: ClockSkew
         expr: |
@@ -97,7 +98,7 @@ groups:
         annotations:
           summary: "Log time differs from the clock of {{ $labels.instance }} by {{ $value | humanizeDuration }}"
           description: "A server of {{ $labels.cluster }} has or had a wrong clock. Events may get wrong timestamps."
-          runbook_url: docs/operate/troubleshooting.md#clockskew
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#clockskew"
 
       - alert: ApplicationErrors
         expr: |
@@ -108,7 +109,7 @@ groups:
         annotations:
           summary: "The application of cluster {{ $labels.cluster }} failed on a request or timer"
           description: "The servers keep running. The log of the affected process has the exception."
-          runbook_url: docs/operate/troubleshooting.md#applicationerrors
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#applicationerrors"
 
       - alert: WitnessMissing
         expr: |
@@ -119,7 +120,7 @@ groups:
         annotations:
           summary: "The witness of cluster {{ $labels.cluster }} does not respond"
           description: "Service continues, but failover is impossible: it stops if an in-sync server fails now."
-          runbook_url: docs/operate/troubleshooting.md#witnessmissing
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#witnessmissing"
 
       - alert: NoFaculty
         expr: |
@@ -130,7 +131,7 @@ groups:
         annotations:
           summary: "No faculty of cluster {{ $labels.cluster }} responds"
           description: "Programs cannot request rooms until their faculty runs again."
-          runbook_url: docs/operate/troubleshooting.md#nofaculty
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#nofaculty"
 
       - alert: FacultyMissing
         expr: |
@@ -141,7 +142,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} of cluster {{ $labels.cluster }} does not respond"
           description: "Its programs cannot request rooms. Other faculties are not affected."
-          runbook_url: docs/operate/troubleshooting.md#facultymissing
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#facultymissing"
 
       - alert: EngineMissing
         expr: |
@@ -153,7 +154,7 @@ groups:
           summary: "{{ $labels.instance }} cannot reach the engine that holds the log"
           description:
             "It can be neither primary nor backup. If no server of {{ $labels.cluster }} reaches it, nothing commits."
-          runbook_url: docs/operate/troubleshooting.md#enginemissing
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#enginemissing"
 
       - alert: FailoverSlow
         expr: |
@@ -169,7 +170,7 @@ groups:
         annotations:
           summary: "A failover of cluster {{ $labels.cluster }} took {{ $value | humanizeDuration }}"
           description: "Measured from the old primary's last beacon until the new primary could serve."
-          runbook_url: docs/operate/troubleshooting.md#failoverslow
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#failoverslow"
 
       - alert: FailoverFlapping
         expr: |
@@ -185,7 +186,7 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} had {{ $value }} failovers in 15 minutes"
           description: "Primaries keep failing, and clients wait each time. Planned switchovers are not counted."
-          runbook_url: docs/operate/troubleshooting.md#failoverflapping
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#failoverflapping"
 
       - alert: FsyncSlow
         expr: |
@@ -197,7 +198,7 @@ groups:
           summary: "The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a write"
           description:
             "99th percentile of the last five minutes. A write longer than stall_ms makes a server seem dead."
-          runbook_url: docs/operate/troubleshooting.md#fsyncslow
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#fsyncslow"
 
       - alert: LatencySLO
         expr: |
@@ -209,7 +210,7 @@ groups:
           summary:
             "{{ $value | humanizePercentage }} of the requests of {{ $labels.cluster }} are slower than half a second"
           description: "At this rate, the monthly error budget of 1% is spent in about two days."
-          runbook_url: docs/operate/troubleshooting.md#latencyslo
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#latencyslo"
 
       - alert: Overloaded
         expr: |
@@ -220,7 +221,7 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} refuses {{ $value | humanize }} requests a second"
           description: "The servers' queues are full. Faculties retry; programs wait longer or receive UNAVAILABLE."
-          runbook_url: docs/operate/troubleshooting.md#overloaded
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#overloaded"
 
       - alert: LimitReached
         expr: |
@@ -239,7 +240,7 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} refused {{ $value }} requests because a quota is exhausted"
           description: "A program or faculty has reached a quota. Its requests are refused until an operator frees it."
-          runbook_url: docs/operate/troubleshooting.md#limitreached
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#limitreached"
 
       - alert: LabsExhausted
         expr: |
@@ -258,7 +259,7 @@ groups:
         annotations:
           summary: "A term of cluster {{ $labels.cluster }} has run out of labs or rooms"
           description: "Classrooms are lent as labs while they last; then requests are denied. The log names the term."
-          runbook_url: docs/operate/troubleshooting.md#labsexhausted
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#labsexhausted"
 
       - alert: ExpirySpike
         expr: |
@@ -269,7 +270,7 @@ groups:
         annotations:
           summary: "{{ $value }} holds of cluster {{ $labels.cluster }} expired within five minutes"
           description: "Faculties are not answering proposals in time. The rooms are free again."
-          runbook_url: docs/operate/troubleshooting.md#expiryspike
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#expiryspike"
 
       - alert: AuthRefusals
         expr: |
@@ -287,7 +288,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refused {{ $value }} peers on {{ $labels.socket }}: {{ $labels.reason }}"
           description: "A peer keeps connecting without a valid key, or with the key of another role."
-          runbook_url: docs/operate/troubleshooting.md#authrefusals
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#authrefusals"
 
       - alert: StaleEpochWrites
         expr: |
@@ -298,7 +299,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps receiving messages from an old epoch"
           description: "A former primary can send but not receive, so it does not step down. Its messages are ignored."
-          runbook_url: docs/operate/troubleshooting.md#staleepochwrites
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#staleepochwrites"
 
       - alert: DiskFilling
         expr: |
@@ -312,7 +313,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is almost full, or will be within a day"
           description: "{{ $value | humanizePercentage }} is free. A server whose disk is full stops acknowledging."
-          runbook_url: docs/operate/troubleshooting.md#diskfilling
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#diskfilling"
 
       - alert: NoLockService
         expr: |
@@ -324,7 +325,7 @@ groups:
         annotations:
           summary: "The messenger {{ $labels.cluster }} has no lock service"
           description: "No messages can be sent until a lock service registers."
-          runbook_url: docs/operate/troubleshooting.md#nolockservice
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#nolockservice"
 
       - alert: StorageDown
         expr: |
@@ -335,7 +336,7 @@ groups:
         annotations:
           summary: "The messenger {{ $labels.cluster }} has too few stores: {{ $value }}"
           description: "Sending and reading messages need two stores, and fail with NO_QUORUM."
-          runbook_url: docs/operate/troubleshooting.md#storagedown
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#storagedown"
 
       - alert: StoreMissing
         expr: |
@@ -346,7 +347,7 @@ groups:
         annotations:
           summary: "Stores left in the messenger {{ $labels.cluster }}: {{ $value }}"
           description: "New messages have fewer copies. With fewer than two stores, none can be sent."
-          runbook_url: docs/operate/troubleshooting.md#storemissing
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#storemissing"
 
       - alert: ScreensMissEvents
         expr: |
@@ -365,4 +366,4 @@ groups:
           summary: "Clients of the messenger {{ $labels.cluster }} missed {{ $value }} events within five minutes"
           description:
             "They read too slowly. Missed events are not sent again; each client is notified of their number."
-          runbook_url: docs/operate/troubleshooting.md#screensmissevents
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#screensmissevents"

@@ -7,6 +7,8 @@ group_eval_order: [aulario-recording, aulario-alerts]
 tests:
   - name: "NoPrimary: the primary is gone and nobody follows it"
     interval: 5s
+    external_labels:
+      aulario_source: https://git.example.edu/aulario/blob/main/
     input_series:
       - series: 'rsm_role{cluster="c", instance="server-a", job="aulario-server", node="a", role="primary"}'
         values: "1+0x5 0+0x20"
@@ -28,7 +30,7 @@ tests:
               severity: "critical"
             exp_annotations:
               description: "Requests are not answered until a server becomes primary."
-              runbook_url: "docs/operate/troubleshooting.md#noprimary"
+              runbook_url: "https://git.example.edu/aulario/blob/main/docs/operate/troubleshooting.md#noprimary"
               summary: "Cluster c has no primary"
   - name: "NoPrimary: no server answers at all"
     interval: 5s

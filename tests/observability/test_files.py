@@ -85,7 +85,7 @@ def test_every_alert_has_a_runbook_section_with_its_meaning_and_remedy() -> None
         section = re.search(rf"^### {name}\n(.*?)(?=^##|\Z)", text, re.MULTILINE | re.DOTALL)
         assert section is not None, name
         assert len(section[1].strip().split("\n\n")) == 2, f"{name} needs two paragraphs: meaning and remedy"
-        assert f"runbook_url: docs/operate/troubleshooting.md#{name.lower()}\n" in rule
+        assert f'aulario_source }}}}docs/operate/troubleshooting.md#{name.lower()}"\n' in rule
 
 
 def test_every_recorded_series_is_explained() -> None:
