@@ -52,7 +52,7 @@ def sections_csv(config: ClusterConfig, numbers: Iterable[int], prefix: str = ""
     rows = (
         f"{section.faculty.name},{section.course},{prefix}{section.group},{section.enrollment},"
         f"{' '.join(section.days)},{section.time}\n"
-        for section in (_section(config, number) for number in numbers)
+        for section in (generated_section(config, number) for number in numbers)
     )
     return "Faculty,Course,Section,Enrollment,Days,Time\n" + "".join(rows)
 
@@ -67,7 +67,7 @@ def fill_term(config: ClusterConfig, sections: int, dates: tuple[str, str] | Non
         return [SetTermDates("dates", config.term, OPERATOR_ACTOR, *dates)] if dates and 0 in numbers else []
 
     def request(number: int) -> Reserve:
-        section, course = _section(config, number), number // SECTIONS_PER_COURSE
+        section, course = generated_section(config, number), number // SECTIONS_PER_COURSE
         requirements = Requirements(
             section.enrollment, hours=hours_of(f"{day} {section.time}" for day in section.days), group=section.group
         )
@@ -79,7 +79,7 @@ def fill_term(config: ClusterConfig, sections: int, dates: tuple[str, str] | Non
     return write_logs(config, sections, request, set_dates)
 
 
-def _section(config: ClusterConfig, number: int) -> Section:
+def generated_section(config: ClusterConfig, number: int) -> Section:
     course, group = divmod(number, SECTIONS_PER_COURSE)
     faculty, random = config.faculties[course % len(config.faculties)], Random(number)
     return Section(faculty, f"Introduction {course}", "ABCD"[group], random.choice(ENROLLMENTS), *random.choice(TIMES))
