@@ -91,10 +91,13 @@ def command_in(line: str) -> str | None:
     return max((name for name in ALL if words[: len(name.split())] == name.split()), key=len, default=None)
 
 
-def test_commands_page_has_an_example_of_every_subcommand() -> None:
+def test_commands_page_lists_every_command() -> None:
     page = (REPOSITORY / "docs/reference/commands.md").read_text(encoding="utf-8")
-    page_examples = re.findall(r"^\| `aulario (.+?)` \| \S.+ \|$", page, re.MULTILINE)
-    assert {command_in(example) for example in page_examples} == EXPECTED | {"web"}
+    section = page.partition("## All commands")[2].partition("\n## ")[0]
+    listed = set()
+    for name, subcommands in re.findall(r"`aulario ([a-z -]+)`(?: \((.+?)\))?", section):
+        listed |= {f"{name} {word}" for word in re.findall(r"`([a-z-]+)`", subcommands)} or {name}
+    assert listed == EXPECTED
 
 
 def documented() -> Iterator[tuple[str, str]]:

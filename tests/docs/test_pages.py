@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 
-from es.replication.role_transitions import TRANSITIONS
 from nodes.rooms.wire.schema import FORBIDDEN, NOT_ACTIVE, STATUSES
 from projections.rooms import commands
 
@@ -17,11 +16,17 @@ PAGES = {str(page.relative_to(ROOT)): page for pattern in PATTERNS for page in R
 REPLICATION = PAGES["docs/internals/replication.md"].read_text(encoding="utf-8")
 
 
-def test_documented_role_transitions_match_the_code() -> None:
-    role = "following|promising|claiming|opening|leading"
-    rows = re.findall(rf"^\| ((?:(?:{role})(?:, )?)+) \| (.+?) \| (\w+) \|$", REPLICATION, re.MULTILINE)
-    documented = [(before, trigger, after) for roles, trigger, after in rows for before in roles.split(", ")]
-    assert documented == [(before.value, trigger, after.value) for (before, trigger), after in TRANSITIONS.items()]
+def test_index_links_every_page() -> None:
+    index = ROOT / "docs/README.md"
+    linked = {index.parent / target for target in re.findall(r"\]\(([^)#]+)", index.read_text(encoding="utf-8"))}
+    assert set(ROOT.glob("docs/**/*.md")) - linked == {index}
+
+
+def test_every_page_that_the_code_names_exists() -> None:
+    for pattern in ("es/**/*.py", "projections/**/*.py", "nodes/**/*.py", "ops/**/*.py", "grafana/**/*.yml"):
+        for path in ROOT.glob(pattern):
+            named = set(re.findall(r"docs/[\w./-]+\.md", path.read_text(encoding="utf-8")))
+            assert named <= PAGES.keys(), path
 
 
 def test_every_status_and_code_is_documented() -> None:

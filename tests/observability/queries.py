@@ -105,8 +105,8 @@ def empty(url: str, expressions: Iterable[Expression]) -> list[str]:
 
 
 def documented_metrics(prefixes: str) -> set[str]:
-    """Return the metrics in the tables of docs/operate/monitoring.md whose prefix matches the pattern `prefixes`."""
-    text = (REPOSITORY / "docs/operate/monitoring.md").read_text(encoding="utf-8")
+    """Return the metrics in the tables of docs/reference/metrics.md whose prefix matches the pattern `prefixes`."""
+    text = (REPOSITORY / "docs/reference/metrics.md").read_text(encoding="utf-8")
     rows = "\n".join(line for line in text.splitlines() if line.startswith("|"))
     return set(re.findall(rf"`((?:{prefixes})_[a-z_]+)`", rows))
 

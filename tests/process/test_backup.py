@@ -1,4 +1,4 @@
-"""docs/operate/install.md: a cluster is backed up while it runs, and restored with everything that was confirmed."""
+"""docs/operate/backup.md: a cluster is backed up while it runs, and restored with everything that was confirmed."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ BackedUp = tuple[Path, list[dict[str, object]]]
 
 CLUSTER = ("--faculties", 1, "--profile", "slow")
 KILLS = 4
-PAGE = (REPOSITORY / "docs/operate/install.md").read_text(encoding="utf-8")
-BACKUP, RESTORE, _ = examples_in(PAGE.split("## Backup")[1])
+PAGE = (REPOSITORY / "docs/operate/backup.md").read_text(encoding="utf-8")
+BACKUP, RESTORE, _ = examples_in(PAGE)
 
 
 def run_documented(example: Example, paths: Mapping[str, Path]) -> CompletedProcess[str]:
-    """Run a command from docs/operate/install.md, substituting the test's paths."""
+    """Run a command from docs/operate/backup.md, substituting the test's paths."""
     result = aulario(*(paths.get(word, word) for word in example.command.split()[1:]))
     assert result.returncode == 0, result.stderr
     return result

@@ -19,6 +19,9 @@ from tests.process.reader import Example, Reader, examples_in
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, aulario, environ, spawn, wait_for
 
 PAGE = (REPOSITORY / "docs/operate/install.md").read_text(encoding="utf-8")
+(MOVE,) = re.findall(r"^move\(\) \(\n.*?^\)\n", PAGE, re.MULTILINE | re.DOTALL)
+"""The shell function that the page defines once and calls in later blocks."""
+
 HOME = "/srv/aulario"
 READY = "ready: …\n"
 FIRST, OTHERS = slice(1), slice(1, None)
@@ -56,7 +59,7 @@ class Machines:
         assert section is not None
         all_blocks = re.findall(r"^```\n(?!\$)(.*?)^```", section[1], re.MULTILINE | re.DOTALL)
         for block in all_blocks[blocks]:
-            command = block.replace("10.0.0.", self._network).replace(HOME, ".")
+            command = (MOVE + block).replace("10.0.0.", self._network).replace(HOME, ".")
             subprocess.run(
                 ["bash", "-ec", command], cwd=self._home(11), env=self._environ, check=True, timeout=WITHIN_S
             )

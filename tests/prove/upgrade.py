@@ -1,4 +1,4 @@
-"""`python -m tests.prove.upgrade`: upgrade an earlier release under load, as docs/operate/install.md says.
+"""`python -m tests.prove.upgrade`: upgrade an earlier release under load, as docs/operate/upgrade.md says.
 
 One process after the other ends and starts again in this checkout's version. After each, a client of the earlier
 release asks for rooms. In the end both logs must be equal and contain every result that any client saw,
