@@ -28,6 +28,7 @@ from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import ACCEPTED, NOT_FREE
+from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import DAYS
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.overview import nearest_day
@@ -72,8 +73,8 @@ def routes(
         if suggested := params.get("sugerida"):
             start, _, end = suggested.partition("-")
             return _redirect(BOOKING_PATH, values | {"desde": start, "hasta": end})
-        faculty_id = next((key for key in faculties if str(key) == values["facultad"]), next(iter(faculties)))
         availability = map_builder.availability(term)
+        faculty_id = _selected_faculty(values, list(faculties), availability.catalog)
         booking = BookingForm(values, faculty_id, availability, translate)
         errors = {
             name: message
@@ -139,6 +140,12 @@ def routes(
 
 def _values(fields: Mapping[str, object]) -> dict[str, str]:
     return {name: str(fields.get(name, "")).strip()[:_VALUE_CHARS_MAX] for name in FIELDS}
+
+
+def _selected_faculty(values: Mapping[str, str], faculty_ids: Sequence[int], catalog: Catalog) -> int:
+    """Return the faculty that the form names, or else the first that may book the chosen room."""
+    room = catalog.bits[catalog.ids.index(values["aula"])] if values["aula"] in catalog.ids else 0
+    return min(faculty_ids, key=lambda key: (str(key) != values["facultad"], bool(room & ~catalog.open_to(key))))
 
 
 def _redirect(path: str, values: dict[str, str]) -> Response:

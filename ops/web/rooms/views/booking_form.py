@@ -16,7 +16,7 @@ from ops.text.meeting_times import listed, times_in_words
 from ops.text.translations import Translations
 from ops.web.rooms.views.date_fields import DAY_MINUTES, InvalidField, date_in_term, time_range
 from ops.web.rooms.views.links import clock_time
-from ops.web.rooms.views.room_choice import free_until, room_problems, suitable_rooms
+from ops.web.rooms.views.room_choice import free_until, room_problems, suitable_rooms, why_none_suits
 from projections.rooms.domain.catalog import LAB, SEATS_MAX, Room
 from projections.rooms.domain.limits import LABELS_ASKED_MAX
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, sorted_hours
@@ -131,6 +131,9 @@ class BookingForm:
                     suggestions.append(("-".join(map(clock_time, times)), times_in_words(*times)))
                     break
         return suggestions
+
+    def why_none_suits(self) -> str:
+        return why_none_suits(self._availability.catalog, self._requirements, self._faculty_id, self._translate)
 
     def _rooms_free_during(self, times: Times) -> list[Room]:
         catalog = self._availability.catalog

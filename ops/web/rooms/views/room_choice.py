@@ -60,6 +60,20 @@ def room_problems(
         yield translate("book.problems.kept", room=room.id, faculties=listed(catalog.keepers(parts), translate))
 
 
+def why_none_suits(catalog: Catalog, requirements: Requirements, faculty_id: int, translate: Translations) -> str:
+    """Say why a faculty could book no room even if all were free, or return "" if it could."""
+    if suitable_rooms(catalog, catalog.every & catalog.open_to(faculty_id), requirements):
+        return ""
+    equipped = suitable_rooms(catalog, catalog.every, requirements._replace(seats=0))
+    if not equipped:
+        needs = requirements.needs
+        unknown = [need for need in needs if not available(catalog, catalog.every, Requirements(needs=(need,)))]
+        return translate("book.problems.no_feature", features=listed(unknown or needs, translate))
+    if (most_seats := max(room.seats for room in equipped)) < requirements.seats:
+        return translate("book.problems.largest", count=most_seats)
+    return translate("book.problems.all_kept")
+
+
 def free_until(availability: Availability, room: Room, meeting: Occurrence) -> int | None:
     """Return when a room is next in use after a meeting, in minutes since midnight; None if not on that day."""
     catalog, calendar = availability.catalog, availability.calendar

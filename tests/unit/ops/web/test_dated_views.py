@@ -37,10 +37,10 @@ DETAILS = (("instructor", "Noether <i>"), ("title", "Rings"))
 class Site:
     """The pages and the API, called in this process, over the log of a `Campus`."""
 
-    def __init__(self, campus, directory):
+    def __init__(self, campus, directory, faculties=1):
         self.campus, self.directory = campus, directory
         self.config = config = replace(
-            one_host(directory, cluster_id="campus", faculties=1), term=TERM, security="none"
+            one_host(directory, cluster_id="campus", faculties=faculties), term=TERM, security="none"
         )
         self.follower = LogFollower(config)
         parts = [app.part(config, directory, self.follower) for app in (rooms_app, api_app)]

@@ -11,7 +11,7 @@ from ops.text.translations import texts_of
 from ops.web.authentication import UserSessions
 from ops.web.rooms.views.booking_form import FIELDS, BookingForm
 from projections.rooms.commands import Change, CloseTerm, OpenTerm, Release
-from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.meeting_times import hours_of
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability
@@ -115,6 +115,9 @@ def test_form_books_the_chosen_room_on_the_dates_that_it_shows(campus, repetitio
         ("&desde=09:07", "in steps of five minutes"),
         ("&personas=many", "Enter a whole number"),
         ("&repetir=semanal&ultimo=2027-03-01", "is before the first day"),
+        ("&necesita=A, pianno", "No room has pianno."),
+        ("&necesita=A1, A2", "No room has A1 and A2."),
+        ("&personas=61", "The largest suitable room has 60 seats."),
         ("&revisar=1", "Choose a room. Nothing was booked."),
     ],
 )
@@ -142,6 +145,18 @@ def test_general_form_counts_a_joined_room_if_its_parts_are_too_small(campus, si
     assert "are 2 classrooms" in site.text("/pedir?id=1&periodo=fall&puestos=30")
 
 
+def test_form_selects_the_faculty_for_which_the_room_is_kept(campus, tmp_path):
+    rooms = Room("J1", "classroom", "J", 30), Room("K1", "classroom", "K", 50, kept_for=(OwningFaculty(2, "Law"),))
+    campus.do(OpenTerm("open", "fall", rooms, OPERATOR))
+    campus.set_dates("fall", "2027-09-06", "2027-12-10")
+    site, form = Site(campus, tmp_path, faculties=2), f"{FORM}&fecha=2027-09-07"
+    assert '<option value="2" selected>' in site.get(f"{form}&aula=K1")
+    assert "50 seats · kept for Law" in site.text(f"{form}&aula=K1")
+    assert '<option value="1" selected>' in site.get(f"{form}&aula=J1")
+    assert "K1 is reserved for Law." in site.text(f"{form}&aula=K1&facultad=1")
+    assert "Every suitable room is reserved" in site.text(f"{form}&personas=50")
+
+
 def test_panel_shows_the_meeting_and_its_history(campus, site):
     campus.move("course", "A1", "A2", on("2027-03-15"))
     campus.amend("course", on("2027-03-29"), cancels=True)
@@ -151,6 +166,7 @@ def test_panel_shows_the_meeting_and_its_history(campus, site):
     assert "(5 meetings) Instructor Noether <i>" in text
     assert re.search(r"No longer meets March 29.+Undo A2 instead of A1, March 15\..+Booked in A1\.", text)
     assert "was cancelled or moved" in site.text(panel(campus, "2027-03-29"))
+    assert "which is in the break “Spring break”" in site.text(panel(campus, "2027-03-22"))
     assert "This and all later" not in site.text(panel(campus, "2027-04-05"))
 
 

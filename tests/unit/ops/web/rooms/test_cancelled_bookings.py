@@ -45,6 +45,16 @@ def test_allocations_and_the_export_agree(campus, sequel):
     assert AllocationHistory(history).use()[TERM].allocations == is_restored
 
 
+@pytest.mark.parametrize("sequel", ["nothing", "undo"])
+def test_door_sign_and_weekly_views_list_it_only_if_it_was_restored(campus, tmp_path, sequel):
+    SEQUELS[sequel](campus)
+    site, is_restored = Site(campus, tmp_path), sequel == "undo"
+    assert bool(site.classes("A1", "2027-03-15")) == is_restored
+    assert bool(site.api("/meetings")["meetings"]) == is_restored
+    for url in ("/aulas/semana?aula=A1&vista=tipica", "/aulas/semana?edificio=A&hojas=1"):
+        assert ("Sistemas" in site.text(url)) == is_restored
+
+
 def test_changes_say_released_and_added(campus):
     campus.undo()
     changes = AllocationHistory(RequestHistory.of(campus.batches)).changes(TERM, 0, every_step=True)
