@@ -18,7 +18,7 @@ from projections.rooms.history.export import EventExporter
 
 COLUMNS = ("seq", "time", "epoch", "actor", "type", "what")
 ROOM_LISTS = ("classrooms", "labs", "mobile")
-OMITTED_FIELDS = frozenset(("policy", "catalog_id", "faculty_id", "program_id", "schedule"))
+OMITTED_FIELDS = frozenset(("policy", "catalog_id", "faculty_id", "program_id", "schedule", "origin"))
 
 Transaction = tuple[int, str]
 """A faculty id and a transaction id. Two faculties may use the same transaction id."""
