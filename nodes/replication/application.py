@@ -3,6 +3,17 @@
     Application(Lockers(100), Desk, ROLES)
 
 An application consists of a state machine, a front end that talks to clients, and an authorization table.
+
+An exception in the front end costs one message:
+
+- `on_ready`: the message is dropped. Handle each message before reading the next, or those already read are lost too.
+- `on_answers`, `on_committed`: the method is called again with the items that its loop has not reached. The events
+  stay committed, so a retry gets its result.
+- `admit`, `on_turn`, `deadline`: the method is called again in the next iteration. Remove a message from your own
+  queue before handling it: after ten seconds without a successful call, the server stops.
+
+The server also stops if the log or the disk fails, or if `replica.submit` itself raises, which is a bug in `es`.
+Callbacks that are registered with the event loop are not protected.
 """
 
 from __future__ import annotations
