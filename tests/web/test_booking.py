@@ -7,6 +7,12 @@ import json
 import pytest
 from playwright.sync_api import Page, expect
 
+from nodes.rooms import principals
+from nodes.rooms.wire.schema import ProgramRequest
+from nodes.transport.curve import security_of
+from nodes.transport.sockets import context
+from ops.rooms.services.submit import ask_faculty
+from projections.rooms.domain.requirements import Requirements
 from tests.process.running_cluster import aulario
 from tests.web.site import Site, Visitor
 
@@ -100,3 +106,21 @@ def test_series_is_moved_and_rescheduled_without_javascript(visit: Visitor) -> N
     page.get_by_role("radio", name="B01-C05").check()
     page.locator("button.main").click()
     confirm(page, ["B01-C05 en lugar de B01-C01, 27 de octubre al 10 de noviembre."])
+
+
+def test_event_keeps_its_room_against_a_rival_and_is_moved_by_a_closure(site: Site, visit: Visitor) -> None:
+    page = visit("/pedir/aula?aula=B03-C01&fecha=2026-10-22&desde=14:00&titulo=Charla", java_script_enabled=False)
+    page.locator("button.main").click()
+    expect(page.locator("h1")).to_have_text("Charla en B03-C01")
+
+    # What a second form sends if it checked the room just before the first one booked it.
+    config, requirements = site.cluster.config, Requirements(dates=(("2026-10-22", 14 * 60, 15 * 60),))
+    rival = ProgramRequest("Tarde", 1, 0, None, "late", fit=requirements, planned="B03-C01", planned_only=True)
+    endpoint, security = config.faculty(1).endpoint, security_of(config, principals.program(1))
+    with context() as sockets:
+        response, _ = ask_faculty(rival, 1, endpoint, config.timing.answer_ms, security, sockets)
+    assert (response.code, response.receipt) == ("NOT_FREE", None)
+
+    site.run("room", "close", "B03-C01", "--on", "2026-10-22", "--reason", "leak", "--move")
+    [[room]] = rooms_of(site, "Charla")
+    assert room != "B03-C01"
