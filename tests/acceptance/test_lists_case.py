@@ -87,12 +87,10 @@ def test_denied_row_is_retried_only_with_the_again_option(running: RunningCluste
     assert json.loads(aulario(*command).stdout.splitlines()[1]) == denied
     retried = json.loads(aulario(*command, "--again").stdout.splitlines()[1])
     assert (retried["status"], retried["transaction_id"] == denied["transaction_id"]) == ("ACCEPTED", False)
-    assert json.loads(aulario(*command, "--again").stdout.splitlines()[1]) == retried
+    assert json.loads(aulario(*command, "--again").stdout.splitlines()[1]) == retried | {"change": "unchanged"}
 
 
-def test_changed_section_row_replaces_its_allocation_only_with_replace(
-    running: RunningCluster, term: str, tmp_path: Path
-) -> None:
+def test_changed_section_row_changes_its_allocation(running: RunningCluster, term: str, tmp_path: Path) -> None:
     path = tmp_path / "secciones.csv"
     rows = "Física;01;Lunes;8:00;{}\nFísica;01;Miércoles;8:00;10:00\nFísica;02;Lunes;{};10:00\n"
     header = "Asignatura;Grupo;Día;Desde;Hasta\n"
@@ -111,9 +109,7 @@ def test_changed_section_row_replaces_its_allocation_only_with_replace(
     before = allocations_by_group()
     assert list(before) == ["01"]
     path.write_text(header + rows.format("11:00", "9:00"))
-    second_run = aulario(*command)
-    assert (second_run.returncode, "--replace" in second_run.stderr, allocations_by_group()) == (1, True, before)
-    assert aulario(*command, "--replace").returncode == 0
+    assert aulario(*command).returncode == 0
     assert allocations_by_group()["01"] == (["MO 08:00-11:00", "WE 08:00-10:00"], before["01"][1])
     assert len(allocations_by_group()) == 2
     labs = header.replace("\n", ";Laboratorios\n") + "Física;02;Lunes;9:00;10:00;1\n"

@@ -142,7 +142,9 @@ class RowPairing:
     def _pair_unique(self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable]) -> None:
         for rows, candidates in self._groups(bookings, key):
             (row, *other_rows), (booking, *other_bookings) = rows, candidates
-            is_same_kind = room_kind(row) == room_kind(booking) or not row.request.states("rooms")
+            # A section does not meet in a classroom and in a lab at once, so there the kind of room has changed.
+            has_same_times = row.origin.times == booking.origin.times
+            is_same_kind = has_same_times or room_kind(row) == room_kind(booking) or not row.request.states("rooms")
             if not other_rows and not other_bookings and is_same_kind and self._may_change(row, booking):
                 self._pair(row, booking)
 
