@@ -36,7 +36,7 @@ def test_start_page_updates_live_and_links_each_free_room_count_to_its_rooms(sit
     building = page.get_by_role("row", name="B02")
     expect(building.get_by_role("cell")).to_have_text(["44", "43", "43", *["44"] * 9])
     building.get_by_role("link").nth(1).click()
-    expect(page.locator("tbody tr")).to_have_count(43)
+    expect(page.locator(".room-row")).to_have_count(43)
     expect(page.get_by_role("link", name="B02-C01")).to_have_count(0)
     assert [page.request.get(f"/hoy?{query}").status for query in ("fecha=x", "periodo=x")] == [400, 404]
 

@@ -76,7 +76,8 @@ def test_retry_form_of_a_denied_request_keeps_its_details(visit):
     page.locator("#salones").fill("1")
     page.locator("form.fields button.main").click()
     expect(page.locator(".given")).to_be_visible()
-    expect(page.locator("#details dd")).to_have_text(["Ana", "a=b <i>"])
+    expect(page.locator("#details dd")).to_have_text(["Ana"])
+    expect(page.locator(".subtitle")).to_have_text("a=b <i>")
 
 
 def test_resubmitting_a_file_creates_no_duplicate_requests(site: Site, visit: Visitor, tmp_path: Path) -> None:
@@ -381,7 +382,7 @@ def test_an_operator_adds_the_faculties_of_a_file_with_one_button(site: Site, vi
     file.write_text("Facultad;Programa;Salones\nMúsica;Piano;1\n")
     site.run("request", "--file", file, "--add-faculties", "--yes")
     page.goto("/pedir")
-    expect(page.locator("#facultad option").last).to_have_text("Música")
+    expect(page.locator("#facultad option", has_text="Música")).to_have_count(1)
 
 
 def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, visit, tmp_path):

@@ -17,7 +17,7 @@ from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requested_dates import resolve_dates
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.term_calendar import InvalidDates
-from projections.rooms.history.store import RESULTS, RequestHistory
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.preview import ImportedRequest
 from projections.rooms.queries.placements import PlacedSection, PlacementQuery
 
@@ -62,7 +62,7 @@ class TermRequests:
                     counts=(original.classrooms, original.labs),
                     original=original.fit or ANY,
                     current=requirements,
-                    result=RESULTS[history.result[row]],
+                    result=history.result_of(row),
                     section=section and section.from_day(today),
                     origin=Origin.from_stored(requirements.origin),
                 )
