@@ -221,8 +221,8 @@ def test_proxy_allows_uploads_and_urls_up_to_the_web_servers_limits(visitor: Bro
     page.goto(f"/periodos?x={'x' * 40_000}")
     page.get_by_role("button", name="English").click()
     expect(page.locator("html")).to_have_attribute("lang", "en")
-    assert page.evaluate(SEND_LIST, 12_000) == [200, "400 rooms for term 2031-1"]
-    status, heading = page.evaluate(SEND_LIST, 24_000)
+    assert page.evaluate(SEND_LIST, 30_000) == [200, "400 rooms for term 2031-1"]
+    status, heading = page.evaluate(SEND_LIST, 45_000)
     assert (status, "Too much data" in heading) == (413, True)
 
 

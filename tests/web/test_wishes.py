@@ -64,7 +64,7 @@ def test_retry_form_of_a_denied_request_keeps_its_cross_listed_names(visit):
     page.get_by_role("link", name="Solicitar de nuevo").click()
     page.locator("#salones").fill("1")
     page.locator("form.fields button.main").click()
-    expect(page.locator("#request .lead")).to_contain_text("Canto A, Voz B")
+    expect(page.locator("#request .lead").last).to_contain_text("Canto A, Voz B")
     expect(page.locator(".given")).to_be_visible()
 
 
