@@ -9,14 +9,17 @@ from __future__ import annotations
 import subprocess
 import sys
 from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, closing
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
 import click
 
+from es.log.lmdb_log import DATA_FILE, LmdbLog
 from nodes.config.cluster import ClusterConfig
-from ops.config.directory import config_path, next_config, read_processes
+from ops.cluster.status_polling import fetch_status
+from ops.config.directory import config_path, next_config
 from ops.lab.consistency_check import until
 from ops.lab.scratch_directory import free_base_port
 from projections.rooms.commands import Amendment, CloseTerm, Command, CorrectPlacements, Reserve, SetTermDates
@@ -24,7 +27,6 @@ from projections.rooms.domain.meeting_times import hours_of
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.events import OPERATOR_ACTOR
-from tests.bench.bench_cluster import up
 from tests.bench.busy_pages import events_read
 from tests.bench.fill import write_logs
 from tests.bench.large_term import SECTIONS_PER_COURSE, generated_section, rooms_csv
@@ -35,37 +37,51 @@ OPEN_TERMS: Final = 2
 FIRST_YEAR: Final = 2030
 TERM_DATES: Final = ("01-15", "05-15"), ("08-15", "12-15")
 WITHIN_S: Final = 3_600
-MB: Final = 2**20
+AULARIO: Final = sys.executable, "-m", "aulario"
 
 
 @click.command()
 @click.option("--sections", default=3_000, type=click.IntRange(1_500, 30_000), show_default=True, help="Per term.")
 @click.option("--years", default=10, type=click.IntRange(1), show_default=True)
-def sizing(sections: int, years: int) -> None:
-    """Fill the logs of a new cluster, start it, and print the sizes of its files and processes in MB."""
+@click.option("--dir", "filled", type=click.Path(exists=True, path_type=Path), help="Measure this stopped cluster.")
+def sizing(sections: int, years: int, filled: Path | None) -> None:
+    """Fill the logs of a new cluster, and print the size of a log and the memory of the processes that read it."""
     with TemporaryDirectory(prefix="aulario-bench-") as root:
-        directory = Path(root)
-        init = [sys.executable, "-m", "aulario", "init", "--dir", root, "--base-port", str(free_base_port())]
-        subprocess.run(init, check=True, stdout=subprocess.DEVNULL)
-        (directory / "rooms.csv").write_text(rooms_csv(sections))
-        config_path(directory).write_text(f'catalog = "rooms.csv"\n{config_path(directory).read_text()}')
-        config = next_config(directory)
-        university = _University(config, sections)
-        events = write_logs(config, 2 * years * sections, university.request, university.other_commands)
-        data = config.servers[0].data
-        click.echo(f"{events} events, log {_disk_mb(data / 'data.mdb'):.0f}")
-        with up(directory, "--profile", "slow"):
-            snapshots = [data / "snapshots/state", data / "snapshots/history"]
-            until(lambda: events_read(config) >= events, WITHIN_S)
-            pids = read_processes(directory)
-            for name in ("server-a", "web", "witness", "faculty-1"):
-                click.echo(f"memory of {name} {own_mb(pids[name]):.0f}")
-            until(lambda: all(path.exists() for path in snapshots), WITHIN_S)
-            click.echo(f"snapshots {sum(map(_disk_mb, snapshots)):.0f}")
+        _measure(filled or _create(Path(root), sections, years))
 
 
-def _disk_mb(path: Path) -> float:
-    return path.stat().st_blocks * 512 / MB  # the log is a sparse file
+def _create(directory: Path, sections: int, years: int) -> Path:
+    init = [*AULARIO, "init", "--dir", str(directory), "--base-port", str(free_base_port())]
+    subprocess.run(init, check=True, stdout=subprocess.DEVNULL)
+    (directory / "rooms.csv").write_text(rooms_csv(sections))
+    config_path(directory).write_text(f'catalog = "rooms.csv"\n{config_path(directory).read_text()}')
+    config = next_config(directory)
+    university = _University(config, sections)
+    write_logs(config, 2 * years * sections, university.request, university.other_commands)
+    return directory
+
+
+def _measure(directory: Path) -> None:
+    """Run one server and the web interface, and wait until both have read the whole log."""
+    config = next_config(directory)
+    server = config.servers[0]
+    with closing(LmdbLog.open(server.data, readonly=True)) as log:
+        events = log.commit_seq()
+    disk_mb = (server.data / DATA_FILE).stat().st_blocks * 512 / 2**20  # the file is sparse
+    click.echo(f"{events} events, log {disk_mb:.0f} MB")
+    with ExitStack() as stack:
+        pids = {}
+        for name, *arguments in (["witness"], ["server", server.name], ["web"]):
+            command = [*AULARIO, name, *arguments, "--dir", str(directory)]
+            process = stack.enter_context(
+                subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
+            )
+            stack.callback(process.terminate)
+            pids[name] = process.pid
+        until(lambda: (fetch_status(server.http) or {}).get("active"), WITHIN_S)
+        click.echo(f"server {own_mb(pids['server']):.0f} MB")
+        until(lambda: events_read(config) >= events, WITHIN_S)
+        click.echo(f"web {own_mb(pids['web']):.0f} MB")
 
 
 class _University:
