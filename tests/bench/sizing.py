@@ -78,7 +78,7 @@ def _measure(directory: Path) -> None:
             )
             stack.callback(process.terminate)
             pids[name] = process.pid
-        until(lambda: (fetch_status(server.http) or {}).get("active"), WITHIN_S)
+        until(lambda: bool((fetch_status(server.http) or {}).get("active")), WITHIN_S)
         click.echo(f"server {own_mb(pids['server']):.0f} MB")
         until(lambda: events_read(config) >= events, WITHIN_S)
         click.echo(f"web {own_mb(pids['web']):.0f} MB")
