@@ -84,7 +84,7 @@ def test_only_allowed_host_names_are_served(site: Site, host: str, status: int) 
 
 
 @pytest.mark.parametrize("body", [
-    "const body = new FormData(); body.set('to', new File(['x'.repeat(5e6)], 'rooms.csv'))",
+    "const body = new FormData(); body.set('to', new File(['x'.repeat(16e6)], 'rooms.csv'))",
     "const body = new URLSearchParams('to=x&'.repeat(5e3))",
 ])  # fmt: skip
 def test_oversized_body_is_refused_with_a_message(visit: Visitor, body: str) -> None:

@@ -420,4 +420,6 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, visit, tmp_
     page.get_by_role("button", name="Liberar también la que falta").click()
     page.get_by_role("button", name="Enviar una solicitud y liberar una reserva").click()
     expect(page.locator("#progress")).to_contain_text("Se enviaron todas")
-    assert {program: row["seats"] for program, row in allocations().items()} == {"Arte": 62, "Coro": 25}
+    assert set(allocations()) == {"Arte", "Coro"}
+    upload("Arte;A;25;Lu 8-10;Norte;102", "Coro;A;25;Ma 8-10;Norte;102")
+    expect(page.locator("#changes tbody tr")).to_have_text([re.compile("Arte A.*62 → 25", re.S)])

@@ -5,7 +5,7 @@ Also checks that every room is accounted for (requirement A14).
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 from typing import Any, NamedTuple
 
@@ -326,10 +326,10 @@ class Term:
         has_rooms_by_key = {
             self._key_of(transaction): rooms.mask or transaction in self.split for _, rooms, transaction in changes
         }
-        unchanged_keys = [key for key in self.each_taker() if key not in has_rooms_by_key]
-        self.takers = bytearray()
-        for key in (*unchanged_keys, *(key for key, has_rooms in has_rooms_by_key.items() if has_rooms)):
-            self._add_allocation_key(key)
+        self._remove_allocation_keys(has_rooms_by_key)
+        for key, has_rooms in has_rooms_by_key.items():
+            if has_rooms:
+                self._add_allocation_key(key)
         self.closed = (self.closed | closed) & ~reopened
         self.free = self._unused_rooms()
         self.alerts.clear()
@@ -353,6 +353,23 @@ class Term:
     def _add_allocation_key(self, key: bytes) -> None:
         self.takers.append(len(key))
         self.takers += key
+
+    def _remove_allocation_keys(self, keys: Collection[bytes]) -> None:
+        size = self.takers[0] + 1 if self.takers else 1
+        if self.takers[::size].strip(self.takers[:1]):  # the keys differ in length
+            other_keys = [key for key in self.each_taker() if key not in keys]
+            self.takers = bytearray()
+            for key in other_keys:
+                self._add_allocation_key(key)
+            return
+        # Searching in place spares every correction a walk through all the term's allocations.
+        for key in keys:
+            entry, offset = bytes((len(key),)) + key, 0
+            while (offset := self.takers.find(entry, offset)) >= 0:
+                if offset % size:
+                    offset += 1
+                else:
+                    del self.takers[offset : offset + size]
 
     def _unused_rooms(self) -> int:
         return self.catalog.every & ~(self.held | self.confirmed | self.closed | self.timetable.rooms)
