@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import date
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from nodes.imports.cells import is_placeholder, whole_number
 from nodes.imports.columns import (
@@ -27,19 +27,17 @@ from nodes.imports.extra_columns import extra_field_for_title
 from nodes.imports.files.diagnostics import DURATION_OPTION, Diagnostic, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row
 from nodes.imports.list_options import ListOptions
+from nodes.imports.request_import import RequestImport
 from nodes.imports.request_rows import DATES, DURATION, PROGRAM, SECTIONS, WEEKDAYS
 from nodes.imports.row_dates import RowDates
 from nodes.imports.table_detection import find_table, first_full_row, select_tables
 from nodes.imports.time_parser import are_days, is_time, mostly_starts, mostly_times
 
-if TYPE_CHECKING:
-    from nodes.imports.requests import RequestImport
-
 _SAMPLE_ROWS: Final = 200
 _GRID_COLUMNS_MIN: Final = 3
 _TIME_FIELDS: Final = (HOURS, FROM, UNTIL, DAYS, DATES, *WEEKDAYS)
 
-_Read = Callable[[DecodedFile, ListOptions], "RequestImport"]
+_Read = Callable[[DecodedFile, ListOptions], RequestImport]
 
 
 def diagnosed(error: InvalidImportFile, source: DecodedFile, options: ListOptions, read: _Read) -> InvalidImportFile:

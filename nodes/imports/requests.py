@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import date
 from functools import cache, partial
 from itertools import chain
@@ -12,7 +12,6 @@ from typing import Final, NamedTuple
 
 from nodes.imports.columns import (
     DAYS,
-    Column,
     by_cells,
     column_list,
     shortened,
@@ -27,6 +26,9 @@ from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser
 from nodes.imports.named_rooms import RoomFinder
 from nodes.imports.refusals import diagnosed
 from nodes.imports.request_builder import RequestBuilder
+from nodes.imports.request_import import CrossListing as CrossListing
+from nodes.imports.request_import import RequestImport as RequestImport
+from nodes.imports.request_import import with_first_preference
 from nodes.imports.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
 from nodes.imports.request_rows import WEEKDAYS, WEEKS, ParsedRequestRow, RequestRowParser
 from nodes.imports.request_table import find_request_table
@@ -40,101 +42,8 @@ from projections.rooms.domain.requested_dates import counting_calendar
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.changed_rows import names_of
 from projections.rooms.planning.import_ids import TransactionIds as TransactionIds
-from projections.rooms.planning.imported_request import ImportedRequest
 
 _ONLY_TIMES: Final = re.compile(r"(?:[\d\W]|[ap]\.? ?m|h|uhr|\b(?:a|to|bis)\b)+", re.IGNORECASE)
-
-
-class CrossListing(NamedTuple):
-    """The separate requests of sections that are taught together, and the one request that can replace them."""
-
-    members: Sequence[ImportedRequest]
-    request: ImportedRequest
-
-
-@dataclass(frozen=True, slots=True)
-class RequestImport:
-    """The requests of an import file, in file order. Send none of them if there are any errors (`problems`).
-
-    A file of sections never has `problems`; its invalid rows are in `left_out` instead. `typed` maps each transaction
-    id to the original text of the meeting times, and `source_rows` to all rows that the request was built from.
-    `sheets` are the sheets that were read. `similar_sheets` have the same columns, but were not read.
-    `unknown_faculties` counts how often each unknown faculty is named.
-    `combined` are the cross-listed sections that are one request in `requests`; `combinable` are still separate.
-    `room_choices` maps transaction ids to the term's rooms that the rows name. If a section's rows name different
-    ones, `read_by_room` reads the file again with a request for each room.
-    """
-
-    columns: Sequence[Column]
-    requests: Sequence[ImportedRequest]
-    notes: Sequence[Diagnostic]
-    problems: Sequence[Diagnostic]
-    left_out: Sequence[SkippedRow] = ()
-    typed: Mapping[str, str] = field(default_factory=dict)
-    source_rows: Mapping[str, Sequence[SourceRow]] = field(default_factory=dict)
-    sheets: Sequence[str] = ()
-    similar_sheets: Sequence[str] = ()
-    unknown_faculties: Mapping[str, int] = field(default_factory=dict)
-    combined: Sequence[CrossListing] = ()
-    combinable: Sequence[CrossListing] = ()
-    room_choices: Mapping[str, Sequence[str]] = field(default_factory=dict)
-    read_by_room: Callable[[], RequestImport] | None = field(default=None, compare=False, repr=False)
-
-    @property
-    def has_hours(self) -> bool:
-        """Whether the file lists sections with meeting times."""
-        return bool(self.typed or self.left_out)
-
-    @property
-    def named_rooms(self) -> int:
-        """The number of requests whose rows name a room that the term has."""
-        return sum(request.transaction_id in self.room_choices for request in self.requests)
-
-    def with_named_rooms(self) -> RequestImport:
-        """Return the import with the rooms that the rows name as first preference.
-
-        Transaction ids stay the same, except that a section that meets in several rooms becomes one request for each.
-        """
-        if self.read_by_room is not None:
-            by_room = self.read_by_room()
-            names = {name for _, request in self.combined for name in names_of(request.program, request.fit)}
-            combines_all = bool(names) and not self.combinable
-            groups = [
-                group for group in by_room.combinable
-                if combines_all or names & names_of(group.request.program, group.request.fit)
-            ]  # fmt: skip
-            return by_room.with_combined(groups).with_named_rooms()
-
-        def preferring(request: ImportedRequest) -> ImportedRequest:
-            if rooms := self.room_choices.get(request.transaction_id):
-                return _preferring(request, rooms)._replace(stated=(request.stated or frozenset()) | {"wishes"})
-            return request
-
-        combined, combinable = (
-            [CrossListing(list(map(preferring, members)), preferring(request)) for members, request in groups]
-            for groups in (self.combined, self.combinable)
-        )
-        return replace(self, requests=list(map(preferring, self.requests)), combined=combined, combinable=combinable)
-
-    def with_combined(self, groups: Sequence[CrossListing]) -> RequestImport:
-        """Return the import with one request for each of `groups`, in the place of its first section."""
-        if not groups:
-            return self
-        group_of = {member.transaction_id: group.request for group in groups for member in group.members}
-        requests = dict.fromkeys(group_of.get(request.transaction_id, request) for request in self.requests)
-        typed_times, rows = dict(self.typed), dict(self.source_rows)
-        for members, request in groups:
-            typed_times[request.transaction_id] = typed_times[members[0].transaction_id]
-            rows[request.transaction_id] = sorted(row for member in members for row in rows.pop(member.transaction_id))
-        return replace(
-            self, requests=list(requests), typed=typed_times, source_rows=rows, combined=[*self.combined, *groups],
-            combinable=[group for group in self.combinable if group.members[0].transaction_id not in group_of],
-        )  # fmt: skip
-
-
-def _preferring(request: ImportedRequest, rooms: Sequence[str]) -> ImportedRequest:
-    requirements = request.fit or ANY
-    return request._replace(fit=requirements._replace(wishes=tuple(dict.fromkeys((*rooms, *requirements.wishes)))))
 
 
 def read_requests(
@@ -214,7 +123,7 @@ def _read(
             if rooms := builder.named_rooms(record.rows):
                 room_choices[request.transaction_id] = rooms
             if rooms := builder.preferred_rooms(record.rows):
-                request = _preferring(request, rooms)
+                request = with_first_preference(request, rooms)
         requests.append(with_preferred_rooms(request, positions, previous_rooms) if previous_rooms else request)
     result = RequestImport(
         columns=table.all_columns,
