@@ -7,7 +7,7 @@ import subprocess
 import time
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
@@ -97,6 +97,9 @@ def _time_until_ready(checkout: Checkout, options: Sequence[str]) -> float:
             return time.monotonic() - start_s
         finally:
             process.terminate()
+            with suppress(subprocess.TimeoutExpired):
+                process.wait(5)
+            process.kill()  # older releases can hang if they are stopped just after starting
 
 
 def _print_medians(label: str, seconds: Mapping[str, Sequence[float]]) -> None:

@@ -1,32 +1,41 @@
 """Measure what it costs to send an unchanged list again, as a file and through the API, at two sizes.
 
-The log is written directly. The processor time covers everything: reading the list and the log, the comparison, and
-the output.
+The log is written directly. For a file and for JSON, the processor time covers everything: reading the list and the
+log, the comparison, and the output.
 """
 
 from __future__ import annotations
 
 import csv
+import gc
 import io
 import json
 import os
 import subprocess
 import sys
+import time
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
 import click
 
+from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import read_requests
 from nodes.replication.snapshots.manager import EVENTS
+from nodes.rooms.catalog_file import rooms_of
 from ops.config.directory import next_config
 from ops.lab.scratch_directory import free_base_port
+from ops.log.reader import read_committed
+from ops.rooms.services.import_preview import YOUNG_OBJECTS_MAX, preview_import
+from ops.rooms.services.import_results import ImportReport
 from ops.terminal.output import JSON, TABLE, output_option, print_rows
+from ops.text.translations import texts_of
 from projections.rooms.commands import Reserve
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY
+from projections.rooms.planning.import_options import ImportOptions
 from tests.api.client import Api, running_api
 from tests.bench.fill import write_logs
 from tests.bench.large_term import rooms_csv, sections_csv
@@ -52,7 +61,7 @@ def main(row_count: int, output: str) -> None:
             _fill(config, file)
             with running_api(directory, "--profile", "slow") as api:
                 _wait_for_snapshots(api)
-                results += [{"rows": size, **measure(api, file)} for measure in (_send_file, _send_json)]
+                results += [{"rows": size, **measure(api, file)} for measure in (_compare, _send_file, _send_json)]
     print_rows(results, COLUMNS, output)
 
 
@@ -86,6 +95,21 @@ def _wait_for_snapshots(api: Api) -> None:
             server.data / "snapshots" / name for server in api.cluster.config.servers for name in ("state", "history")
         ]
         wait_for(lambda: all(map(Path.exists, files)), "the snapshots")
+
+
+def _compare(api: Api, file: Path) -> dict[str, Any]:
+    """Measure only the comparison and the results, with the list and the state already in memory."""
+    config = api.cluster.config
+    parsed_file = read_requests(file.read_bytes(), config.term, config.faculty_names())
+    state = read_committed(config.servers[0].data, Fold([rooms_of(config)]))
+    gc.set_threshold(YOUNG_OBJECTS_MAX)
+    start_s = time.process_time()
+    preview = preview_import(state, parsed_file.requests, config, config.term, ImportOptions(replaces=None))
+    ImportReport(parsed_file, preview, texts_of("en"))
+    return dict.fromkeys(COLUMNS[1:]) | {
+        "sent_as": "comparison alone",
+        "processor_s": round(time.process_time() - start_s, 1),
+    }
 
 
 def _send_file(api: Api, file: Path) -> dict[str, Any]:
