@@ -42,6 +42,7 @@ from projections.rooms.domain.requested_dates import counting_calendar
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.changed_rows import names_of
 from projections.rooms.planning.import_ids import TransactionIds as TransactionIds
+from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
 
 _ONLY_TIMES: Final = re.compile(r"(?:[\d\W]|[ap]\.? ?m|h|uhr|\b(?:a|to|bis)\b)+", re.IGNORECASE)
 

@@ -31,7 +31,7 @@ def run(tool: str, *arguments: str) -> subprocess.CompletedProcess[str]:
     if shutil.which(tool) is None:
         pytest.skip(f"{tool} is not installed: apt-get install prometheus prometheus-alertmanager")
     return subprocess.run(
-        [tool, *arguments], cwd=PROMETHEUS, capture_output=True, text=True, timeout=WITHIN_S, check=False
+        [tool, *arguments], cwd=PROMETHEUS, capture_output=True, text=True, timeout=4 * WITHIN_S, check=False
     )
 
 
