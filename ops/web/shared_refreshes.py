@@ -73,7 +73,7 @@ class SharedRefreshMiddleware:
         )  # fmt: skip
 
     async def _render(self, scope: Scope, view: _RenderingKey) -> list[Message]:
-        headers = Headers({"host": view.host, "accept-language": view.language}).raw
+        headers = Headers({"host": view.host, "accept-language": view.language, REFRESH_HEADER: "1"}).raw
         state = {"people": scope["state"]["people"], "person": SignedInUser(None, "", view.principals, "-")}
         messages: list[Message] = []
 

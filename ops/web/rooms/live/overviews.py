@@ -22,24 +22,26 @@ _QUARTER_S: Final = 15 * 60
 
 
 class OverviewCache:
-    """Compute each overview at most once per frame of live updates, and only after new events.
+    """Compute each overview only after new events, and for open pages at most once per frame of live updates.
 
-    An overview may miss events of the current frame. That frame announces them, so open pages then fetch a new one.
+    An open page's refresh may miss events of the current frame. That frame announces them, so it refreshes again.
     """
 
     def __init__(self, history: RequestHistory, config: ClusterConfig) -> None:
         self._history = history
         self._catalog, self._calendars = configured_catalog(config), configured_calendars(config)
-        self._seq, self._frame = history.seq, ""
+        self._seq = history.seq
+        self._frame: str | None = None
         self._overview = lru_cache(CACHED)(self._compute)
         self.day: Callable[[Availability, date], DayAvailability] = lru_cache(CACHED)(Availability.on)
 
-    def get(self, term: str, today: date, frame: str) -> Overview:
+    def get(self, term: str, today: date, frame: str | None = None) -> Overview:
         """Return a term's overview, which is empty if the term is not in the log yet.
 
-        `frame` identifies the current frame of live updates.
+        A refresh passes the current `frame` of live updates. Without one, the overview includes every event, so that
+        users see their own last action.
         """
-        if self._seq != self._history.seq and self._frame != frame:
+        if self._seq != self._history.seq and (frame is None or frame != self._frame):
             self._overview.cache_clear()
             self._seq, self._frame = self._history.seq, frame
         return self._overview(term, today)

@@ -25,8 +25,9 @@ from ops.web.rooms.pages.new_request import bookable_faculties
 from ops.web.rooms.pages.pending_decisions import PAGE_ROWS, decision_groups, own_faculties
 from ops.web.rooms.views.links import free_rooms_url
 from ops.web.rooms.views.room_map import RoomMapBuilder
-from ops.web.server import page, texts_in
+from ops.web.server import page, site_of, texts_in
 from ops.web.sessions import person_of
+from ops.web.shared_refreshes import REFRESH_HEADER
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.queries.availability import DayAvailability
 from projections.rooms.queries.overview import Overview, current_term, nearest_day
@@ -51,7 +52,8 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
         term = params.get("periodo") or current_term(history, day or now.date(), map_builder.default_term)
         if term not in map_builder.terms():
             raise HTTPException(404, translate("rooms.no_term", term=term))
-        overview = cache.get(term, now.date(), request.app.state.site.hub.place)
+        frame = site_of(request).hub.place if REFRESH_HEADER in request.headers else None
+        overview = cache.get(term, now.date(), frame)
         if day is None:
             return overview, overview.day
         if day != nearest_day(overview.calendar, day):

@@ -41,14 +41,14 @@ def test_each_role_sees_its_own_sections_and_actions(who, actions):
         assert rows[2].url.endswith("accion=reabrir&aula=A-2&desde=2026-10-13&hasta=2026-10-15")
 
 
-def test_overview_is_recomputed_only_after_new_events_and_once_per_live_update(tmp_path):
+def test_refreshes_share_an_overview_within_a_frame_but_an_opened_page_is_current(tmp_path):
     campus = Campus(30, 30, 30)
     campus.book("Algebra", *MO_WE)
     history = campus.history
     cache = OverviewCache(history, one_host(tmp_path, cluster_id="campus"))
 
-    def book(name):
-        campus.book(name, *MO_WE)
+    def book(name, hours=MO_WE):
+        campus.book(name, *hours)
         for batch in campus.batches:
             if batch.first_seq > history.seq:
                 history.apply(batch)
@@ -58,3 +58,6 @@ def test_overview_is_recomputed_only_after_new_events_and_once_per_live_update(t
     assert cache.get(TERM, october(14), "frame-3").day.in_use[8] == 2
     book("Chemistry")
     assert [cache.get(TERM, october(14), frame).day.in_use[8] for frame in ("frame-3", "frame-4")] == [2, 3]
+    for name, rooms_in_use in (("Dance", 1), ("Economics", 2)):
+        book(name, ["WE 12:00-13:00"])
+        assert cache.get(TERM, october(14)).day.in_use[12] == rooms_in_use
