@@ -67,10 +67,12 @@ def observed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Observed]:
         wait_for(lambda: numbers(url, "sum(up)") == [5], "a first scrape of every process")
         result_count = load(running.config, 1)
         await_results(url, result_count)
+        await_log_end(url, running.active())
         running.kill(running.active()["pid"])
         survivor = running.active()
         result_count += load(running.config, 2)
         await_results(url, result_count)
+        await_log_end(url, running.active())
         wait_for(lambda: numbers(url, 'ALERTS{alertname="BackupMissing"}'), "alerts that have seen it")
         phases_expr = "cluster_phase:rsm_failover_seconds:mean10m > 0"
         wait_for(lambda: len(numbers(url, phases_expr)) == len(PHASES), "rules that have seen every phase of it")
@@ -93,6 +95,12 @@ def await_results(url: str, result_count: int) -> None:
     )
 
 
+def await_log_end(url: str, server: dict[str, Any]) -> None:
+    """Wait until the rules have seen a server's last event. It is scraped at other moments than the faculties."""
+    expr = f'cluster_instance:rsm_head_seq:last{{instance="server-{server["name"]}"}} >= {server["commit"]}'
+    wait_for(lambda: numbers(url, expr), f"event {server['commit']} of server {server['name']} in Prometheus")
+
+
 def test_every_query_of_every_panel_and_rule_is_answered_with_numbers(observed: Observed) -> None:
     boards = [board for board in BOARDS if board != MESSAGES_BOARD]
     expressions = [
@@ -110,12 +118,14 @@ def test_lag_of_the_killed_server_matches_the_difference_between_the_logs(observ
     survivor_events, killed_events = (
         len(aulario("log", "export", log).stdout.splitlines()) for log in (observed.survivor["data"], killed_log)
     )
-    ((_, lags),) = (
-        series
-        for series in query(observed.url, "cluster", "Lag in events", RANGES_S[0], steps_later=1)
-        if series[0]["instance"] == killed_log.name
-    )
-    assert lags[-1] == survivor_events - killed_events > 0
+    lag = survivor_events - killed_events
+    assert lag > 0
+
+    def shown_lags() -> list[float]:
+        series = query(observed.url, "cluster", "Lag in events", RANGES_S[0], steps_later=1)
+        return [values[-1] for labels, values in series if labels["instance"] == killed_log.name]
+
+    wait_for(lambda: shown_lags() == [lag], f"a lag of {lag} events on the panel, which showed {shown_lags()}")
 
 
 def test_every_alert_evaluates_and_its_annotations_render(observed: Observed) -> None:

@@ -416,7 +416,7 @@ def test_messages_show_author_links_and_text_direction(site: Site, window: Brows
     expect(message.get_by_role("link")).to_have_attribute("href", "https://example.edu/plan?a=1")
     write(ana, "مرحبا Aula B-101 في الساعة 10")
     expect(ana.locator("#messages > .own:not(.sending)").last).to_contain_text("10")
-    assert ana.locator("#messages .said").last.evaluate("one => getComputedStyle(one).direction") == "rtl"
+    expect(ana.locator("#messages .said").last).to_have_css("direction", "rtl")
     ana.locator("#filter").fill("")
     ana.locator("#groups").get_by_text("Avisos").click()
     write(maria, "otra vez")
