@@ -49,6 +49,8 @@ from projections.rooms.queries.room_status import FREE
 
 PATH: Final = "/pedir"
 WAITING: Final = f"{PATH}/espera"
+HOLD_PATH: Final = f"{PATH}/antes"
+HOLD_WAITING: Final = f"{HOLD_PATH}/espera"
 
 FIT: Final = ("puestos", "necesita", "prefiere")
 """The form fields for room requirements."""
@@ -176,16 +178,18 @@ def routes(
             refusal = {"rechazo": answer.code or "", "detalle": in_words(answer.reason, texts_in(request))}
             return _redirect(PATH, values | {"id": str(uuid4())} | refusal)
         number = None if answer is None else await wait_for_number(follower, faculty_id, values["id"], held=True)
-        return _redirect(WAITING, values) if number is None else RedirectResponse(f"{requests.PATH}/{number}", 303)
+        return _redirect(HOLD_WAITING, values) if number is None else RedirectResponse(f"{requests.PATH}/{number}", 303)
 
     async def waiting(request: Request) -> Response:
-        return page(request, "rooms/waiting.html", values=_values(request.query_params), action=PATH)
+        action = HOLD_PATH if request.url.path == HOLD_WAITING else PATH
+        return page(request, "rooms/waiting.html", values=_values(request.query_params), action=action)
 
     return [
         Route(PATH, form),
         Route(PATH, ask, methods=["POST"]),
-        Route(f"{PATH}/antes", hold_for_review, methods=["POST"]),
+        Route(HOLD_PATH, hold_for_review, methods=["POST"]),
         Route(WAITING, waiting),
+        Route(HOLD_WAITING, waiting),
     ]
 
 
