@@ -52,6 +52,13 @@ def chromium(*options: str) -> Iterator[Browser]:
         browser.close()
 
 
+def new_context(browser: Browser, **options: Any) -> BrowserContext:
+    """Return a browser context whose actions wait as long as the other conditions in tests do."""
+    context = browser.new_context(**options)
+    context.set_default_timeout(WITHIN_S * 1_000)
+    return context
+
+
 class Site:
     """A cluster, its web server and a browser."""
 
@@ -74,8 +81,7 @@ class Site:
     @cached_property
     def signed_in(self) -> Any:
         """The cookies of a signed-in session."""
-        context = self.browser.new_context()
-        context.set_default_timeout(WITHIN_S * 1_000)
+        context = new_context(self.browser)
         page = context.new_page()
         page.goto(self.new_link())
         page.wait_for_url(lambda url: "/entrar" not in url)
@@ -98,12 +104,11 @@ class Visitor:
         **options: Any,
     ) -> Page:  # fmt: skip
         """Load a page. Extra options are passed to the browser context."""
-        context = self._site.browser.new_context(
-            base_url=self._site.url, locale=LANGUAGES[language], color_scheme=theme,  # type: ignore[arg-type]
+        context = new_context(
+            self._site.browser, base_url=self._site.url, locale=LANGUAGES[language], color_scheme=theme,
             viewport={"width": width, "height": WIDTHS[width]},
             storage_state=self._site.signed_in if signed_in else None, **options,
         )  # fmt: skip
-        context.set_default_timeout(WITHIN_S * 1_000)
         self._contexts.append(context)
         page = context.new_page()
         page.on("console", self._record_console_message)

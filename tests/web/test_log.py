@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import Browser, Page, expect
+from playwright.sync_api import Browser, Page, Route, expect
 
 from es.codec import Batch
 from es.log.lmdb_log import LmdbLog
@@ -21,7 +21,7 @@ from projections.rooms.machine import RoomsMachine
 from tests.process.running_cluster import aulario, wait_for
 from tests.unit.ops.log.test_verify import keep, own_history, signed, store
 from tests.unit.rooms.driver import Driver, replays
-from tests.web.site import Site, Visitor, pages_of
+from tests.web.site import Site, Visitor, new_context, pages_of
 
 TERM = "2025-2"
 SETTINGS = {"AULARIO_TERM": TERM}
@@ -80,12 +80,13 @@ def test_log_page_showing_the_newest_event_updates_live(site: Site, visit: Visit
 
 
 def test_a_hidden_page_is_refetched_only_once_it_is_shown(site: Site, visit: Visitor) -> None:
-    hidden_page, visible_page = visit("/registro"), visit("/registro")
+    hidden_page, visible_page = visit("about:blank"), visit("/registro")
     set_hidden = """value => {
         Object.defineProperty(document, "hidden", {value, configurable: true});
         document.dispatchEvent(new Event("visibilitychange"));
     }"""  # a headless browser shows every tab
-    hidden_page.evaluate(set_hidden, True)
+    hidden_page.add_init_script(f"({set_hidden})(true)")  # a refetch that began while it was shown could finish late
+    hidden_page.goto("/registro")
     for program in ("Antes de mirar", "Justo antes de mirar"):  # the second gives a wrong refetch time to finish
         site.run("request", "--faculty", 2, program, 1, 0)
         expect(visible_page.locator("#events")).to_contain_text(program)
@@ -101,6 +102,19 @@ def test_verification_badge_shows_the_last_signed_event(visit: Visitor) -> None:
     expect(page.locator("#proof")).to_contain_text("Comprobado a las")
 
 
+def test_live_update_does_not_cancel_a_form_that_is_being_submitted(site: Site, visit: Visitor) -> None:
+    page = visit("/registro")
+    session_checks: list[Route] = []
+    page.route("**/sesion", lambda route: session_checks.append(route))
+    page.locator("#prove").click()
+    page.evaluate("document.getElementById('proof').dataset.outdated = ''")  # so that a refetch would replace it
+    for number in range(2):  # the second refetch starts after the first has been handled
+        with page.expect_response(lambda response: response.url == page.url):
+            site.run("request", "--faculty", 2, f"Durante el envío {number}", 1, 0)
+    with page.expect_request("**/registro/comprobar"):
+        session_checks[0].continue_()
+
+
 def test_verification_badge_shows_the_range_of_altered_events(browser: Browser, tmp_path: Path) -> None:
     """The log is rewritten for another program after the witness has stored a signed checkpoint."""
     assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
@@ -110,13 +124,13 @@ def test_verification_badge_shows_the_range_of_altered_events(browser: Browser, 
     keep(tmp_path / "witness", signed(tmp_path, original[-1]))
     store(tmp_path / "server-a", altered)
     with pages_of(tmp_path):
-        page = browser.new_page(locale="es-CO")
+        page = new_context(browser, locale="es-CO").new_page()
         page.goto(new_link(tmp_path, config_in_force(tmp_path)))
         page.wait_for_url("**/hoy")
         page.get_by_role("link", name="Registro").click()
         between = f"fue alterado entre los eventos {original[0].last_seq + 1} y {original[-1].last_seq}"
         expect(page.locator("#proof")).to_contain_text(between)
-        page.close()
+        page.context.close()
 
 
 def history_of(program: str) -> Sequence[Batch]:

@@ -15,6 +15,9 @@ let isSending = false;
 /** Return whether the page has unsubmitted input. */
 export const hasText = () => isTyped;
 
+/** Return whether a form is waiting for the session check. It cannot be submitted if it is replaced meanwhile. */
+export const isSubmitting = () => isAsking;
+
 async function isSignedOut() {
   try {
     return leadsAway(await fetch("/sesion", { redirect: "manual" }));

@@ -5,7 +5,7 @@
 // A page with data-each-second is polled while it is visible, for data that has no live updates.
 // A page script can apply changes itself with on("KIND", change => …); `change` holds the new state.
 
-import { hasText } from "/static/forms.js";
+import { hasText, isSubmitting } from "/static/forms.js";
 import { leadsAway } from "/static/session.js";
 
 const SILENT_MS = 2500;
@@ -111,6 +111,7 @@ async function fetchAnew({ mayShare = false } = {}) {
       const answer = await fetched(address, headers);
       const page = answer?.ok && new DOMParser().parseFromString(await answer.text(), "text/html");
       if (location.href !== address) isWanted = true; // the address changed during the fetch
+      else if (isSubmitting()) isWanted = true;
       else if (page) replace(page);
     } catch {
       isWanted = needsOwn = true; // server unreachable: retry after the pause
