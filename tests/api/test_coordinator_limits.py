@@ -14,6 +14,7 @@ import pytest
 from tests.api.browser import Browser
 from tests.api.client import NOW, running_api
 from tests.api.page_routes import page_routes, urls_of
+from tests.api.writing import wait_for_event
 from tests.api.writing import writer as writer
 from tests.process.running_cluster import wait_for
 
@@ -200,8 +201,7 @@ def carry_out(browser, attempt, scene):
 
 
 def events_after(writer, seq):
-    last_seq = writer.last_seq()
-    wait_for(lambda: writer.api.get("/events", limit=1)["last"] >= last_seq, "the newest event")
+    wait_for_event(writer.api, writer.last_seq())
     return [event for event in writer.events_after(seq) if event["type"] != "Expired"]
 
 
@@ -210,9 +210,8 @@ def assert_changes_something(writer, browser, attempt, scene):
     seq = writer.last_seq()
     reply = carry_out(browser, attempt, scene)
     assert reply.status == 303
-    if attempt.url.startswith("/pedir/lista"):  # a list is sent in the background
-        wait_for(lambda: events_after(writer, seq), "the import")
-    assert events_after(writer, seq), reply.headers["Location"]
+    # Lists are sent in the background, and other forms wait only briefly for the cluster.
+    wait_for(lambda: events_after(writer, seq), f"an event after the redirect to {reply.headers['Location']}")
 
 
 def prepare(attempt, scene):

@@ -49,12 +49,15 @@ class Writer:
         return self.api.get("/events", after=seq)["events"]
 
 
+def wait_for_event(api, seq):
+    wait_for(lambda: api.get("/events", limit=1)["last"] >= seq, f"event {seq} in the web process")
+
+
 def open_term(api, term):
     opening = OpenRequest(str(uuid4()), term, ROOMS), DatesRequest(str(uuid4()), term, "2026-08-31", "2026-12-18")
     with context() as sockets:
         replies = [ask_primary(api.cluster.config, request, OPERATOR, sockets)[0] for request in opening]
-    seq = replies[-1].receipt.seq
-    wait_for(lambda: api.get("/events", limit=1)["last"] >= seq, "the new term")
+    wait_for_event(api, replies[-1].receipt.seq)
 
 
 @pytest.fixture
@@ -63,3 +66,4 @@ def writer(api, term):
     yield Writer(api, term)
     with context() as sockets:  # the next test's term has the same dates, and would share these rooms
         ask_primary(api.cluster.config, CloseRequest(str(uuid4()), term), OPERATOR, sockets)
+    wait_for_event(api, api.cluster.active()["commit"])  # or the next test could take the closure for a new event

@@ -31,6 +31,7 @@ def confirmed_count(site: Site, program: str) -> int:
 def test_request_can_be_made_with_the_keyboard_alone(visit: Visitor) -> None:
     page = visit("/pedir")
     expect(page.locator("#free")).to_contain_text(re.compile(r"Quedan libres \d+ salones y \d+ laboratorios"))
+    expect(page.locator("#facultad")).to_be_focused()  # autofocus may take effect after the load event
     for typed in ("", "Teatro", "4", "1"):
         page.keyboard.type(typed)
         page.keyboard.press("Tab")

@@ -12,8 +12,9 @@ from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context
 from ops.rooms.services.submit import ask_faculty
+from ops.web.rooms.pages.booking import WAITING
 from projections.rooms.domain.requirements import Requirements
-from tests.process.running_cluster import aulario
+from tests.process.running_cluster import aulario, wait_for
 from tests.web.site import Site, Visitor
 
 SETTINGS = {"AULARIO_NOW": "2026-10-14 09:00"}
@@ -27,6 +28,18 @@ def running_term(site: Site) -> None:
 
 def click(page: Page, name: str) -> None:
     page.locator("main").get_by_role("button", name=name).or_(page.get_by_role("link", name=name)).click()
+
+
+def book_without_javascript(page: Page) -> None:
+    """Submit the booking form. After a slow reply, only the waiting page's button leads to the result."""
+
+    def has_result() -> bool:
+        if WAITING in page.url:
+            page.locator("#again button").click()
+        return WAITING not in page.url
+
+    page.locator("button.main").click()
+    wait_for(has_result, "the result of the booking")
 
 
 def confirm(page: Page, effects: list[str]) -> None:
@@ -44,6 +57,7 @@ def rooms_of(site: Site, program: str) -> list[list[str]]:
 def test_event_is_booked_cancelled_and_restored(site: Site, visit: Visitor) -> None:
     page = visit("/hoy")
     page.locator("nav a[href='/pedir/aula']").click()
+    page.wait_for_url("**/pedir/aula?*")  # also waits for the script that moves the end along with the start
     for name, value in {"titulo": "Defensa <b>", "fecha": "2026-11-03", "desde": "11:00", "personas": "30"}.items():
         page.locator(f"#{name}").fill(value)
     expect(page.locator("#hasta")).to_have_value("12:00")
@@ -74,16 +88,21 @@ def test_room_that_was_taken_meanwhile_is_not_replaced_by_another(site: Site, vi
 
     page.get_by_role("radio", name="B01-C05").check()
     with page.expect_request(lambda request: request.method == "POST") as submission:
-        page.locator("button.main").click()
+        book_without_javascript(page)
     expect(page.locator("h1")).to_have_text("Coro en B01-C05")
-    assert page.request.fetch(submission.value).url == page.url  # a repeated submission has the same result
+
+    def resubmit() -> str | None:
+        url = page.request.fetch(submission.value).url
+        return None if WAITING in url else url
+
+    assert wait_for(resubmit, "the result of a repeated submission") == page.url
     assert rooms_of(site, "Coro") == [["B01-C05"]]
 
 
 def test_series_is_moved_and_rescheduled_without_javascript(visit: Visitor) -> None:
     query = "aula=B01-C01&fecha=2026-10-20&desde=14:00&titulo=Taller&repetir=semanal"
     page = visit(f"/pedir/aula?{query}", java_script_enabled=False)
-    page.locator("button.main").click()
+    book_without_javascript(page)
     click(page, "Cambiar la hora")
     page.locator("#desde").fill("11:00")
     page.locator("button.main").click()
@@ -110,7 +129,7 @@ def test_series_is_moved_and_rescheduled_without_javascript(visit: Visitor) -> N
 
 def test_event_keeps_its_room_against_a_rival_and_is_moved_by_a_closure(site: Site, visit: Visitor) -> None:
     page = visit("/pedir/aula?aula=B03-C01&fecha=2026-10-22&desde=14:00&titulo=Charla", java_script_enabled=False)
-    page.locator("button.main").click()
+    book_without_javascript(page)
     expect(page.locator("h1")).to_have_text("Charla en B03-C01")
 
     # What a second form sends if it checked the room just before the first one booked it.

@@ -25,7 +25,7 @@ from ops.lab.scratch_directory import free_base_port
 from ops.web.authentication import UserSessions
 from tests.process.running_cluster import aulario
 from tests.web.nginx import HOST, NOBODYS_GROUP, Addresses, nginx
-from tests.web.site import chromium, pages_of
+from tests.web.site import chromium, new_context, pages_of
 
 WEB = f"""
 [web]
@@ -90,7 +90,7 @@ def visitor(proxy: Addresses) -> Iterator[Browser]:
 
 def visit(browser: Browser, url: str, name: str | None, **options: Any) -> Page:
     """Open the rooms page through the proxy as user `name`, or signed out if `name` is None."""
-    context = browser.new_context(locale="es-CO", ignore_https_errors=True, base_url=url, **options)
+    context = new_context(browser, locale="es-CO", ignore_https_errors=True, base_url=url, **options)
     if name is not None:
         cookies = {"known": "yes", "name": name}
         context.add_cookies([{"name": key, "value": value, "url": url} for key, value in cookies.items()])
@@ -110,8 +110,8 @@ def test_pages_work_at_every_address_of_the_proxy(visitor: Browser, url: str, di
     page = visit(visitor, url, "")
     assert page.url == f"{url}/entrar?to=/aulas"
     page.locator("#code").fill(new_code(directory))
-    page.locator("#code").press("Enter")
     with page.expect_websocket() as news:
+        page.locator("#code").press("Enter")
         page.wait_for_url(f"{url}/aulas")
     news.value.wait_for_event("framereceived")
     (session,) = (cookie for cookie in page.context.cookies() if cookie["name"].startswith("aulario-"))
@@ -157,7 +157,7 @@ def test_proxy_sign_in_also_signs_in_to_the_chat(visitor: Browser) -> None:
 
 
 def test_calendar_feeds_pass_both_proxies_without_sign_in(visitor: Browser, proxy: Addresses) -> None:
-    page = visitor.new_context(ignore_https_errors=True).new_page()
+    page = new_context(visitor, ignore_https_errors=True).new_page()
     for port in (proxy.service, proxy.passwords):
         answer = page.goto(f"{proxy.url(port)}/calendario/unknown.ics")
         assert answer is not None
@@ -165,7 +165,7 @@ def test_calendar_feeds_pass_both_proxies_without_sign_in(visitor: Browser, prox
 
 
 def test_the_api_passes_both_proxies_without_sign_in(visitor: Browser, proxy: Addresses) -> None:
-    page = visitor.new_context(ignore_https_errors=True, extra_http_headers={"X-Remote-User": "ana"}).new_page()
+    page = new_context(visitor, ignore_https_errors=True, extra_http_headers={"X-Remote-User": "ana"}).new_page()
     for port in (proxy.service, proxy.passwords):
         answer = page.goto(f"{proxy.url(port)}/api/rooms")
         assert answer is not None
@@ -175,7 +175,7 @@ def test_the_api_passes_both_proxies_without_sign_in(visitor: Browser, proxy: Ad
 def test_public_timetable_passes_both_proxies_and_opens_no_other_page(visitor: Browser, proxy: Addresses) -> None:
     claims = {"X-Remote-User": "ana@example.edu"}
     for port in (proxy.service, proxy.passwords):
-        page = visitor.new_context(locale="es-CO", ignore_https_errors=True, extra_http_headers=claims).new_page()
+        page = new_context(visitor, locale="es-CO", ignore_https_errors=True, extra_http_headers=claims).new_page()
         replies: dict[str, int] = {}
         page.on("response", lambda response, replies=replies: replies.update({response.url: response.status}))
         page.goto(f"{proxy.url(port)}/horario")

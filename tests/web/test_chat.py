@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import BrowserContext, Page, expect
+from playwright.sync_api import BrowserContext, JSHandle, Page, expect
 from python_calamine import CalamineWorkbook
 
 from nodes.chat.wire import ShowGroup
@@ -22,7 +22,7 @@ from ops.chat.sign_in_links import link_of
 from ops.cluster.status_polling import fetch_status
 from tests.process.running_cluster import aulario, wait_for
 from tests.web.crowd import crowd
-from tests.web.site import Site, Visitor, chromium_path
+from tests.web.site import Site, Visitor, chromium_path, new_context
 
 CLUSTER = ("--faculties", 1, "--profile", "slow", "--chat", "--guests")
 PROGRAM = "Ingeniería de Sistemas"
@@ -39,7 +39,7 @@ def window(site: Site) -> Iterator[BrowserContext]:
         return not group["here"]
 
     wait_for(is_empty, "a group without users")
-    context = site.browser.new_context(locale="es-CO")
+    context = new_context(site.browser, locale="es-CO")
     yield context
     context.close()
 
@@ -68,13 +68,27 @@ def expect_last(page: Page, *texts: str) -> None:
         expect(page.locator("#messages .said").nth(-position)).to_have_text(text)
 
 
+def record_notices(page: Page) -> JSHandle:
+    """Return the list of the notices that a page shows from now on. Each is visible for only five seconds."""
+    return page.evaluate_handle("""() => {
+        const notice = document.getElementById("notice"), texts = [];
+        new MutationObserver(() => texts.push(notice.textContent)).observe(notice, { childList: true });
+        return texts;
+    }""")
+
+
+def expect_notice(notices: JSHandle, text: str) -> None:
+    wait_for(lambda: any(text in notice for notice in notices.json_value()), f"the notice {text!r}")
+
+
 def test_users_censor_and_advertiser_exchange_messages_in_one_group(site: Site, window: BrowserContext) -> None:
     ana = enter(site, window, "user ana")
     eva = enter(site, window, "censor eva")
     books = enter(site, window, "advertiser libreria")
     expect(ana.locator("#here")).not_to_contain_text("luis")  # he may have been here in another test
+    notices = record_notices(ana)
     luis = enter(site, window, "user luis")
-    expect(ana.locator("#notice")).to_contain_text("luis está aquí")
+    expect_notice(notices, "luis está aquí")
     texts = "Buenas", "¡Hola! <script>document.title = 'no'</script>", "Libros:\n20 %"
     write(luis, texts[0])
     write(luis, texts[1])
@@ -119,7 +133,7 @@ def test_reload_keeps_messages_and_causes_no_presence_notice(site: Site, window:
 
 
 def test_reopened_tab_shows_unread_and_unsent_messages(site: Site, window: BrowserContext) -> None:
-    ana, phone = enter(site, window, "user ana"), site.browser.new_context(locale="es-CO")
+    ana, phone = enter(site, window, "user ana"), new_context(site.browser, locale="es-CO")
     luis = enter(site, phone, "user luis", "Avisos")
     for text in ("primera noticia", "segunda noticia"):
         write(ana, text)
@@ -174,7 +188,7 @@ def test_expired_session_redirects_room_and_chat_pages_to_sign_in(site: Site, wi
     ana.goto(link_of(place_of(site.cluster.directory), Principal("user", "ana")))
     expect(ana.locator("#chat")).to_be_visible()
     window.clear_cookies()
-    site.cluster.kill((fetch_status(site.url) or {})["pid"])
+    site.cluster.kill(site.cluster.wait_alive(site.url)["pid"])
     site.cluster.start_process("web")
     expect(ana.locator("#sign-in")).to_be_visible()
     rooms.get_by_label("Código").fill(site.new_link().partition("#")[2])
@@ -203,8 +217,12 @@ def test_allocations_are_announced_once_even_across_a_chat_outage(site: Site, wi
 
     grant(1)
     expect(announcements).to_have_text([re.compile(r"^una vez tiene B\d\d-C\d\d, toda la semana$")])
-    leader = next(server for server in place_of(chat).config.servers if (fetch_status(server.http) or {}).get("active"))
-    pids = [fetch_status(server.http)["pid"] for server in place_of(chat).config.servers]  # type: ignore[index]
+    servers = place_of(chat).config.servers
+    leader = wait_for(
+        lambda: next((server for server in servers if (fetch_status(server.http) or {}).get("active")), None),
+        "an active manager",
+    )
+    pids = [cluster.wait_alive(server.http)["pid"] for server in servers]
     for pid in pids:
         cluster.kill(pid, signal.SIGSTOP)
     grant(2)
@@ -265,7 +283,7 @@ def test_two_devices_of_one_user_show_the_same_messages_in_their_own_languages(
     site: Site, window: BrowserContext
 ) -> None:
     ana, phone = enter(site, window, "user ana"), enter(site, window, "user luis")
-    english_context = site.browser.new_context(locale="en-GB")
+    english_context = new_context(site.browser, locale="en-GB")
     computer = english_context.new_page()
     computer.goto(link_of(place_of(site.cluster.directory), Principal("user", "luis")))
     expect(computer.locator("#state")).to_have_text("Connected")
@@ -285,9 +303,10 @@ def test_frozen_browser_goes_offline_and_catches_up_after_resuming(site: Site, w
     ana = enter(site, window, "user ana")
     write(ana, "antes")
     expect(ana.locator("#here")).not_to_contain_text("luis")  # he may have been here in another test
+    notices = record_notices(ana)
     laptop = site.browser.browser_type.launch(executable_path=chromium_path())
-    luis = enter(site, laptop.new_context(locale="es-CO"), "user luis")
-    expect(ana.locator("#notice")).to_contain_text("luis está aquí")
+    luis = enter(site, new_context(laptop, locale="es-CO"), "user luis")
+    expect_notice(notices, "luis está aquí")
     write(ana, "visto")
     expect(luis.locator("#messages .said").last).to_have_text("visto")
     processes = laptop.new_browser_cdp_session().send("SystemInfo.getProcessInfo")["processInfo"]
@@ -311,7 +330,7 @@ def test_frozen_browser_goes_offline_and_catches_up_after_resuming(site: Site, w
 def test_resending_a_message_with_unknown_outcome_stores_it_once(site: Site, window: BrowserContext) -> None:
     ana, luis = enter(site, window, "user ana"), enter(site, window, "user luis")
     parts = {part.name: part for part in place_of(site.cluster.directory).config.parts}
-    pids = [(fetch_status(parts[f"store-{number}"].http) or {})["pid"] for number in range(1, 5)]
+    pids = [site.cluster.wait_alive(parts[f"store-{number}"].http)["pid"] for number in range(1, 5)]
     for pid in pids:
         site.cluster.kill(pid, signal.SIGSTOP)
     write(ana, "¿llegó?")
@@ -329,7 +348,7 @@ def test_resending_a_message_with_unknown_outcome_stores_it_once(site: Site, win
 
 
 def test_offline_messages_are_kept_until_sent_or_discarded(site: Site, window: BrowserContext) -> None:
-    luis, offline_context = enter(site, window, "user luis"), site.browser.new_context(locale="es-CO")
+    luis, offline_context = enter(site, window, "user luis"), new_context(site.browser, locale="es-CO")
     ana = enter(site, offline_context, "user ana")
     offline_context.set_offline(offline=True)
     write(ana, "en el túnel")
@@ -363,9 +382,10 @@ def test_offline_messages_are_kept_until_sent_or_discarded(site: Site, window: B
 
 
 def test_newest_message_stays_in_view_on_a_phone(site: Site, window: BrowserContext) -> None:
-    when = ("--when", "Lu Ma Mi Ju Vi Sa Do 10-12")
-    assert aulario("request", PROGRAM, 1, 0, "--faculty", 1, *when, "--dir", site.cluster.directory).returncode == 0
     luis = enter(site, window, "user luis")
+    site.run("request", PROGRAM, 1, 0, "--faculty", 1, "--when", "Lu Ma Mi Ju Vi Sa Do 10-12", "--group", "diario")
+    # A late announcement would count as an unread message.
+    expect(luis.locator("#messages .announced", has_text="diario")).to_be_visible()
     ana = enter(site, window, "user ana", None)
     ana.set_viewport_size({"width": 390, "height": 844})
     other_groups, groups, newest = (
@@ -425,9 +445,9 @@ def test_messages_show_author_links_and_text_direction(site: Site, window: Brows
 
 def test_a_censor_can_stop_following(site: Site, window: BrowserContext) -> None:
     eva, ana = enter(site, window, "censor eva"), enter(site, window, "user ana")
-    assert aulario("request", PROGRAM, 1, 0, "--faculty", 1, "--dir", site.cluster.directory).returncode == 0
+    site.run("request", PROGRAM, 1, 0, "--faculty", 1, "--group", "vigilado")
     announcement = eva.locator("#messages [data-author=aulario]").last
-    expect(announcement).to_contain_text("tiene")
+    expect(announcement).to_contain_text("vigilado tiene")  # not an announcement from another test
     expect(announcement.get_by_role("button")).to_have_count(0)
     eva.get_by_role("button", name="Dejar de seguir").click()
     expect(eva.locator("h1")).to_have_text("Elija un grupo para seguirlo")
@@ -460,7 +480,9 @@ def test_operators_make_links_that_open_a_session_of_30_days(site: Site, visit: 
     visit.check_look(operator, "chat-people")
     operator.get_by_role("searchbox").fill("lui")
     operator.keyboard.press("Enter")
-    operator.get_by_role("button", name="Crear un enlace para luis").click()
+    operator.wait_for_url("**/mensajes?q=lui")  # the unfiltered page has the same button
+    with operator.expect_event("load"):
+        operator.get_by_role("button", name="Crear un enlace para luis").click()
     lead, link_box = (operator.locator(selector).bounding_box() for selector in (".lead", ".note"))
     assert lead is not None and link_box is not None
     assert link_box["y"] - lead["y"] - lead["height"] > 10, "the box of the link touches the text above it"

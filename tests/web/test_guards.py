@@ -12,7 +12,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.waiting import WITHIN_S
-from tests.web.site import Site, Visitor
+from tests.web.site import Site, Visitor, new_context
 
 BAD = ("", "9" * 10_000, "\x07\x1b[31m", "<script>document.title = 'taken over'</script>", '=HYPERLINK("x")', "-1")
 
@@ -64,7 +64,7 @@ def other_site(site: Site) -> Iterator[str]:
 
 
 def test_other_site_cannot_frame_pages_or_post_forms(site: Site, other_site: str) -> None:
-    context = site.browser.new_context(storage_state=site.signed_in)
+    context = new_context(site.browser, storage_state=site.signed_in)
     page = context.new_page()
     page.goto(other_site)
     assert "Aulario" not in page.frames[1].content()

@@ -19,7 +19,7 @@ from projections.rooms.domain.limits import ROOMS_MAX
 from projections.rooms.machine import RoomsMachine
 from tests.process.running_cluster import aulario
 from tests.unit.rooms.driver import Driver
-from tests.web.site import pages_of
+from tests.web.site import new_context, pages_of
 
 BUILDINGS = 16
 MOST = 1_000
@@ -63,7 +63,7 @@ def page(university: University, tmp_path: Path, browser: Browser) -> Iterator[P
     """Open the room map, with nearly half of the rooms allocated to Física."""
     university.allocate("Física", MOST)
     with pages_of(tmp_path):
-        context = browser.new_context(locale="es-CO", viewport={"width": 1280, "height": 960})
+        context = new_context(browser, locale="es-CO", viewport={"width": 1280, "height": 960})
         rooms_page = context.new_page()
         rooms_page.goto(new_link(tmp_path, config_in_force(tmp_path)))
         rooms_page.wait_for_url("**/hoy")

@@ -65,6 +65,7 @@ def test_a_session_ends_when_its_key_is_revoked(site: Site, visit: Visitor) -> N
     assert aulario("keys", "new", "operator:ana", "--dir", directory).returncode == 0
     page = visit(site.new_link(), signed_in=False)
     page.wait_for_url("**/hoy")
+    page.goto("about:blank")  # an open page would redirect by itself, and interrupt the navigation below
     assert aulario("keys", "revoke", "operator:ana", "--dir", directory).returncode == 0
     page.goto("/registro")
     expect(page.locator("main")).to_contain_text(HOW)

@@ -10,9 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 from playwright.sync_api import expect
 
-from ops.cluster.status_polling import fetch_status
 from ops.lab.report.resource_usage import children_of
-from tests.process.running_cluster import aulario
+from tests.process.running_cluster import aulario, wait_for
 from tests.web.site import Site, Visitor
 
 
@@ -33,9 +32,7 @@ def test_page_shows_the_new_primary_and_one_copy_after_failover(site: Site, visi
 
 def followers(site: Site) -> list[int]:
     """Return the pids of the web server's log readers."""
-    web_status = fetch_status(site.url)
-    assert web_status is not None
-    return children_of(web_status["pid"])
+    return children_of(site.cluster.wait_alive(site.url)["pid"])
 
 
 def test_page_shows_stale_data_while_log_readers_are_frozen(site: Site, visit: Visitor) -> None:
@@ -43,9 +40,16 @@ def test_page_shows_stale_data_while_log_readers_are_frozen(site: Site, visit: V
     expect(page.locator("#live")).to_have_text("En vivo")
     for pid in followers(site):
         site.cluster.kill(pid, signal.SIGSTOP)
-    expect(page.locator("#live")).to_have_text(re.compile(r"Sin actualizar desde las \d\d:\d\d:\d\d"))
+    stale = re.compile(r"Sin actualizar desde las \d\d:\d\d:\d\d")
+    expect(page.locator("#live")).to_have_text(stale)
     aulario("request", "--dir", site.cluster.directory, "--faculty", 1, "Danza", 4, 0)
-    expect(visit("/aulas").locator("#live")).to_have_text(page.locator("#live").inner_text())
+    new_page = visit("/aulas")
+
+    def show_the_same_time() -> bool:  # a page whose frames are late shows the time of its last frame for a moment
+        first, second = (shown.locator("#live").inner_text() for shown in (page, new_page))
+        return first == second and bool(stale.search(first))
+
+    wait_for(show_the_same_time, "the same time of the last update on both pages")
     expect(page.locator("#plan").get_by_title("Danza")).to_have_count(0)
 
     site.cluster.thaw()
@@ -54,9 +58,8 @@ def test_page_shows_stale_data_while_log_readers_are_frozen(site: Site, visit: V
 
 
 def test_web_server_crash_affects_no_request_and_open_pages_reconnect(site: Site, visit: Visitor) -> None:
-    page, web_status = visit("/aulas"), fetch_status(site.url)
+    page, web_status = visit("/aulas"), site.cluster.wait_alive(site.url)
     expect(page.locator("#live")).to_have_text("En vivo")
-    assert web_status is not None
     options = ("--dir", site.cluster.directory, "--faculty", 1)
     with ThreadPoolExecutor() as programs:
         futures = [programs.submit(aulario, "request", *options, f"Idiomas {number}", 1, 0) for number in range(6)]
