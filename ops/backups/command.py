@@ -38,7 +38,7 @@ from ops.config.sample_faculties import faculty_names
 from ops.log.audit import broken_rules
 from ops.log.backup_directory import COMPLETE, LOG, PROGRAMS, ROOMS, SIGNERS, BackupCompletionMarker, read_marker
 from ops.log.checkpoint_evidence import CheckpointEvidence, evidence
-from ops.log.reader import committed, furthest, logs_here, logs_that_ran, opened
+from ops.log.reader import committed, end_of_reading, furthest, held_by_all, logs_here, logs_that_ran, opened
 from ops.log.subprocess_reader import from_child
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, CommandExit
 from ops.terminal.options import DIRECTORY, directory_option, pasteable_command, pasteable_option
@@ -67,11 +67,11 @@ def backup(target: Path, directory: Path) -> None:
     local_logs = logs_here(config)
     for data in local_logs:
         verify_in_child(data)
-    source = from_child(directory, lambda: furthest(logs_that_ran(config, local_logs)))
+    source, held = from_child(directory, partial(_choose_source, config, local_logs))
     checkpoint_evidence = evidence(
         source, config
     )  # collected before copying the log, so that the copy covers these checkpoints
-    from_child(source, partial(_copy_log, source, target, config.cluster_id))
+    from_child(source, partial(_copy_log, source, held, target, config.cluster_id))
     _copy_settings(config, directory, target)
     complete = _verify_copy(target / LOG, config.cluster_id)
     _copy_checkpoints(checkpoint_evidence, config, target, complete.seq)
@@ -131,7 +131,17 @@ def restore(target: Path, directory: Path) -> None:
 # -- copying the log
 
 
-def _copy_log(source: Path, target: Path, cluster_id: str) -> None:
+def _choose_source(config: ClusterConfig, local_logs: Sequence[Path]) -> tuple[Path, int]:
+    """Return the log to copy, and the last event that is known to be on every server.
+
+    Servers reply before they store the commit point, so that point alone can miss confirmed events.
+    """
+    logs = logs_that_ran(config, local_logs)
+    held = held_by_all(logs) if len(logs) == len(config.servers) else 0
+    return furthest(logs), held
+
+
+def _copy_log(source: Path, held: int, target: Path, cluster_id: str) -> None:
     """Append the events committed since the last backup. Raise LogContradicted if the two histories differ."""
     try:
         copy = LmdbLog.open(target / LOG)
@@ -145,7 +155,7 @@ def _copy_log(source: Path, target: Path, cluster_id: str) -> None:
         )
         if not is_ours:
             raise LogContradicted(f"{target} holds a different history than {source}: choose another target")
-        _append(copy, committed(log, head.seq + 1))
+        _append(copy, committed(log, head.seq + 1, end_of_reading(log, held)))
 
 
 def _append(log: LmdbLog, batches: Iterator[Batch]) -> None:

@@ -8,13 +8,20 @@ import shutil
 import signal
 import time
 from collections.abc import Mapping
+from contextlib import closing
 from pathlib import Path
 from subprocess import CompletedProcess
 
 import pytest
 
+from es.log.base import LogWrite
+from es.log.lmdb_log import LmdbLog
+from ops.config.directory import config_in_force
+from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.machine import RoomsMachine
 from tests.process.reader import Example, examples_in, is_signed, normalized
 from tests.process.running_cluster import REPOSITORY, RunningCluster, aulario, cluster, spawn, wait_for
+from tests.unit.rooms.driver import Driver
 
 BackedUp = tuple[Path, list[dict[str, object]]]
 """A backup, and the allocations that it has."""
@@ -65,6 +72,27 @@ def test_restored_backup_serves_with_the_same_allocations(backed_up: BackedUp, t
         ask(restored, "Química")
         restored.wait_in_sync()
     assert aulario("audit", "check", "--dir", tmp_path / "new").returncode == 0
+
+
+@pytest.mark.parametrize(("servers_with_event", "expected_count"), [("ab", 1), ("a", 0)])
+def test_backup_includes_events_after_the_commit_point_only_if_every_server_has_them(
+    tmp_path: Path, servers_with_event: str, expected_count: int
+) -> None:
+    directory, target = tmp_path / "c", tmp_path / "target"
+    assert aulario("init", "--dir", directory, "--faculties", 1).returncode == 0
+    config, driver = config_in_force(directory), Driver(RoomsMachine(default_catalog()))
+    driver.begin_epoch()
+    committed_batches = list(driver.batches)
+    driver.allocate("t1", 2, 1, term=config.term)
+    for server in config.servers:
+        batches = driver.batches if server.name in servers_with_event else committed_batches
+        with closing(LmdbLog.open(server.data)) as log:
+            log.write(LogWrite(batches, commit_seq=committed_batches[-1].last_seq))
+
+    result = aulario("backup", target, "--dir", directory)
+    assert result.returncode == 0, result.stderr
+    assert aulario("restore", target, "--dir", tmp_path / "new").returncode == 0
+    assert len(allocations(tmp_path / "new")) == expected_count
 
 
 def test_a_backup_is_verified_against_the_signatures_of_the_servers(running: RunningCluster, tmp_path: Path) -> None:
