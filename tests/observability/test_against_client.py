@@ -34,7 +34,8 @@ from ops.cluster.status_polling import fetch_status
 from ops.config.directory import read_processes
 from tests.observability.dashboard import DAY_S, RANGES_S, color, find_panel, query, stat
 from tests.observability.queries import numbers
-from tests.process.running_cluster import aulario, cluster, wait_for
+from tests.process.running_cluster import POLL_S, aulario, cluster, wait_for
+from tests.waiting import WITHIN_S
 
 pytestmark = pytest.mark.skipif(shutil.which("prometheus") is None, reason="not installed: apt-get install prometheus")
 
@@ -94,7 +95,11 @@ class Client:
         other_endpoints = [
             server["http"] for server in self.running.ready["servers"] if server["name"] != old_primary["name"]
         ]
-        wait_for(lambda: any((fetch_status(http) or {}).get("active") for http in other_endpoints), "a new primary")
+        # `wait_for` backs off after a slow response, and that pause would count as part of the outage.
+        deadline_s = time.monotonic() + WITHIN_S
+        while not any((fetch_status(http) or {}).get("active") for http in other_endpoints):
+            assert time.monotonic() < deadline_s, "no server became primary"
+            time.sleep(POLL_S)
 
     def await_results(self, count):
         count += len(self.results)
@@ -223,7 +228,7 @@ def failover_table(url, range_s):
 def restart_prometheus_without_servers(client):
     url, running = client.url, client.running
     prometheus, outages_s = read_processes(running.directory)["prometheus"], failover_table(url, DAY_S)
-    servers = running.status()["servers"]
+    servers = running.complete_status()["servers"]
     running.kill(prometheus)
     for server in servers:
         running.kill(server["pid"], signal.SIGSTOP)

@@ -10,6 +10,7 @@ import json
 import shutil
 import subprocess
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 from urllib.request import urlopen
@@ -39,6 +40,7 @@ from tests.observability.queries import (
     unexplained_label_values,
 )
 from tests.process.running_cluster import RunningCluster, aulario, cluster, metrics, wait_for
+from tests.process.verdict import wait_at_rest
 from tests.waiting import WITHIN_S
 
 pytestmark = pytest.mark.skipif(shutil.which("prometheus") is None, reason="not installed: apt-get install prometheus")
@@ -67,6 +69,7 @@ def observed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Observed]:
         wait_for(lambda: numbers(url, "sum(up)") == [5], "a first scrape of every process")
         result_count = load(running.config, 1)
         await_results(url, result_count)
+        wait_at_rest(running)  # `log export` ends at the stored commit point, which is written later
         await_log_end(url, running.active())
         running.kill(running.active()["pid"])
         survivor = running.active()
@@ -169,7 +172,8 @@ def test_servers_faculties_log_and_prometheus_agree_on_how_long_the_failover_too
 
     for phase in PHASES:  # Prometheus: what was scraped, and what is recorded of it
         scraped = f'rsm_failover_seconds_sum{{phase="{phase}"}} and on (instance) rsm_role{{role="primary"}} == 1'
-        assert the_value(observed.url, scraped) == took_s[phase]
+        # A scrape that times out hides the server's series until the next one.
+        assert wait_for(partial(numbers, observed.url, scraped), f"a scrape of phase {phase}") == [took_s[phase]]
         recorded = the_value(observed.url, f'cluster_phase:rsm_failover_seconds:mean10m{{phase="{phase}"}}')
         assert recorded == pytest.approx(took_s[phase])
 

@@ -68,8 +68,12 @@ def test_messages_are_counted_by_stores_publisher_and_lock_service(chat: Running
     wait_for(lambda: numbers(url, "chat_messages") == [MESSAGES] * COPIES, "all of it in every store")
     wait_for(lambda: the_value(url, "sum(chat_publish_seconds_count)") == MESSAGES, "all of it sent to screens")
     wait_for(lambda: the_value(url, 'chat_locks_total{code="OK"}') == MESSAGES, "a lock for each")
-    for name, expr in alert_expressions():
-        assert name in IGNORED_ALERTS or not ask(url, expr), name
+
+    def true_alerts() -> list[str]:
+        return [name for name, expr in alert_expressions() if name not in IGNORED_ALERTS and ask(url, expr)]
+
+    # Without its `for` clause, an alert is true after one late scrape, or if the rules ran before the first scrapes.
+    wait_for(lambda: not true_alerts(), f"no alert condition, but found {true_alerts()}")
 
 
 def test_dashboards_show_latency_backups_and_message_count_of_a_chat_cluster(chat: RunningChat) -> None:

@@ -13,7 +13,7 @@ from es.name_validation import is_name, is_plain
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import Refusal, SendAnswers
 from es.testing.example_ledger import Credit, Credited, Ledger, ReadTotal
-from nodes.config.cluster import ClusterConfig, one_host
+from nodes.config.cluster import PROFILES, ClusterConfig, one_host
 from nodes.keys.key_management import LOCAL, make_missing, nodes_of
 from nodes.keys.principals import NODES, PEOPLE, Principal, PrincipalKind
 from nodes.process import logs
@@ -76,7 +76,9 @@ def command_of(payload: bytes) -> Credit | ReadTotal | None:
 
 def cluster(directory: str, base_port: str) -> ClusterConfig:
     """Describe a cluster of two servers and a witness on this host."""
-    return one_host(Path(directory), cluster_id="ledger", faculties=0, base_port=int(base_port))
+    return one_host(
+        Path(directory), cluster_id="ledger", faculties=0, base_port=int(base_port), timing=PROFILES["slow"]
+    )
 
 
 def make(config: ClusterConfig) -> None:

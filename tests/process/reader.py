@@ -52,21 +52,23 @@ def examples_in(text: str) -> Iterator[Example]:
 class Reader:
     """Runs commands as the manual shows them, except that `aulario` gets free ports."""
 
-    def __init__(self, home: Path, *, in_terminal: bool = False) -> None:
+    def __init__(self, home: Path, *, in_terminal: bool = False, base_port: int | None = None) -> None:
         self._in_terminal = in_terminal
         self.home = home
         self._background: list[subprocess.Popen[bytes]] = []
         self._terminals = 0
         self._real_ids: dict[str, str] = {}
         home.mkdir(exist_ok=True)
+        base_port = base_port or free_base_port()
         programs = home.parent / "bin"
         programs.mkdir()
         (programs / "aulario").write_text(
-            f'#!/bin/sh\ncase "$1 $*" in *--only*) ;; up*|init*) set -- "$@" --base-port {free_base_port()} ;; esac\n'
+            f'#!/bin/sh\ncase "$1 $*" in *--only*) ;; up*|init*) set -- "$@" --base-port {base_port} ;; esac\n'
             f'exec {sys.executable} -m ops.cli "$@"\n'
         )
         (programs / "aulario").chmod(0o755)
         self.environ = environ() | {"PATH": f"{programs}:{os.environ['PATH']}"}
+        self.environ["AULARIO_TIMING_PROFILE"] = "slow"  # a false failover would change the output
 
     def type(self, shown: Example) -> str:
         """Run a command, in the background if it is long-running.

@@ -21,7 +21,7 @@ import pytest
 
 from nodes.config.cluster import BASE_PORTS, ClusterConfig
 from nodes.process.parent_death import die_with_parent
-from ops.cluster.status_polling import fetch_status, observe, unreadiness
+from ops.cluster.status_polling import fetch_status, observe, processes_in, unreadiness
 from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import free_base_port
 from tests.unit.ops.command import REPOSITORY
@@ -136,6 +136,15 @@ class RunningCluster:
         """Return the parsed JSON output of `aulario status`."""
         return observe(self.config)
 
+    def complete_status(self) -> dict[str, Any]:
+        """Wait until every process responds, and return that status. On a busy machine, one may miss a request."""
+
+        def complete() -> dict[str, Any] | None:
+            status = self.status()
+            return status if all(process["alive"] for process in processes_in(status)) else None
+
+        return wait_for(complete, "a response from every process")
+
     def active(self) -> dict[str, Any]:
         """Wait until exactly one server is active, and return its status."""
         return wait_for(self._active, f"one active server: {self.status()['servers']}")
@@ -182,7 +191,7 @@ class RunningCluster:
         else:
             self._frozen.discard(pid)
         if number == signal.SIGKILL:
-            wait_for(lambda: not _runs(pid), f"the end of process {pid}")
+            wait_for(lambda: not is_running(pid), f"the end of process {pid}")
 
     def thaw(self) -> None:
         """Resume all frozen processes."""
@@ -211,7 +220,7 @@ class RunningCluster:
         return wait_for(lambda: fetch_status(http), f"an answer from {http}")
 
 
-def _runs(pid: int) -> bool:
+def is_running(pid: int) -> bool:
     """Return whether the process exists and is not a zombie."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"

@@ -124,7 +124,8 @@ def test_two_server_cluster_grows_to_three_servers_without_data_loss(machines: M
         machines.wait_in_sync("ab")
     machines.restart(("server", "c"))
     machines.wait_in_sync("abc")
-    assert "Historia" in aulario("allocations", "--dir", machines.cluster(14)).stdout
+    # A server is in sync as soon as it has the events, but it stores their commit point later.
+    wait_for(lambda: "Historia" in aulario("allocations", "--dir", machines.cluster(14)).stdout, "the allocation on c")
 
 
 def test_two_server_cluster_on_one_machine_grows_to_three_servers_without_data_loss(tmp_path: Path) -> None:

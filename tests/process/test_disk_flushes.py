@@ -79,7 +79,7 @@ def watched(running: RunningCluster, tmp_path: Path) -> Iterator[list[Watched]]:
         pytest.skip("strace is not installed: apt-get install strace")
     all_watched: list[Watched] = []
     try:
-        for server in running.status()["servers"]:
+        for server in running.complete_status()["servers"]:
             all_watched.append(Watched(server["pid"], tmp_path / server["name"]))
         yield all_watched
     finally:

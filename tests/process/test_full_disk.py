@@ -10,8 +10,9 @@ from typing import IO
 
 import pytest
 
+from ops.config.directory import read_processes
 from tests.crash.disks import unmount
-from tests.process.running_cluster import RunningCluster, cluster, wait_for
+from tests.process.running_cluster import RunningCluster, cluster, is_running, wait_for
 from tests.process.verdict import Journal, check
 from tests.process.wire_client import LATER, Clients, ack, new_id, sol, wire_clients
 from tests.process.wire_keys import WireKeys
@@ -60,9 +61,9 @@ def test_full_disk_stops_its_server_without_losing_acknowledged_results(
     with cluster(directory, *options) as running, wire_clients(WireKeys(running)) as clients:
         assert _grant(running, clients, journal, term) == 2
         ballast = fill(disk)
-        pid = running.server(name)["pid"]
+        pid = read_processes(directory)[f"server-{name}"]
         faculty = running.ready["faculties"][0]
-        while running.server(name)["alive"]:  # the preallocated log file lasts for a while
+        while is_running(pid):  # the preallocated log file lasts for a while
             request = {"programa": "Arte", "salones": 380, "laboratorios": 0, "semestre": new_id()}
             res = clients.request(faculty["endpoint"], request)
             assert (res["status"], res.get("code")) not in LATER

@@ -29,7 +29,7 @@ per_pattern = pytest.mark.parametrize("pattern", PATTERNS)
 
 def _workers(server: dict[str, Any]) -> list[int]:
     """The process ids of a server's workers."""
-    pids: list[int] = (fetch_status(server["http"]) or {})["workers"]
+    pids: list[int] = wait_for(lambda: fetch_status(server["http"]), "the server's status")["workers"]
     return pids
 
 
@@ -99,11 +99,11 @@ def test_terminated_faculty_answers_waiting_programs_with_unknown(
     healed: RunningCluster, clients: Clients, term: str, pattern: str
 ) -> None:
     faculty = healed.faculty(pattern)
-    for server in healed.status()["servers"]:
+    for server in healed.complete_status()["servers"]:
         healed.kill(server["pid"], signal.SIGSTOP)
     program = clients.req(faculty["endpoint"])
     program.send({"programa": "Historia", "salones": 1, "laboratorios": 0, "semestre": term})
-    wait_for(lambda: (fetch_status(faculty["http"]) or {})["in_flight"], "the program waits")
+    wait_for(lambda: (fetch_status(faculty["http"]) or {}).get("in_flight"), "the program waits")
     healed.kill(faculty["pid"], signal.SIGTERM)
     (res,) = program.answers()
     assert (res["status"], "retry with" in res["reason"]) == ("UNKNOWN", True)
@@ -117,7 +117,7 @@ def test_service_goes_on_while_the_witness_is_dead(
     healed: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:
     server, witness = healed.active(), healed.ready["witness"]
-    healed.kill(healed.status()["witness"]["pid"])
+    healed.kill(healed.complete_status()["witness"]["pid"])
     assert not healed.status()["witness"]["alive"]
     for faculty in healed.ready["faculties"]:
         request = {"programa": "Teología", "salones": 7, "laboratorios": 2, "semestre": term}
@@ -170,7 +170,7 @@ def test_accepted_requests_survive_killing_both_servers_at_once(
     _complete_all(dealer, requests[:40], journal)
     dealer.send_array(requests[40:])  # and these are under way
     dealer.answer(requests[40]["transaction_id"])
-    for server in healed.status()["servers"]:
+    for server in healed.complete_status()["servers"]:
         os.kill(server["pid"], signal.SIGKILL)
 
     healed.wait_ready()
@@ -211,7 +211,7 @@ def test_request_is_accepted_whichever_single_process_is_killed(
 
 
 def _pid_of(healed: RunningCluster, victim: str, faculty_id: int) -> int:
-    status = healed.status()
+    status = healed.complete_status()
     pids: dict[str, int] = {
         "active": next(server["pid"] for server in status["servers"] if server["active"]),
         "passive": next(server["pid"] for server in status["servers"] if not server["active"]),

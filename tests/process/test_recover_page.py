@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from ops.lab.scratch_directory import free_base_port
 from tests.process.reader import Example, Reader, examples_in, normalized
 from tests.process.running_cluster import REPOSITORY
 
@@ -21,9 +22,15 @@ AUDIT = Example("aulario audit check --dir cluster", "")
 
 
 @pytest.fixture(scope="module")
-def stopped(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def base_port() -> int:
+    """Reserve the ports that all copies of the cluster use. Further reservations would release this one."""
+    return free_base_port()
+
+
+@pytest.fixture(scope="module")
+def stopped(tmp_path_factory: pytest.TempPathFactory, base_port: int) -> Path:
     """Create a stopped cluster, plus an outdated copy of its `server-b` directory."""
-    reader = Reader(tmp_path_factory.mktemp("s") / "home")
+    reader = Reader(tmp_path_factory.mktemp("s") / "home", base_port=base_port)
     for _ in range(2):
         if (data := reader.home / "cluster/server-b").exists():
             shutil.copytree(data, reader.home / "old", ignore=shutil.ignore_patterns("workers"))
@@ -71,6 +78,7 @@ def _revoke(home: Path) -> None:
 )
 def test_documented_procedure_recovers_the_cluster(
     stopped: Path,
+    base_port: int,
     tmp_path: Path,
     section: str,
     cause_fault: Callable[[Path], None],
@@ -79,7 +87,7 @@ def test_documented_procedure_recovers_the_cluster(
 ) -> None:
     shutil.copytree(stopped, tmp_path / "home", ignore=shutil.ignore_patterns("workers", "run"))
     cause_fault(tmp_path / "home")
-    reader = Reader(tmp_path / "home")
+    reader = Reader(tmp_path / "home", base_port=base_port)
     try:
         for command in started_before:
             reader.type(Example(command, ""))
@@ -96,10 +104,10 @@ def test_documented_procedure_recovers_the_cluster(
         reader.stop()
 
 
-def test_new_machine_replaces_a_lost_witness_machine(stopped: Path, tmp_path: Path) -> None:
+def test_new_machine_replaces_a_lost_witness_machine(stopped: Path, base_port: int, tmp_path: Path) -> None:
     def machine(name: str) -> Reader:
         (tmp_path / name).mkdir()
-        return Reader(tmp_path / name / "home")
+        return Reader(tmp_path / name / "home", base_port=base_port)
 
     a, b, new = map(machine, ("a", "b", "new"))
     for reader, remote_nodes in ((a, ("server-b", "witness", "faculty-1")), (b, ("server-a", "witness", "faculty-1"))):

@@ -6,6 +6,7 @@ import json
 from pathlib import Path
 
 from tests.process.running_cluster import aulario, cluster
+from tests.process.verdict import wait_at_rest
 from tests.replay.stored_cluster import unpacked
 
 
@@ -16,6 +17,7 @@ def test_stored_cluster_serves_and_keeps_its_events(tmp_path: Path) -> None:
         options = ("--faculty", 2, "--term", "2031-1", "--dir", stored.directory, "-o", "json")
         request = aulario("request", "Biología", 2, 1, *options)
         assert request.returncode == 0, request.stderr
+        wait_at_rest(running)  # the backup learns of the commit after the client does
     with stored.answers.open("a", encoding="utf-8") as file:
         file.write(request.stdout)
     for server in ("server-a", "server-b"):

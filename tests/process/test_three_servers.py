@@ -15,7 +15,7 @@ def test_cluster_survives_the_death_of_two_of_three_servers(tmp_path: Path) -> N
         number: int = json.loads(process.stdout)["recibo"]["copias"]
         return number
 
-    with cluster(tmp_path / "c", "--servers", 3, "--faculties", 1) as running:
+    with cluster(tmp_path / "c", "--servers", 3, "--faculties", 1, "--profile", "slow") as running:
         running.wait_in_sync()
         assert copies("Historia") == 3
         for server in (running.active(), running.passive()):

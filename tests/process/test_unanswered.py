@@ -10,7 +10,7 @@ import pytest
 
 from tests.process.running_cluster import RunningCluster, aulario, cluster, wait_for
 
-SETTINGS = {"AULARIO_TIMING_ANSWER_MS": "3000"}
+SETTINGS = {"AULARIO_TIMING_PROFILE": "slow", "AULARIO_TIMING_ANSWER_MS": "3000"}
 """A program's attempts then end after 2.5, 3.75 and 5 s, so the faculty's UNKNOWN does not fall between two."""
 REQUEST = "request", "Filosofía", 7, 2, "--faculty", 1
 
@@ -19,7 +19,7 @@ def test_reply_names_the_dead_witness_when_no_server_can_become_primary(tmp_path
     reason = "the witness is unreachable, so no server can become primary; restart the witness"
     with cluster(tmp_path / "c", "--faculties", 1, settings=SETTINGS) as running:
         passive = running.passive()
-        running.kill(running.status()["witness"]["pid"])
+        running.kill(running.complete_status()["witness"]["pid"])
         running.kill(running.active()["pid"])
         wait_for(lambda: running.server(passive["name"])["waits_for"] == reason, "the backup knows why it may not lead")
         process = aulario(*REQUEST, "--dir", running.directory)
@@ -36,7 +36,7 @@ def test_a_faculty_with_a_wrong_port_names_the_server_and_the_address(tmp_path: 
         bound.bind(("127.0.0.1", 0))  # the port is taken, and nobody listens
         server, wrong_endpoint = running.active(), f"tcp://127.0.0.1:{bound.getsockname()[1]}"
         other_config = _copied(running, server["requests"], wrong_endpoint)
-        running.kill(running.status()["faculties"][0]["pid"])
+        running.kill(running.complete_status()["faculties"][0]["pid"])
         running.start_process("faculty", 1, "--pattern", pattern, "--config", other_config)
         warning = f"server-{server['name']} does not answer faculty-1 at {wrong_endpoint}\n"
         wait_for(lambda: aulario("status", "--config", other_config).stderr == warning, "the faculty says it")

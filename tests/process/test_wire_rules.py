@@ -14,8 +14,10 @@ from tests.process.wire_client import ENCODINGS, JSON, MSGPACK, Clients, Dealer,
 CLUSTER = ("--faculties", 0, "--security", "none")
 """Without security, a connection may act for any faculty."""
 
-SETTINGS = {"AULARIO_TIMING_PROFILE": "slow", "AULARIO_TIMING_ACK_TIMEOUT_MS": "1000"}
-"""A hold expires after a second."""
+SETTINGS = {"AULARIO_TIMING_PROFILE": "slow", "AULARIO_TIMING_ACK_TIMEOUT_MS": "300000"}
+"""No hold expires while a test still uses it. Tests of expiry ask for a short hold."""
+
+SHORT_HOLD_MS = 1_000
 
 PATTERNS = ("async", "lbb")
 
@@ -28,7 +30,7 @@ def test_hold_expiry_is_pushed_to_the_requesting_dealer_socket(
     running: RunningCluster, clients: Clients, journal: Journal, term: str, encoding: str
 ) -> None:
     client = clients.dealer(running.active()["requests"], encoding)
-    request = sol(term, 380, 0)
+    request = sol(term, 380, 0, plazo_ms=SHORT_HOLD_MS)
     assert client.ask(request)["tipo"] == "PROP"
     pushed = journal.saw(request["faculty_id"], client.answer(request["transaction_id"]))
     assert (pushed["status"], pushed["code"]) == ("CANCELED", "ACK_TIMEOUT")
@@ -50,7 +52,7 @@ def test_ack_after_the_deadline_gets_ack_timeout(
 ) -> None:
     server = running.active()
     client = clients.peer(pattern, server["requests"], encoding)
-    request = sol(term, 1, 1)
+    request = sol(term, 1, 1, plazo_ms=SHORT_HOLD_MS)
     assert client.ask(request)["tipo"] == "PROP"
     wait_for(lambda: _has_expired(Path(server["data"]), request), "the hold has expired")
     if isinstance(client, Dealer):

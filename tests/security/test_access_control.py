@@ -219,6 +219,9 @@ def test_cp11_authorized_client_can_send_or_receive(
         )
     if listener_name in (REQUESTS, WITNESS, PROGRAMS):
         assert socket.poll(ANSWER_MS)
+    if listener_name == PROGRAMS:
+        # The malformed message is answered first. A request still in progress would change the next test's metrics.
+        wait_for(lambda: receive_reply(socket)["status"] == "ACCEPTED", "the result of the valid request")
     assert listener.refusal_counts() == refusals_before
 
 
@@ -295,7 +298,7 @@ def test_cp11_server_cannot_impersonate_another_server_or_role(
     listener_name: str,
     impersonated: str,
 ) -> None:
-    listener, register = listeners[listener_name], running.status()["witness"]
+    listener, register = listeners[listener_name], running.complete_status()["witness"]
     own_member = Member(listener.authorized.partition(":")[2], "i")
     name = running.active()["name"] if impersonated == "the active one" else impersonated
     messages = forged_messages(listener_name, running.config.cluster_id, own_member, Member(name, "i"))
@@ -304,7 +307,7 @@ def test_cp11_server_cannot_impersonate_another_server_or_role(
     wait_for(lambda: listener.refusal_counts()["identity"] >= expected_refusals, f"{len(messages)} messages refused")
     assert listener.refusal_counts()["identity"] == expected_refusals
     assert activity_metrics(running) == metrics_before
-    assert running.status()["witness"] == register
+    assert running.complete_status()["witness"] == register
     open_transaction.finish()
     assert not impostor.poll(0)
 
@@ -417,7 +420,7 @@ def test_a18_program_cannot_request_for_another_program(
 def test_frozen_witness_replies_only_after_resuming_and_requests_continue(
     running: RunningCluster, raw_clients: RawClients, open_transaction: OpenTransaction, listeners: dict[str, Listener]
 ) -> None:
-    listener, pid = listeners[WITNESS], running.status()["witness"]["pid"]
+    listener, pid = listeners[WITNESS], running.complete_status()["witness"]["pid"]
     running.kill(pid, signal.SIGSTOP)
     try:
         authorized_socket, unauthorized_socket = (

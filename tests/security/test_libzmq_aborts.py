@@ -10,7 +10,6 @@ import signal
 import struct
 import subprocess
 import sys
-import time
 from contextlib import suppress
 from typing import Self
 
@@ -24,13 +23,19 @@ from tests.unit.transport.zmtp import connect, frame, ping, reset
 from tests.waiting import WITHIN_S
 
 
-def listen() -> None:
-    """Run a request listener that prints its endpoint and each message's routing id, and pauses before each read."""
+def listen(is_busy: bool) -> None:
+    """Run a request listener that prints its endpoint and each message's routing id.
+
+    A busy listener prints "busy" when the first message arrives, and reads nothing until its stdin is closed.
+    """
     router = sockets.request_router(sockets.context(), "tcp://127.0.0.1:*", OPEN)
     os.write(1, f"{sockets.bound_endpoint(router)}\n".encode())
+    if is_busy:
+        router.poll()
+        os.write(1, b"busy\n")
+        sys.stdin.read()
     while True:
         router.poll()
-        time.sleep(0.2)
         for route, *_ in drain(router):
             os.write(1, f"{route.hex()}\n".encode())
 
@@ -38,9 +43,9 @@ def listen() -> None:
 class ListenerProcess:
     """Runs `listen` in a subprocess, which is killed when the block exits."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, is_busy: bool = False) -> None:
         self.process = subprocess.Popen(
-            [sys.executable, "-c", f"from {__name__} import listen; listen()"],
+            [sys.executable, "-c", f"from {__name__} import listen; listen({is_busy})"], stdin=subprocess.PIPE,
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=os.environ | {"PYTHONPATH": os.getcwd()},
         )  # fmt: skip
         self.endpoint = self.read_line()
@@ -57,16 +62,16 @@ class ListenerProcess:
         return self.process.stdout.readline().strip()
 
     def wait_for_exit(self) -> tuple[int, str]:
-        """Return the exit status and stderr."""
+        """Close stdin, and return the exit status and stderr."""
         _, stderr = self.process.communicate(timeout=WITHIN_S)
         return self.process.returncode, stderr
 
 
 def test_peer_reset_with_unread_heartbeats_aborts_a_busy_process() -> None:
-    with ListenerProcess() as listener:
+    with ListenerProcess(is_busy=True) as listener:
         peer = connect(listener.endpoint)
         peer.sendall(frame(b"x") * 3 * UNREAD_MAX + ping(50) * 10)
-        time.sleep(0.1)  # there is no event to wait for: let libzmq read while the process is busy
+        assert listener.read_line() == "busy"
         reset(peer)
         status, stderr = listener.wait_for_exit()
     assert status == -signal.SIGABRT

@@ -59,7 +59,7 @@ def processes(running: RunningCluster) -> Iterator[int]:
     started_pids: set[int] = set(read_processes(running.directory).values())
     yield from started_pids
     yield from {_parent(pid) for pid in started_pids}
-    for server in running.status()["servers"]:
+    for server in running.complete_status()["servers"]:
         yield from _children(server["pid"])
 
 
@@ -81,12 +81,20 @@ def get(http: str, target: str) -> bytes:
         connection.close()
 
 
+def read_if_present(path: Path) -> bytes:
+    """Read a file. The running servers may have renamed it since it was listed, as they do with new checkpoints."""
+    try:
+        return path.read_bytes()
+    except FileNotFoundError:
+        return b""
+
+
 def test_secret_keys_appear_only_in_their_key_files(
     exercised_cluster: RunningCluster, secrets: frozenset[bytes]
 ) -> None:
     """Covers logs, data directories and every other file under the cluster's directory."""
     files = [path for path in exercised_cluster.directory.rglob("*") if path.is_file()]
-    files_with_secrets = {path for path in files if contains_secret(path.read_bytes(), secrets)}
+    files_with_secrets = {path for path in files if contains_secret(read_if_present(path), secrets)}
     assert files_with_secrets == set((exercised_cluster.directory / "keys" / "secret").glob("*.toml"))
     assert {"server-a.log", "witness.log", "faculties.log"} <= {path.name for path in files}
     assert not contains_secret(exercised_cluster.said().encode(), secrets)
