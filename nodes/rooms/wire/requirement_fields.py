@@ -40,15 +40,15 @@ from projections.rooms.domain.limits import (
     TEXT_CHARS_MAX,
     WEEKS_MAX,
 )
-from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Span, hours_of, weeks_of
+from projections.rooms.domain.meeting_times import DAYS
 from projections.rooms.domain.requirements import (
     ANY,
     FURTHER_NAMES_MAX,
-    NO_WEEKS,
-    DatedSpan,
     NamedTexts,
     Requirements,
     dated_span_text,
+    parse_dated_span,
+    parse_span,
     span_text,
 )
 from projections.rooms.domain.term_calendar import parse_date
@@ -68,23 +68,6 @@ def _text_format(parse: Callable[[str], Any], example: str) -> Callable[[Any], A
         raise ValueError(f"must be a text such as {example}")
 
     return read_value
-
-
-def _parse_dated_span(text: str) -> DatedSpan:
-    day, times = text.split(" ")
-    start, end = hours_of([f"{DAYS[0]} {times}"])
-    return str(parse_date(day)), start * SLOT_MINUTES, end * SLOT_MINUTES
-
-
-def _parse_span(text: str) -> Span:
-    meeting, week_ranges = text.rsplit(" ", 1)
-    start, end = hours_of([meeting])
-    if week_ranges == NO_WEEKS:
-        return start, end, 0
-    weeks = 0
-    for week_range in week_ranges.split(","):  # a schedule may have more ranges than `weeks_of` allows at once
-        weeks |= weeks_of([week_range])
-    return start, end, weeks
 
 
 def _parse_earlier_seats(text: str) -> tuple[str, int]:
@@ -152,12 +135,12 @@ def _read_date(value: Any) -> Any:
 
 DATE: Final = FieldType(_read_date, words="date")
 DATED_SPANS: Final = _list_type(
-    _text_format(_parse_dated_span, "2026-10-14 08:00-09:50, in five-minute steps"),
+    _text_format(parse_dated_span, "2026-10-14 08:00-09:50, in five-minute steps"),
     dated_span_text,
     "meeting",
     DATES_MAX,
 )
-SCHEDULE: Final = _list_type(_text_format(_parse_span, "MO 08:00-09:50 1-7,9"), span_text, "meeting", SCHEDULE_MAX)
+SCHEDULE: Final = _list_type(_text_format(parse_span, "MO 08:00-09:50 1-7,9"), span_text, "meeting", SCHEDULE_MAX)
 CANCELLED_DAYS: Final = _list_type(DATE.read, str, "date", _DAYS_MAX)
 EARLIER_SEATS: Final = _list_type(
     _text_format(_parse_earlier_seats, "2026-10-14 40"), lambda step: f"{step[0]} {step[1]}", "enrollment", _DAYS_MAX

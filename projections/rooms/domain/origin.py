@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from functools import lru_cache
 from hashlib import blake2b
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.meeting_times import Hours, Weeks, hour_texts, hours_of, is_weekly, week_texts, weeks_of
-from projections.rooms.domain.requirements import ANY, DatedSpan, NamedTexts, Requirements, dated_span_text
+from projections.rooms.domain.requirements import (
+    ANY,
+    DatedSpan,
+    NamedTexts,
+    Requirements,
+    dated_span_text,
+    parse_dated_span,
+)
 
 _DETAIL: Final = "#"
 """Precedes a detail's name in the stored form."""
@@ -118,15 +124,8 @@ def _parse_times(hours: str, weeks: str, series: str, first: str, last: str, dat
     if not hours:
         return ANY
     week_set = weeks_of(weeks.split(",")) if weeks else 0
-    meetings = tuple(_parse_meetings(dates.split(","))) if dates else ()
+    meetings = tuple(map(parse_dated_span, dates.split(","))) if dates else ()
     return _times(hours_of(hours.split(",")), week_set, bool(series), first, last, meetings)
-
-
-def _parse_meetings(texts: Iterable[str]) -> Iterable[DatedSpan]:
-    for text in texts:
-        day, times = text.split(" ")
-        start, end = (int(time[:2]) * 60 + int(time[3:]) for time in times.split("-"))
-        yield day, start, end
 
 
 def _parse_member(text: str) -> tuple[int, int]:

@@ -6,16 +6,21 @@ from datetime import date
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from projections.rooms.domain.meeting_times import (
+    DAYS,
+    SLOT_MINUTES,
     Hours,
     Span,
     Weeks,
     clock,
     hour_texts,
+    hours_of,
     in_weeks,
     scheduled,
     spans_of,
     week_texts,
+    weeks_of,
 )
+from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.domain.tuple_compatibility import added_fields, all_fields
 
 NO_SUCH_ROOM: Final = "NO_SUCH_ROOM"
@@ -209,7 +214,26 @@ def span_text(span: Span) -> str:
     return f"{hour_texts((start, end))[0]} {','.join(week_texts(weeks)) or NO_WEEKS}"
 
 
+def parse_span(text: str) -> Span:
+    """Parse the output of `span_text`. Raises ValueError."""
+    meeting, week_ranges = text.rsplit(" ", 1)
+    start, end = hours_of([meeting])
+    if week_ranges == NO_WEEKS:
+        return start, end, 0
+    weeks = 0
+    for week_range in week_ranges.split(","):  # a schedule may have more ranges than `weeks_of` allows at once
+        weeks |= weeks_of([week_range])
+    return start, end, weeks
+
+
 def dated_span_text(meeting: DatedSpan) -> str:
     """Format one dated meeting: `2026-10-14 08:00-10:00`."""
     day, start, end = meeting
     return f"{day} {clock(start)}-{clock(end)}"
+
+
+def parse_dated_span(text: str) -> DatedSpan:
+    """Parse the output of `dated_span_text`. Raises InvalidDates for a bad date, and ValueError for bad times."""
+    day, _, times = text.partition(" ")
+    start, end = hours_of([f"{DAYS[0]} {times}"])
+    return str(parse_date(day)), start * SLOT_MINUTES, end * SLOT_MINUTES

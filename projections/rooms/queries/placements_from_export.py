@@ -9,9 +9,7 @@ from projections.rooms.correction_results import allocations_after
 from projections.rooms.domain.catalog import LAB
 from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
 from projections.rooms.domain.meeting_times import (
-    SLOT_MINUTES,
     Hours,
-    Span,
     Weeks,
     hour_texts,
     hours_of,
@@ -20,7 +18,7 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import Placement, Placements
-from projections.rooms.domain.requirements import NO_WEEKS, DatedSpan, Requirements
+from projections.rooms.domain.requirements import Requirements, parse_dated_span, parse_span
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.events import Amended, Corrected, PlacementMoved
 from projections.rooms.queries.allocations import Allocation
@@ -131,23 +129,11 @@ def _frozen(value: Any) -> Any:
     return tuple(map(_frozen, value)) if isinstance(value, list | tuple) else value
 
 
-def _span(text: str) -> Span:
-    meeting, _, weeks = text.rpartition(" ")
-    start, end = hours_of([meeting])
-    return start, end, sum(weeks_of([run]) for run in weeks.split(",") if run != NO_WEEKS)
-
-
-def _dated_span(text: str) -> DatedSpan:
-    day, times = text.split()
-    start, end = hours_of([f"MO {times}"])
-    return day, start * SLOT_MINUTES, end * SLOT_MINUTES
-
-
 _PARSERS: Final[Mapping[str, Callable[[Any], Any]]] = {
     "hours": hours_of,
     "weeks": weeks_of,
-    "schedule": lambda texts: tuple(map(_span, texts)),
-    "dates": lambda texts: tuple(map(_dated_span, texts)),
+    "schedule": lambda texts: tuple(map(parse_span, texts)),
+    "dates": lambda texts: tuple(map(parse_dated_span, texts)),
 }
 
 

@@ -12,9 +12,9 @@ from ops.rooms.services.new_requests import valid_details
 from ops.web.api.problems import bad_field
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.limits import DATES_MAX, DETAILS_MAX, MEETINGS_MAX, WEEKS_MAX
-from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES, Hours, Weeks, hours_of, weeks_of
-from projections.rooms.domain.requirements import DatedSpan, NamedTexts
-from projections.rooms.domain.term_calendar import InvalidDates, parse_date
+from projections.rooms.domain.meeting_times import DAYS, Hours, Weeks, hours_of, weeks_of
+from projections.rooms.domain.requirements import DatedSpan, NamedTexts, parse_dated_span
+from projections.rooms.domain.term_calendar import InvalidDates
 
 _TIME = "[0-2][0-9]:[0-5][05]"
 
@@ -64,15 +64,12 @@ def parse_weeks(field: str, texts: Sequence[str] | None) -> Weeks | None:
 def parse_dates(field: str, texts: Sequence[str]) -> tuple[DatedSpan, ...]:
     dates = []
     for text in texts:
-        day, _, times = text.partition(" ")
         try:
-            start, end = hours_of([f"{DAYS[0]} {times}"])
-        except ValueError:
-            raise bad_field(field, f"{text} must end after it starts, and by 24:00") from None
-        try:
-            dates.append((str(parse_date(day)), start * SLOT_MINUTES, end * SLOT_MINUTES))
+            dates.append(parse_dated_span(text))
         except InvalidDates as error:
             raise bad_field(field, str(error)) from None
+        except ValueError:
+            raise bad_field(field, f"{text} must end after it starts, and by 24:00") from None
     return tuple(sorted(set(dates)))
 
 
