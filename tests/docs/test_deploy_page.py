@@ -41,7 +41,11 @@ def test_documented_deployment_gives_each_machine_its_own_systemd_units_and_keys
     for block in re.findall(r"^```\n(.*?)^```", recipe, re.MULTILINE | re.DOTALL):
         type_in(first_machine, block.replace("/srv/aulario", "."))
     units = {"10.0.0.11": ["server-a", "web"], "10.0.0.12": ["server-b", "web"], "10.0.0.13": ["witness", "faculties"]}
-    owners = (("server:a", "operator:local"), ("server:b",), ("witness", "faculty:1", "program:1/*"))
+    owners = (
+        ("server:a", "operator:local", "faculty:1", "program:1/*"),  # its pages book and import with these
+        ("server:b",),
+        ("witness", "faculty:1", "program:1/*"),
+    )
     for (machine, expected), key_owners in zip(units.items(), owners, strict=True):
         written = type_in(tmp_path / machine, "aulario init --dir cluster --systemd")
         assert re.findall(r"/aulario-([\w-]+)\.service", written.replace("/aulario-backup.service", "")) == expected

@@ -19,8 +19,8 @@ from tests.process.reader import Example, Reader, examples_in
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, aulario, environ, spawn, wait_for
 
 PAGE = (REPOSITORY / "docs/operate/install.md").read_text(encoding="utf-8")
-(MOVE,) = re.findall(r"^move\(\) \(\n.*?^\)\n", PAGE, re.MULTILINE | re.DOTALL)
-"""The shell function that the page defines once and calls in later blocks."""
+(MOVE,) = re.findall(r"^copy\(\) \(\n.*?^move\(\) .*?\n", PAGE, re.MULTILINE | re.DOTALL)
+"""The shell functions that the page defines once and calls in later blocks."""
 
 HOME = "/srv/aulario"
 READY = "ready: …\n"
