@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import signal
 import sys
 import tempfile
+from collections.abc import Generator
 from pathlib import Path
 from typing import Any
 
@@ -44,6 +46,17 @@ def pytest_sessionstart() -> None:
     # Hypothesis also draws literals from whichever modules are imported, so the test order would change the examples.
     if settings.default.derandomize:
         providers.is_local_module_file = lambda _path: False
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Hide the modules and the thousands of collected tests from the garbage collector, which would keep rescanning."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
 
 
 def pytest_xdist_auto_num_workers() -> int:
