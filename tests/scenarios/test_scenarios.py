@@ -25,7 +25,7 @@ FAULTS = 19
 
 def fault_table() -> dict[str, list[str]]:
     """Return each fault's scenarios, as linked in docs/internals/replication.md."""
-    table = PAGE.split("| fault | behaviour | scenarios |\n|---|---|---|\n")[1].split("\n\n")[0]
+    table = PAGE.split("| fault | behavior | scenarios |\n|---|---|---|\n")[1].split("\n\n")[0]
     rows = [line.strip("|").split("|") for line in table.splitlines()]
     return {fault.strip(): re.findall(r"/scenarios/(\w+)\.txt\)", scenarios) for fault, _, scenarios in rows}
 
