@@ -32,7 +32,7 @@ _room_modules = (
     "ops.rooms.room_use",
     "ops.rooms.room_week",
 )
-_forks.set_forkserver_preload(["rich.cells", *_modules, *_room_modules])
+_forks.set_forkserver_preload([__name__, "rich.cells", *_modules, *_room_modules])
 """Startup and imports dominate a short command's run time, so the fork server does them once."""
 
 
