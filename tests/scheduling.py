@@ -12,8 +12,6 @@ SHARE_A_CLUSTER = (
     "tests/acceptance/test_lists_case.py",
     "tests/acceptance/test_outage_cases.py",
     "tests/acceptance/test_questions_case.py",
-    "tests/process/test_hostile_frames.py",
-    "tests/process/test_hostile_nodes.py",
 )
 """Files that run on one cluster with the default options. Their tests use their own terms and kill none of its
 processes."""
