@@ -1,4 +1,4 @@
-"""`python -m tests.bench.commands`: how long people wait for everyday commands and for `aulario up`."""
+"""`python -m tests.bench.commands`: the time of everyday commands and of `aulario up`, and its load when idle."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ import resource
 import subprocess
 import time
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
-from contextlib import ExitStack, suppress
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
@@ -17,9 +17,12 @@ import click
 
 from ops.lab.scratch_directory import free_base_port
 from tests.bench.checkouts import FACULTIES, THIS, Checkout, against_option, alternating
+from tests.bench.comparison.processor_time import tree_s
 from tests.bench.imports import write_list
 
 SECTIONS: Final = 1_500
+SETTLE_S: Final = 3
+IDLE_S: Final = 10
 FILE: Final = click.Path(exists=True, dir_okay=False, resolve_path=True, path_type=Path)
 
 
@@ -72,6 +75,24 @@ def up(against: Path | None, rounds: int) -> None:
     _print_medians("up, second start", restarted)
 
 
+@bench.command()
+@against_option
+@click.option("--rounds", default=3, show_default=True)
+def idle(against: Path | None, rounds: int) -> None:
+    """Measure the processor time of all processes of an idle `aulario up`."""
+    used = defaultdict[str, list[float]](list)
+    for checkout in alternating(against, rounds + 1):
+        with (
+            TemporaryDirectory(prefix="aulario-bench-") as root,
+            _running(checkout, ("--dir", f"{root}/cluster", "--base-port", str(free_base_port()))) as pid,
+        ):
+            time.sleep(SETTLE_S)
+            before_s = tree_s(pid)
+            time.sleep(IDLE_S)
+            used[checkout.name].append((tree_s(pid) - before_s) / IDLE_S)
+    _print_medians("idle, processor time per second", used)
+
+
 def _time_command(checkout: Checkout, *arguments: str | Path) -> tuple[float, float]:
     """Run a command, and return its elapsed time and the processor time of all its processes."""
     start_s, start_processor_s = time.monotonic(), _children_processor_s()
@@ -89,12 +110,19 @@ def _children_processor_s() -> float:
 
 def _time_until_ready(checkout: Checkout, options: Sequence[str]) -> float:
     start_s = time.monotonic()
+    with _running(checkout, options):
+        return time.monotonic() - start_s
+
+
+@contextmanager
+def _running(checkout: Checkout, options: Sequence[str]) -> Iterator[int]:
+    """Run `aulario up`, and yield its process id once it is ready."""
     with checkout.start("up", *options, "-o", "json", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as process:
         assert process.stdout is not None
         try:
             if b'"web"' not in process.stdout.readline():
                 raise click.ClickException(f"the cluster of {checkout.name} or its web interface did not start")
-            return time.monotonic() - start_s
+            yield process.pid
         finally:
             process.terminate()
             with suppress(subprocess.TimeoutExpired):
