@@ -54,7 +54,7 @@ def test_grid_is_one_tab_stop_and_keeps_the_focus_during_a_live_update(site: Sit
         page.keyboard.press(key)
     slot = page.get_by_role("link", name="Reservar A2, 8:00–9:00")
     expect(slot).to_be_focused()
-    book(site, "Cálculo", "Tu 15-16", "A1")
+    book(site, "Cálculo", "Tu 16-17", "A2")  # other tests expect A1 to be free, and A2 at 14:00
     expect(page.locator(".day-grid")).to_contain_text("Cálculo")
     expect(slot).to_be_focused()
     expect(page.locator(".day-grid a:not([tabindex='-1'])")).to_have_count(1)
