@@ -78,9 +78,8 @@ def with_checked_columns(table: DetectedTable) -> DetectedTable:
             return HOURS if any(map(_DIGIT.search, cells)) and not all(map(_is_number, cells)) else IGNORED
         if column.field in (FROM, UNTIL):
             return column.field if any(split_time(cell)[1] or is_time(cell) for cell in cells) else IGNORED
-        if column.field == WEEKS and all(map(_WEEK_COUNT.fullmatch, cells)):
-            if cells:
-                notes.append(Diagnostic("week_counts", (column.title,)))
+        if column.field == WEEKS and cells and all(map(_WEEK_COUNT.fullmatch, cells)):
+            notes.append(Diagnostic("week_counts", (column.title,)))
             return IGNORED
         if column.field == CLASSROOMS:
             return CLASSROOMS if all(map(_is_count, cells)) else IGNORED

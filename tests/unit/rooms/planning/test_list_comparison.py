@@ -140,6 +140,14 @@ def test_columns_that_a_list_lacks_are_no_changes(registrar):
     assert (registrar.seq, registrar.kinds()) == (seq, ["unchanged"])
 
 
+def test_emptied_weeks_column_extends_a_section_to_the_whole_term(registrar):
+    header = "Course,Section,Students,Hours,Weeks\n"
+    registrar.send("Art,A,20,Th 14-16,1-7", header)
+    registrar.send("Art,A,20,Th 14-16,", header)
+    assert registrar.kinds() == ["changed"]
+    assert [section.fit.weeks for section in registrar.sections()] == [0]
+
+
 def test_lecture_row_does_not_take_over_an_imported_lab(registrar):
     registrar.send("Art,A,20,Th 14-16,0,1", LABS)
     registrar.send("Art,A,20,Mo 8-10,")
