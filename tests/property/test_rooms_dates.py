@@ -119,6 +119,8 @@ def check_undo(dated_history, snapshot_before):
 def check_history(seed, history_type=DatedHistory):
     """Run and check a random command sequence. Return the number of accepted commands of each kind."""
     dated_history, counts = history_type(seed).play(1), Counter()
+    while TERM not in dated_history.history.terms:  # a refused request opens no term
+        dated_history.play(1)
     for step in range(STEPS):
         command, snapshot_before = dated_history.next_command(), snapshot_of(dated_history.history)
         fully_placed = {section.request for section in dated_history.sections() if section.unplaced is None}
@@ -169,7 +171,7 @@ MUTANTS = {
     "meetings are cut": [(placements, "whole_meetings", lambda hours, times: times & Times.of(hours))],
     "explicit dates skip breaks": [
         (f"projections.rooms.{module}", "occupied", _skip_breaks_always)
-        for module in ("domain.term_calendar", "state.term", "decisions.scratch_occupancy", "decisions.term_dates")
+        for module in ("domain.term_calendar", "state.term", "decisions.scratch_occupancy", "decisions.room_users")
     ],
     "Sunday ends the week": [(TermCalendar, "week_of", lambda self, day: (day.toordinal() - 1) // 7
                               - (self.first.toordinal() - 1) // 7 + 1)],

@@ -21,7 +21,9 @@ from typing import Final
 from es.testing.checker import RequestSpan
 from nodes.config.cluster import ClusterConfig
 from nodes.process.loop import read_clock
-from nodes.rooms.clients.sustained_load import SustainedLoad
+from nodes.rooms import principals
+from nodes.rooms.clients.sustained_load import FIRST_CLIENT_ID, SustainedLoad
+from nodes.rooms.key_provisioning import ensure_keys
 from ops.cluster.digest_status import agreement
 from ops.cluster.launcher import process_command
 from ops.cluster.prometheus.command import is_ready, observed_url
@@ -72,6 +74,8 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
     base = free_base_port()
     _run(old_release, "init", "--dir", directory, "--base-port", base, "--faculties", FACULTIES)
     config = config_in_force(directory)
+    # Earlier releases take a moment to notice new keys, and would count the load's first connections as refusals.
+    ensure_keys(config, (principals.faculty(FIRST_CLIENT_ID + number) for number in range(CLIENTS)))
     upgraded = {"prometheus"}
     is_watched = shutil.which("prometheus") is not None
     old_launch = LaunchOptions(
