@@ -62,7 +62,7 @@ def outage(request: pytest.FixtureRequest, running: RunningCluster, tmp_path: Pa
     with ExitStack() as stack:
         config, requests, heartbeats = _relayed(stack, running.config)
         base_port = running.base_port
-        number, (pattern, one_round_trip) = 90 + list(MODES).index(request.param), MODES[request.param]
+        number, (pattern, one_round_trip) = 80 + list(MODES).index(request.param), MODES[request.param]
         faculty = replace(
             config.faculties[0],
             id=number,
