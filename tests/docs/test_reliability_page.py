@@ -1,7 +1,8 @@
-"""docs/internals/reliability.md names every proof that `make prove` runs, with the command that runs it again."""
+"""docs/internals/reliability.md names every proof that `make prove` runs."""
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -12,14 +13,13 @@ PAGE = (Path(__file__).parents[2] / "docs/internals/reliability.md").read_text(e
 
 
 @pytest.mark.parametrize("name", PROOFS)
-def test_page_lists_each_proof_with_its_run_count_and_command(name: str) -> None:
+def test_page_lists_each_proof_with_its_run_count(name: str) -> None:
     [row] = [line for line in PAGE.splitlines() if line.startswith(f"| {name} |")]
-    _, description, runs, command = row.strip("| ").split(" | ")
+    _, description, runs = row.strip("| ").split(" | ")
     assert description
     assert int(runs) > 0
-    assert command.startswith(f"`{PROOFS[name].command} ")
 
 
 def test_reliability_page_lists_no_unknown_proof() -> None:
-    documented = {line.split(" | ")[0].removeprefix("| ") for line in PAGE.splitlines() if line.endswith("` |")}
+    documented = set(re.findall(r"^\| (\w+) \| .* \| \d+ \|$", PAGE, re.MULTILINE))
     assert documented == set(PROOFS)
