@@ -38,7 +38,8 @@ from ops.config.sample_faculties import faculty_names
 from ops.log.audit import broken_rules
 from ops.log.backup_directory import COMPLETE, LOG, PROGRAMS, ROOMS, SIGNERS, BackupCompletionMarker, read_marker
 from ops.log.checkpoint_evidence import CheckpointEvidence, evidence
-from ops.log.reader import committed, end_of_reading, furthest, held_by_all, logs_here, logs_that_ran, opened
+from ops.log.most_recent_log import choose_log
+from ops.log.reader import committed, end_of_reading, logs_here, opened
 from ops.log.subprocess_reader import from_child
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, CommandExit
 from ops.terminal.options import DIRECTORY, directory_option, pasteable_command, pasteable_option
@@ -67,11 +68,10 @@ def backup(target: Path, directory: Path) -> None:
     local_logs = logs_here(config)
     for data in local_logs:
         verify_in_child(data)
-    source, held = from_child(directory, partial(_choose_source, config, local_logs))
-    checkpoint_evidence = evidence(
-        source, config
-    )  # collected before copying the log, so that the copy covers these checkpoints
-    from_child(source, partial(_copy_log, source, held, target, config.cluster_id))
+    source = from_child(directory, partial(choose_log, config, local_logs))
+    # Collect the checkpoints before copying the log, so that the copy covers them.
+    checkpoint_evidence = evidence(source.data_dir, config)
+    from_child(source.data_dir, partial(_copy_log, source.data_dir, source.held, target, config.cluster_id))
     _copy_settings(config, directory, target)
     complete = _verify_copy(target / LOG, config.cluster_id)
     _copy_checkpoints(checkpoint_evidence, config, target, complete.seq)
@@ -129,16 +129,6 @@ def restore(target: Path, directory: Path) -> None:
 
 
 # -- copying the log
-
-
-def _choose_source(config: ClusterConfig, local_logs: Sequence[Path]) -> tuple[Path, int]:
-    """Return the log to copy, and the last event that is known to be on every server.
-
-    Servers reply before they store the commit point, so that point alone can miss confirmed events.
-    """
-    logs = logs_that_ran(config, local_logs)
-    held = held_by_all(logs) if len(logs) == len(config.servers) else 0
-    return furthest(logs), held
 
 
 def _copy_log(source: Path, held: int, target: Path, cluster_id: str) -> None:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from functools import update_wrapper
+from functools import partial, update_wrapper
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
 
@@ -13,7 +13,7 @@ from click.core import ParameterSource
 
 from es.errors import LogError
 from es.log.snapshot import Projection
-from nodes.config.cluster import ConfigError
+from nodes.config.cluster import ClusterConfig, ConfigError
 from ops.config.directory import config_in_force
 from ops.log.log_point import LogPoint
 from ops.log.reader import (
@@ -96,6 +96,18 @@ def _cluster_directory(data_dir: Path, default: Path) -> Path:
     return data_dir
 
 
+def choose_log(config: ClusterConfig, local_logs: Sequence[Path]) -> LogSource:
+    """Return the longest of the cluster's logs on this machine.
+
+    Servers reply before they store the commit point, so that point alone can miss confirmed events. Only a comparison
+    of all servers' logs finds them.
+    """
+    logs = logs_that_ran(config, local_logs)
+    if remote_servers := ", ".join(server.name for server in config.servers if server.data not in logs):
+        return LogSource(furthest(logs), f"the log of server {remote_servers}, which is not here, may go further")
+    return LogSource(furthest(logs), held=held_by_all(logs))
+
+
 @contextmanager
 def longest_log(cluster: ClusterOptions) -> Iterator[LogSource]:
     """Choose the log in DATA_DIR or, without one, the cluster's longest log on this machine.
@@ -108,17 +120,8 @@ def longest_log(cluster: ClusterOptions) -> Iterator[LogSource]:
         return
     config = cluster.configuration()
     local_logs = logs_here(config)
-
-    def choose() -> LogSource:
-        used_logs = logs_that_ran(config, local_logs)
-        if remote_servers := ", ".join(server.name for server in config.servers if server.data not in used_logs):
-            return LogSource(
-                furthest(used_logs), f"the log of server {remote_servers}, which is not here, may go further"
-            )
-        return LogSource(furthest(used_logs), held=held_by_all(used_logs))
-
     try:
-        yield from_child(place_of(local_logs), choose)
+        yield from_child(place_of(local_logs), partial(choose_log, config, local_logs))
     except (LogError, PermissionError) as error:
         hint = (
             f": to read another server's log, name its directory ({', '.join(map(str, local_logs))})"
