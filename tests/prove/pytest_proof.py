@@ -27,10 +27,11 @@ def prove_with_pytest(
     interrupt_on_signals()
     began_s = time.monotonic()
     pytest = [*(f"{key}={value}" for key, value in variables.items()), "python", "-m", "pytest"]
+    options = "-vv", "--tb=no", "-rpfE"  # without -vv, the summary truncates the reason for a failure
     runs, failures = 0, []
     for _ in range(count):
         process = subprocess.run(
-            [sys.executable, "-m", "pytest", *selection, "-q", "--tb=no", "-rpfE"], env={**os.environ, **variables},
+            [sys.executable, "-m", "pytest", *selection, *options], env={**os.environ, **variables},
             cwd=Path(__file__).parents[2], stdout=subprocess.PIPE, text=True, check=False,
         )  # fmt: skip
         verdicts = [line for line in process.stdout.splitlines() if line.startswith(VERDICTS)]

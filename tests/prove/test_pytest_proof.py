@@ -14,16 +14,17 @@ from tests.prove import pytest_proof
 
 TESTS = """import pytest
 @pytest.mark.parametrize("name", ["good", "a bad one"])
-def test_it(name): assert name == "good"
+def test_it(name): assert name == "good", "a long reason " * 10 + "ends here"
 """
 
 
 @pytest.mark.parametrize(
-    ("keyword", "runs", "repeats"), [("test_it", 2, "::test_it[a bad one]"), ("absent", 0, "absent")]
+    ("keyword", "runs", "reason", "repeats"),
+    [("test_it", 2, "ends here", "::test_it[a bad one]"), ("absent", 0, "status 5", "absent")],
 )
-def test_failed_proof_reports_the_command_that_reproduces_it(
+def test_failed_proof_reports_its_reason_and_the_command_that_reproduces_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], keyword: str, runs: int,
-    repeats: str,
+    reason: str, repeats: str,
 ) -> None:  # fmt: skip
     monkeypatch.setattr(pytest_proof, "interrupt_on_signals", lambda: None)
     monkeypatch.delenv("PYTEST_ADDOPTS", raising=False)  # may name options of the plugins that are disabled below
@@ -34,4 +35,5 @@ def test_failed_proof_reports_the_command_that_reproduces_it(
     outcome = json.loads(capsys.readouterr().out)
     (failure,) = outcome["failures"]
     assert (raised.value.exit_code, outcome["runs"]) == (INTEGRITY, runs)
+    assert failure["what"].endswith(reason)
     assert shlex.split(failure["replay"])[-1].endswith(repeats)
