@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import signal
 
 import pytest
 from playwright.sync_api import Page, expect
@@ -114,9 +115,13 @@ def test_double_click_and_resubmission_create_one_request(site: Site, visit: Vis
 def test_unknown_outcome_is_retried_until_the_single_result_arrives(site: Site, visit: Visitor) -> None:
     page = visit("/pedir")
     fill(page, "Astronomía")
+    # Without frozen faculties, the failover could finish before a busy browser submits the form.
+    for faculty in site.cluster.complete_status()["faculties"]:
+        site.cluster.kill(faculty["pid"], signal.SIGSTOP)
     site.cluster.kill(site.cluster.active()["pid"])
     page.get_by_role("button", name="Solicitar").click()
     expect(page.locator("h1")).to_have_text("Esperando el resultado")
+    site.cluster.thaw()
     expect(page.locator("h1")).to_have_text("Astronomía recibió 4 aulas")
     assert confirmed_count(site, "Astronomía") == 1
 
