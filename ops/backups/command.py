@@ -32,16 +32,17 @@ from nodes.replication.datadir import initialise, restore_register
 from nodes.replication.signed_checkpoints import files as checkpoint_files
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
 from ops.backups.web_files import print_feeds_and_tokens, read_web_backup, restore_feeds, write_web_backup
+from ops.cluster.status_polling import Plain, observe
 from ops.config.application_lookup import kinds_of, principals_of
 from ops.config.directory import config_in_force, config_path, is_cluster, write_whole
 from ops.config.sample_faculties import faculty_names
 from ops.log.audit import broken_rules
 from ops.log.backup_directory import COMPLETE, LOG, PROGRAMS, ROOMS, SIGNERS, BackupCompletionMarker, read_marker
 from ops.log.checkpoint_evidence import CheckpointEvidence, evidence
-from ops.log.most_recent_log import choose_log
+from ops.log.most_recent_log import LogSource, choose_log
 from ops.log.reader import committed, end_of_reading, logs_here, opened
 from ops.log.subprocess_reader import from_child
-from ops.terminal.exit_codes import INTEGRITY, REFUSED, CommandExit
+from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import DIRECTORY, directory_option, pasteable_command, pasteable_option
 from ops.terminal.output import count
 from ops.terminal.wrapping import echo
@@ -56,8 +57,9 @@ def backup(target: Path, directory: Path) -> None:
     """Copy a cluster's committed log, configuration and calendar feeds to TARGET, and verify the copy.
 
     The cluster may be running. Run it again to append the events committed since. The backup is complete only if the
-    exit status is 0; after a failure, the previous backup in TARGET remains valid. TARGET contains no secret keys,
-    passwords, tokens or feed URLs.
+    exit status is 0; after a failure, the previous backup in TARGET remains valid. The status is 3 if this machine's
+    server is down or out of sync and another server reports later events. TARGET contains no secret keys, passwords,
+    tokens or feed URLs.
 
     \b
     Example:
@@ -66,6 +68,7 @@ def backup(target: Path, directory: Path) -> None:
     directory = directory.absolute()
     config = config_in_force(directory)
     local_logs = logs_here(config)
+    servers = observe(config)["servers"]  # before copying, so that later events do not count as missing
     for data in local_logs:
         verify_in_child(data)
     source = from_child(directory, partial(choose_log, config, local_logs))
@@ -78,6 +81,7 @@ def backup(target: Path, directory: Path) -> None:
     write_web_backup(directory, target)
     write_whole(target / COMPLETE, json.dumps(complete._asdict()))
     flush_directory(target)
+    _check_is_current(source, servers, target, complete.seq)
     click.echo(f"{target}: {count(complete.seq, 'event')}, complete")
     if is_cluster(directory / CHAT):
         echo(f"note: the backup does not include the chat in {directory / CHAT}", err=True)
@@ -146,6 +150,23 @@ def _copy_log(source: Path, held: int, target: Path, cluster_id: str) -> None:
         if not is_ours:
             raise LogContradicted(f"{target} holds a different history than {source}: choose another target")
         _append(copy, committed(log, head.seq + 1, end_of_reading(log, held)))
+
+
+def _check_is_current(source: LogSource, servers: Sequence[Plain], target: Path, seq: int) -> None:
+    """Raise CommandExit if a server on another machine has events after `seq`, or warn if that cannot be ruled out."""
+    local = next(server for server in servers if server["data"] == str(source.data_dir))
+    if local["ready"] or not source.note:
+        return
+    cause = f"server {local['name']} is {'out of sync' if local['alive'] else 'not responding'}"
+    furthest = max(servers, key=lambda server: server["commit"] or 0)
+    if (furthest["commit"] or 0) > seq:
+        raise CommandExit(
+            f"{target} has only {seq} of {count(furthest['commit'], 'event')}, because {cause}: "
+            f"back up again once it has caught up, or on the machine of server {furthest['name']}",
+            UNREACHABLE,
+        )
+    if not any(server["active"] for server in servers):
+        echo(f"note: {cause}, and {source.note}", err=True)
 
 
 def _append(log: LmdbLog, batches: Iterator[Batch]) -> None:

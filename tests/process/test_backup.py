@@ -17,6 +17,7 @@ import pytest
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from ops.config.directory import config_in_force
+from ops.log.backup_directory import read_marker
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.process.reader import Example, examples_in, is_signed, normalized
@@ -93,6 +94,29 @@ def test_backup_includes_events_after_the_commit_point_only_if_every_server_has_
     assert result.returncode == 0, result.stderr
     assert aulario("restore", target, "--dir", tmp_path / "new").returncode == 0
     assert len(allocations(tmp_path / "new")) == expected_count
+
+
+def test_backup_reports_events_that_only_a_server_on_another_machine_has(tmp_path: Path) -> None:
+    machine, target = tmp_path / "machine-b", tmp_path / "target"
+    with cluster(tmp_path / "c", *CLUSTER, "--servers", 2) as running:
+        machine.mkdir()
+        for path in running.directory.iterdir():
+            if path.name != "server-a":
+                (machine / path.name).symlink_to(path)
+        result = aulario("backup", target, "--dir", machine)
+        assert (result.returncode, result.stderr) == (0, "")
+
+        running.kill(running.complete_status()["servers"][1]["pid"])
+        ask(running, "Física")
+        result = aulario("backup", target, "--dir", machine)
+        assert (result.returncode, result.stdout) == (3, "")
+        copied, committed = read_marker(target).seq, running.active()["commit"]
+        assert f"has only {copied} of {committed} events, because server b is not responding" in result.stderr
+        assert aulario("restore", target, "--dir", tmp_path / "new").returncode == 0
+
+    result = aulario("backup", target, "--dir", machine)
+    assert result.returncode == 0
+    assert "server b is not responding, and the log of server a" in result.stderr
 
 
 def test_a_backup_is_verified_against_the_signatures_of_the_servers(running: RunningCluster, tmp_path: Path) -> None:
