@@ -14,7 +14,7 @@ from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.name_matching import spelling
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.policies.best_fit import available, best_fit, suited
-from tests.unit.rooms.histories import LABELLED
+from tests.unit.rooms.histories import LABELLED, builds_with_defaults
 
 LABELS = st.sets(st.sampled_from(["proyector", "accesible", "pizarra"]), max_size=3).map(tuple)
 ROOMS = st.lists(
@@ -23,7 +23,7 @@ ROOMS = st.lists(
 )  # fmt: skip
 CATALOGS = ROOMS.map(lambda rooms: Catalog.of(Room(f"R{number}", *room) for number, room in enumerate(rooms)))
 WISHES = st.lists(st.sampled_from(["Accesible", "pizarra", "A", "b"]), max_size=2).map(tuple)
-REQUIREMENTS = st.builds(Requirements, st.integers(0, 3), LABELS, WISHES)
+REQUIREMENTS = builds_with_defaults(Requirements, st.integers(0, 3), LABELS, WISHES)
 COUNTS = st.tuples(st.integers(0, 4), st.integers(0, 2)).filter(any)
 
 

@@ -32,11 +32,22 @@ HOLD_MS = 5
 IDS = st.sampled_from(["a", "b", "c", "d", "00000000-0000-0000-0000-000000000001"])
 FACULTIES = st.integers(1, 2)
 TERMS = st.sampled_from(["2025-2", "2026-1"])
+RARELY = st.sampled_from([False, False, False, True])
+
+
+def builds_with_defaults(named_tuple: type, *args: Any, **kwargs: Any) -> st.SearchStrategy[Any]:
+    """Like `st.builds`, but leave the omitted fields at their defaults.
+
+    Given a named tuple, `st.builds` fills those with arbitrary values, so nearly every command would be refused.
+    """
+    return st.builds(partial(named_tuple), *args, **kwargs)
+
 
 COMMANDS: st.SearchStrategy[Any] = st.one_of(
-    st.builds(
+    builds_with_defaults(
         Reserve, IDS, FACULTIES, st.just("F"), st.integers(1, 2), st.sampled_from(["P", "Q"]), TERMS,
-        st.integers(0, 8), st.integers(0, 4), st.booleans(),
+        st.integers(0, 8), st.integers(0, 4), st.booleans(), checks=RARELY, accept=RARELY,
+        hold_ms=st.sampled_from([None, None, None, 2 * HOLD_MS]),
     ),
     st.builds(Answer, IDS, FACULTIES | st.none(), st.booleans()),
     st.builds(Answer, IDS, FACULTIES, st.just(True)),
