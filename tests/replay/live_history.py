@@ -13,6 +13,7 @@ from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from es.machine import Event
 from projections.rooms.commands import Answer, Reserve
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.machine import RoomsMachine
 from tests.unit.replication.driver import CLUSTER, Driver
@@ -24,11 +25,12 @@ Key = tuple[str, int, str]
 
 
 class LiveState(NamedTuple):
-    """The server's state digest, and the positions and names of each confirmed allocation's rooms."""
+    """The server's state digest, and the positions, names and times of each confirmed allocation's rooms."""
 
     digest: bytes
     positions: dict[Key, set[int]]
     rooms: dict[Key, set[str]]
+    times: dict[Key, dict[int, Times]]
 
 
 class RecordingRooms(RoomsMachine):
@@ -41,7 +43,7 @@ class RecordingRooms(RoomsMachine):
         self.states[seq] = self._state()
 
     def _state(self) -> LiveState:
-        state = LiveState(sha256(msgpack.packb((self.to_plain(),))).digest(), {}, {})
+        state = LiveState(sha256(msgpack.packb((self.to_plain(),))).digest(), {}, {}, {})
         for name, term in self.inventory.terms.items():
             for (faculty_id, request_id), allocation in self.inventory.confirmed(term):
                 key = name, faculty_id, transaction_id_of(request_id)
@@ -49,6 +51,8 @@ class RecordingRooms(RoomsMachine):
                     set(allocation.positions),
                     set(term.catalog.names(allocation.positions)),
                 )
+                _, placements = self.inventory.placements((faculty_id, request_id))
+                state.times[key] = {placement.room: placement.times for placement in placements}
         return state
 
 

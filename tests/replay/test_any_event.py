@@ -14,12 +14,13 @@ from es.log.snapshot import state_digest
 from ops.log.log_point import SequencePoint
 from ops.log.reader import batches_until, opened, read_committed
 from ops.rooms.options.allocation_filter import AllocationFilter
-from projections.rooms.commands import Change, Correct, Reserve
+from projections.rooms.commands import Change, Correct, CorrectPlacements, Reserve, SetTermDates
+from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.replay import VerifiedReplay
 from tests.replay.live_history import LivePrimary
 from tests.unit.rooms.histories import LABELLED
-from tests.unit.rooms.term_histories import CHANGES, DATED_CHANGES, NEW_ID, NEW_REQUESTS, STEPS, TERM_DATES
+from tests.unit.rooms.term_histories import CHANGES, DATED_CHANGES, HOURS, NEW_ID, NEW_REQUESTS, STEPS, TERM_DATES
 
 CURRENT = AllocationFilter(None, None, None, None, include_ended=False)
 
@@ -37,6 +38,11 @@ HISTORIES = st.tuples(
 MOVE_AND_MOVE_BACK = [
     Reserve(NEW_ID, 1, "F", 1, "P", "2025-2", 1, 0, partial=False),
     *(correction(number, Change(0, "", "", room)) for number, room in enumerate(("A2", "A1", "A2"))),
+]
+RELEASE_A_ROOM_FROM_A_DAY = [
+    SetTermDates("d", "2025-2", "operator:ana", "2025-09-01", "2025-11-28"),
+    Reserve(NEW_ID, 1, "F", 1, "P", "2025-2", 1, 0, fit=Requirements(hours=HOURS[0])),
+    CorrectPlacements(*correction(0, Change(0, "", "", "")), since="2025-10-01"),
 ]
 seeded = settings(max_examples=40, derandomize=True)
 
@@ -81,10 +87,15 @@ def test_a17_replay_to_any_event_equals_the_live_state(steps):
 @seeded
 @given(HISTORIES)
 @example(MOVE_AND_MOVE_BACK)
+@example(RELEASE_A_ROOM_FROM_A_DAY)
 def test_a17_changes_since_any_event_equal_the_difference_of_live_states(steps):
     def difference(before, after):
         pairs = {key: (before.rooms.get(key, set()), after.rooms.get(key, set())) for key in before.rooms | after.rooms}
-        return {key: pair for key, pair in pairs.items() if pair[0] != pair[1]}
+        return {
+            key: pair
+            for key, pair in pairs.items()
+            if pair[0] != pair[1] or before.times.get(key, {}) != after.times.get(key, {})
+        }
 
     with run_on_primary(steps) as (data_dir, states):
         history = read_committed(data_dir, RequestHistory())
@@ -130,6 +141,12 @@ def test_a17_room_history_equals_the_live_allocation_periods(steps):
                             expected.add((key, seqs[0], history.ts_us(seqs[0]), ended_us))
             periods = AllocationFilter(name, None, None, room.id, include_ended=True).allocations(history)
             assert {(key_of(period), period.seq, period.confirmed, period.ended) for period in periods} == expected
+
+
+def test_room_released_from_a_day_is_reported_as_released_not_moved():
+    with run_on_primary(RELEASE_A_ROOM_FROM_A_DAY) as (data_dir, _):
+        history = read_committed(data_dir, RequestHistory())
+    assert [change.change for change in CURRENT.changes(history, history.seq - 1)] == ["released"]
 
 
 def test_move_and_move_back_example_history_moves_a_room_three_times():

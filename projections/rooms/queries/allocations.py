@@ -482,14 +482,12 @@ class AllocationHistory:
             change = RELEASED
         elif new_positions == old_positions and old_version.fit != new_version.fit:
             change = AMENDED
-        elif new_positions == old_positions:
-            change = RENAMED if old_version.times() == new_version.times() else MOVED
+        elif new_positions == old_positions and old_version.times() == new_version.times():
+            change = RENAMED
         else:
-            change = (
-                RELEASED
-                if new_positions < old_positions and new_version.times().items() <= old_version.times().items()
-                else MOVED
-            )
+            old_times = old_version.times()
+            has_gained = any(times - old_times.get(room, NEVER) for room, times in new_version.times().items())
+            change = MOVED if has_gained else RELEASED
         moves = [later.seq for earlier, later in steps if earlier[1:] != later[1:]]
         seq = moves[-1] if moves else new_version.seq
         actor, reason = self._actor_and_reason(seq)
