@@ -7,7 +7,7 @@ import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from contextlib import AbstractAsyncContextManager, AsyncExitStack, aclosing, asynccontextmanager, suppress
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -88,7 +88,7 @@ class SiteContext:
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "hub", LiveUpdateHub(self.freshness))
-        object.__setattr__(self, "templates", _templates(self.parts))
+        object.__setattr__(self, "templates", _templates(tuple((part.name, part.folder) for part in self.parts)))
 
     def freshness(self) -> Freshness:
         """Return how current the pages' data is: the state of the most outdated application, with all warnings."""
@@ -193,8 +193,10 @@ def _static(path: str, folder: Path) -> Mount:
     return Mount(path, StaticFiles(directory=folder / "static", check_dir=False))
 
 
-def _templates(parts: Sequence[WebApp]) -> Environment:
-    app_loader = PrefixLoader({part.name: FileSystemLoader(part.folder / "templates") for part in parts})
+@cache
+def _templates(app_folders: tuple[tuple[str, Path], ...]) -> Environment:
+    """Return the template environment for these applications. It is shared, because compiling templates is slow."""
+    app_loader = PrefixLoader({name: FileSystemLoader(folder / "templates") for name, folder in app_folders})
     environment = Environment(
         loader=ChoiceLoader([FileSystemLoader(HERE / "templates"), app_loader]),
         autoescape=True, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True,
