@@ -82,6 +82,11 @@ class LivePrimary:
                 self._commit()
         self._commit()
 
+    def do(self, command: Any) -> None:
+        """Commit one command as it is."""
+        self._submit(command)
+        self._commit()
+
     def states(self) -> list[LiveState]:
         """Return the state after each event, starting at seq 0. Kernel events leave the state unchanged."""
         states = [self.machine.states[0]]

@@ -14,7 +14,7 @@ from es.log.snapshot import state_digest
 from ops.log.log_point import SequencePoint
 from ops.log.reader import batches_until, opened, read_committed
 from ops.rooms.options.allocation_filter import AllocationFilter
-from projections.rooms.commands import Change, Correct, CorrectPlacements, Reserve, SetTermDates
+from projections.rooms.commands import Change, Correct, CorrectPlacements, PlacementChange, Reserve, SetTermDates
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.replay import VerifiedReplay
@@ -143,10 +143,16 @@ def test_a17_room_history_equals_the_live_allocation_periods(steps):
             assert {(key_of(period), period.seq, period.confirmed, period.ended) for period in periods} == expected
 
 
-def test_room_released_from_a_day_is_reported_as_released_not_moved():
-    with run_on_primary(RELEASE_A_ROOM_FROM_A_DAY) as (data_dir, _):
-        history = read_committed(data_dir, RequestHistory())
-    assert [change.change for change in CURRENT.changes(history, history.seq - 1)] == ["released"]
+def test_room_released_and_returned_from_a_day_is_not_reported_as_moved():
+    primary = LivePrimary()
+    primary.play(RELEASE_A_ROOM_FROM_A_DAY)
+    return_room = CorrectPlacements(*correction(1, PlacementChange(1, "t1", "", "A1")), since="2025-10-01")
+    primary.do(return_room)
+    with TemporaryDirectory() as directory:
+        primary.store(Path(directory))
+        history = read_committed(Path(directory), RequestHistory())
+    steps = CURRENT._replace(include_ended=True).changes(history, history.seq - 2)
+    assert [change.change for change in steps] == ["released", "added"]
 
 
 def test_move_and_move_back_example_history_moves_a_room_three_times():

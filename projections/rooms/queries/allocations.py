@@ -134,7 +134,7 @@ class TermSummary(NamedTuple):
 class AllocationChange(NamedTuple):
     """The difference in one allocation's rooms between two events.
 
-    change          added, moved, amended, renamed, released (some or all rooms) or closed (with its term)
+    change          added or released (some or all rooms), moved, amended, renamed or closed (with its term)
     before, after   room ids, as the rooms were named at the time
     changed, ...    the log time in µs, sequence number, actor and reason of the last event that changed them
     since_seq       the last event after which it had the rooms `before`
@@ -170,6 +170,11 @@ class _AllocationVersion(NamedTuple):
 
     def times(self) -> Mapping[int, Times]:
         return {placement.room: placement.times for placement in self.placements}
+
+    def covers(self, other: _AllocationVersion) -> bool:
+        """Return whether this version has each room of `other` at all of its times there."""
+        own_times = self.times()
+        return not any(times - own_times.get(room, NEVER) for room, times in other.times().items())
 
     def names(self, term: TermRoomHistory) -> tuple[str, ...]:
         return term.catalog_at(self.seq).names(self.positions)
@@ -484,10 +489,12 @@ class AllocationHistory:
             change = AMENDED
         elif new_positions == old_positions and old_version.times() == new_version.times():
             change = RENAMED
+        elif old_version.covers(new_version):
+            change = RELEASED
+        elif new_version.covers(old_version) and old_version.fit == new_version.fit:
+            change = ADDED
         else:
-            old_times = old_version.times()
-            has_gained = any(times - old_times.get(room, NEVER) for room, times in new_version.times().items())
-            change = MOVED if has_gained else RELEASED
+            change = MOVED
         moves = [later.seq for earlier, later in steps if earlier[1:] != later[1:]]
         seq = moves[-1] if moves else new_version.seq
         actor, reason = self._actor_and_reason(seq)
