@@ -57,9 +57,11 @@ def backup(target: Path, directory: Path) -> None:
     """Copy a cluster's committed log, configuration and calendar feeds to TARGET, and verify the copy.
 
     The cluster may be running. Run it again to append the events committed since. The backup is complete only if the
-    exit status is 0; after a failure, the previous backup in TARGET remains valid. The status is 3 if this machine's
-    server is down or out of sync and another server reports later events. TARGET contains no secret keys, passwords,
-    tokens or feed URLs.
+    exit status is 0; after a failure, the previous backup in TARGET remains valid. TARGET contains no secret keys,
+    passwords, tokens or feed URLs.
+
+    If this machine's server is down or out of sync, the copy ends with its log, and can be restored. The exit status
+    is 3 if another server reports later events. If no primary responds, it is 0, with a warning.
 
     \b
     Example:
@@ -147,6 +149,11 @@ def _copy_log(source: Path, held: int, target: Path, cluster_id: str) -> None:
         is_ours = copy.identity.cluster_id == cluster_id and (
             head.seq == 0 or (last is not None and (last.last_seq, last.hash) == (head.seq, head.hash))
         )
+        if copy.identity.cluster_id == cluster_id and log.head().seq < head.seq:
+            raise LogContradicted(
+                f"{target} has later events than {source}: "
+                "that server is behind or its log was rolled back; back up from an up-to-date server"
+            )
         if not is_ours:
             raise LogContradicted(f"{target} holds a different history than {source}: choose another target")
         _append(copy, committed(log, head.seq + 1, end_of_reading(log, held)))
@@ -162,11 +169,11 @@ def _check_is_current(source: LogSource, servers: Sequence[Plain], target: Path,
     if (furthest["commit"] or 0) > seq:
         raise CommandExit(
             f"{target} has only {seq} of {count(furthest['commit'], 'event')}, because {cause}: "
-            f"back up again once it has caught up, or on the machine of server {furthest['name']}",
+            f"back up again once it is running and in sync, or on the machine of server {furthest['name']}",
             UNREACHABLE,
         )
     if not any(server["active"] for server in servers):
-        echo(f"note: {cause}, and {source.note}", err=True)
+        echo(f"warning: {cause}, and no primary responded: the backup may lack later events", err=True)
 
 
 def _append(log: LmdbLog, batches: Iterator[Batch]) -> None:

@@ -116,7 +116,12 @@ def test_backup_reports_events_that_only_a_server_on_another_machine_has(tmp_pat
 
     result = aulario("backup", target, "--dir", machine)
     assert result.returncode == 0
-    assert "server b is not responding, and the log of server a" in result.stderr
+    assert "warning: server b is not responding, and no primary responded" in result.stderr
+
+    assert aulario("backup", target, "--dir", running.directory).returncode == 0
+    result = aulario("backup", target, "--dir", machine)
+    assert result.returncode == 4
+    assert "has later events than" in result.stderr
 
 
 def test_a_backup_is_verified_against_the_signatures_of_the_servers(running: RunningCluster, tmp_path: Path) -> None:
