@@ -30,9 +30,11 @@ CHUNK = 10
 )
 @pytest.mark.parametrize("load", LOADS)
 def test_every_invariant_holds_in_every_schedule(load: str, first_seed: int) -> None:
-    totals = run_schedules([SeededSchedule(load, seed) for seed in range(first_seed, first_seed + CHUNK)])
-    assert totals.failure is None, f"{totals.failure}\nreplay: {totals.failure.replay(None)}"
-    assert totals.schedules == CHUNK
+    for seed in range(first_seed, first_seed + CHUNK):
+        totals = run_schedules([SeededSchedule(load, seed)])
+        assert totals.failure is None, f"{totals.failure}\nreplay: {totals.failure.replay(None)}"
+        assert totals.commands >= COMMANDS_MIN == 100
+        assert totals.faults >= FAULTS_MIN == 3
 
 
 @pytest.mark.parametrize("load", ONE_ROUND_TRIP_LOADS)
@@ -59,14 +61,6 @@ def test_every_invariant_holds_in_directed_schedules(name: str) -> None:
 @pytest.mark.parametrize("regression", REGRESSIONS, ids=lambda regression: str(regression.schedule))
 def test_schedule_that_once_exposed_a_bug_passes(regression: Regression) -> None:
     run_schedule(regression.schedule)
-
-
-@pytest.mark.parametrize("load", LOADS)
-def test_schedule_has_a_minimum_number_of_commands_and_faults(load: str) -> None:
-    for seed in range(3):
-        outcome = run_schedule(SeededSchedule(load, seed))
-        assert outcome.commands >= COMMANDS_MIN == 100
-        assert outcome.faults >= FAULTS_MIN == 3
 
 
 @pytest.mark.parametrize("load", LOADS)

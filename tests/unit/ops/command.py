@@ -25,14 +25,18 @@ STARTUP_VARIABLES = ("PYTHON", "LANG", "LC_")
 
 _forks = get_context("forkserver")
 _modules = [verb.place.partition(":")[0] for verb in VERBS.values() if ".lab." not in verb.place]
-_room_modules = (
+_lazy_modules = (
+    "nodes.keys.key_management",
+    "nodes.replication.datadir",
+    "nodes.replication.server",
     "ops.rooms.corrections",
     "ops.rooms.room_file_check",
     "ops.rooms.room_list",
     "ops.rooms.room_use",
     "ops.rooms.room_week",
+    "rich.cells",
 )
-_forks.set_forkserver_preload([__name__, "rich.cells", *_modules, *_room_modules])
+_forks.set_forkserver_preload([__name__, *_modules, *_lazy_modules])
 """Startup and imports dominate a short command's run time, so the fork server does them once."""
 
 
