@@ -26,9 +26,7 @@ STARTUP_VARIABLES = ("PYTHON", "LANG", "LC_")
 _forks = get_context("forkserver")
 _modules = [verb.place.partition(":")[0] for verb in VERBS.values() if ".lab." not in verb.place]
 _lazy_modules = (
-    "nodes.keys.key_management",
-    "nodes.replication.datadir",
-    "nodes.replication.server",
+    "nodes.rooms.server.process",
     "ops.rooms.corrections",
     "ops.rooms.room_file_check",
     "ops.rooms.room_list",
