@@ -87,6 +87,8 @@ class RunningCluster:
     def __init__(
         self, directory: Path, *options: object, settings: Mapping[str, str] | None = None, pages: bool = False
     ) -> None:
+        if any(name.startswith("AULARIO_TIMING_") for name in settings or {}):
+            assert "--profile" not in options, "--profile resets the timing settings; set AULARIO_TIMING_PROFILE"
         self.directory = directory
         self._options = options if pages else (*options, "--no-web")
         self._settings = settings

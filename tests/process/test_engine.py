@@ -11,10 +11,10 @@ from tests.process.running_cluster import RunningCluster, aulario, metrics, wait
 from tests.process.verdict import Journal
 from tests.process.wire_client import Clients, ack, sol
 
-CLUSTER = ("--faculties", 2, "--engine", "--profile", "slow")
+CLUSTER = ("--faculties", 2, "--engine")
 """Each test leaves a cluster that runs, and in the end both logs must be equal."""
 
-SETTINGS = {"AULARIO_TIMING_ACK_TIMEOUT_MS": "300000"}
+SETTINGS = {"AULARIO_TIMING_PROFILE": "slow", "AULARIO_TIMING_ACK_TIMEOUT_MS": "300000"}
 """No hold expires while NATS is frozen."""
 
 

@@ -14,7 +14,7 @@ from tests.process.running_cluster import RunningCluster, cluster, wait_for
 from tests.process.verdict import Journal, check, events_of, is_written
 from tests.process.wire_client import Clients, ack, new_id, sol
 
-CLUSTER = ("--faculties", 2, "--restart", "--full-exchange", "--profile", "slow")
+CLUSTER = ("--faculties", 2, "--restart", "--full-exchange")
 LONG_HOLD_MS = 300_000
 SHORT_HOLD_MS = 2_000
 
@@ -36,6 +36,7 @@ def hold_ms(request: pytest.FixtureRequest) -> int:
 def running(hold_ms: int, journal: Journal, tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningCluster]:
     """Run a cluster whose primary keeps waiting for a frozen backup."""
     settings = {
+        "AULARIO_TIMING_PROFILE": "slow",
         "AULARIO_TIMING_ACK_TIMEOUT_MS": str(hold_ms),
         "AULARIO_TIMING_SHRINK_MS": "60000",
         "AULARIO_TIMING_GRACE_MS": "60000",

@@ -16,7 +16,7 @@ from tests.web.site import Site, Visitor
 
 CLUSTER = ("--faculties", 2)
 SETTINGS = {
-    "AULARIO_TIMING_PROFILE": "slow",  # as an option it would replace the time limit
+    "AULARIO_TIMING_PROFILE": "slow",
     "AULARIO_TIMING_ACK_TIMEOUT_MS": "600000",
     "AULARIO_TERM": "2025-2",
     "AULARIO_TIME_ZONE": "Asia/Kathmandu",
