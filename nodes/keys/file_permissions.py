@@ -14,6 +14,7 @@ from collections.abc import Collection
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
+from shlex import quote
 from stat import S_ISVTX, S_IWGRP, S_IWOTH
 from typing import Final
 
@@ -44,7 +45,8 @@ def refuse_changeable(path: Path, status: os.stat_result, owners: Collection[int
         )
     if status.st_mode & _OTHERS_WRITE:
         raise KeysUntrusted(
-            f"{path} is writable by other users; check the allow-list for unknown keys, then run chmod go-w {path}"
+            f"{path} is writable by other users; check the allow-list for unknown keys, "
+            f"then run `chmod go-w {quote(str(path))}`"
         )
 
 
@@ -61,7 +63,8 @@ def refuse_untrusted(directory: Path, owners: Collection[int]) -> None:
         status = parent.stat()
         if _others_can_rename(status):
             raise KeysUntrusted(
-                f"{parent} is writable by other users, who could replace {directory}; run chmod go-w {parent}"
+                f"{parent} is writable by other users, who could replace {directory}; "
+                f"run `chmod go-w {quote(str(parent))}`"
             )
 
 

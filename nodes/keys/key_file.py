@@ -9,6 +9,7 @@ from base64 import b85decode
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
+from shlex import quote
 from stat import S_IMODE, S_ISREG
 from typing import Final
 
@@ -57,7 +58,8 @@ def refuse_exposed(path: Path, status: os.stat_result) -> None:
         raise KeysError(f"{path} belongs to another user, who can read the secret")
     if S_IMODE(status.st_mode) & _OTHERS:
         raise KeysError(
-            f"{path} is accessible to other users; run chmod go= {path}, and rotate the key if they may have read it"
+            f"{path} is accessible to other users; run `chmod go= {quote(str(path))}`, "
+            "and rotate the key if they may have read it"
         )
 
 

@@ -20,6 +20,7 @@ from contextlib import suppress
 from datetime import datetime
 from hashlib import sha256
 from pathlib import Path
+from shlex import quote
 from stat import S_IWOTH
 from typing import Final, NamedTuple
 
@@ -162,7 +163,7 @@ def load_public(path: Path, kinds: Kinds | None = None) -> PublicKeys:
     """
     status, data = _read_public(path)
     if status.st_mode & S_IWOTH:
-        raise KeysError(f"{path} is writable by all users; run chmod o-w {path}")
+        raise KeysError(f"{path} is writable by all users; run `chmod o-w {quote(str(path))}`")
     return _parse_public(path, data, kinds)
 
 

@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
+from shlex import quote
 from typing import Final, NamedTuple
 
 import zmq
@@ -194,14 +195,13 @@ def _secret_fields(path: Path, data: bytes) -> SecretKeys:
 
 
 def _repair_hint(principal: Principal) -> str:
-    return f"; restore it, or create new keys: aulario keys rotate '{principal}'"
+    return f"; restore it, or create new keys: aulario keys rotate {quote(str(principal))}"
 
 
 def _missing_key_error(directory: Path, principal: Principal) -> KeysError:
     path = secret_path(directory, principal)
-    return KeysError(
-        f"{path} is missing; copy it from the host where it was created, or run `aulario keys new '{principal}'`"
-    )
+    command = f"aulario keys new {quote(str(principal))}"
+    return KeysError(f"{path} is missing; copy it from the host where it was created, or run `{command}`")
 
 
 def _file_version(path: Path) -> tuple[int, int] | None:

@@ -191,7 +191,7 @@ def rotate(principal: Principal, keep_old: bool, directory: Path, config_file: P
         for key in rotated.ended:
             click.echo(f"revoked: {principal} {key}")
         click.echo("next, on every other host of this cluster, once the public file is there:")
-        click.echo(f"  aulario keys allow {file.name} {cluster_option}")
+        click.echo(f"  aulario keys allow {quote(file.name)} {cluster_option}")
         _print_revoke_commands(principal, rotated.ended, cluster_option)
         _print_still_allowed(principal, rotated.others, cluster_option)
 

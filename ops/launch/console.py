@@ -17,13 +17,16 @@ from typing import Any, Final
 import click
 
 from nodes.config.cluster import CHAT
-from ops.cluster.prometheus.command import grafana_command
+from ops.cluster.prometheus.command import GRAFANA_URL, grafana_command
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import count
 from ops.terminal.time_zone import local
 from ops.terminal.wrapping import echo, terminal_width
 
 INDENT: Final = "  "
+
+_OPTION_WITH_VALUES: Final = re.compile(r"""((?:'[^']*'|"[^"]*"|.)+?)(?: (?=-)|$)""")
+"""A part of a command, up to the next option. A line break inside quotes would become part of the argument."""
 
 
 def print_ready(ready_status: Mapping[str, Any], directory: Path) -> None:
@@ -35,7 +38,8 @@ def print_ready(ready_status: Mapping[str, Any], directory: Path) -> None:
     if "prometheus" in ready_status:
         url = ready_status["prometheus"]["url"]
         click.echo(f"prometheus: {url}")
-        click.echo(wrap_command(f"dashboards: {grafana_command(url)}", width))
+        click.echo(f"dashboards: {GRAFANA_URL}, after you start Grafana with:")
+        click.echo(wrap_command(INDENT + grafana_command(url), width))
     if "web" in ready_status:
         click.echo(f"rooms: {ready_status['web']['url']}")
     if CHAT in ready_status:
@@ -103,7 +107,7 @@ def wrap_command(command: str, width: int | None) -> str:
     if width is None:
         return command
     continuation = " \\"
-    return f"{continuation}\n".join(_fill(re.split(r" (?=-)", command), width - len(continuation)))
+    return f"{continuation}\n".join(_fill(_OPTION_WITH_VALUES.findall(command), width - len(continuation)))
 
 
 def _fill(pieces: Iterable[str], width: int) -> list[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import os
+import shlex
 import socket
 from collections.abc import Sequence
 from contextlib import suppress
@@ -67,7 +68,8 @@ def _listen_for_proxy(path: Path) -> socket.socket:
         os.chown(path, -1, path.parent.stat().st_gid)
     except PermissionError:
         reason = f"{path} does not have the group of its directory, so a proxy of that group cannot connect"
-        click.echo(f"{reason}: run `chmod g+s {path.parent}` and restart the web server", err=True)
+        command = shlex.join(["chmod", "g+s", str(path.parent)])
+        click.echo(f"{reason}: run `{command}` and restart the web server", err=True)
     listener.listen()
     return listener
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 import shutil
 import socket
 import subprocess
@@ -14,11 +15,12 @@ from click.testing import CliRunner
 
 from ops.chat.bootstrap import ensure_config
 from ops.cli import cli
+from ops.cluster.prometheus import command
 from ops.cluster.prometheus.command import INTERVAL_S, grafana_command, listen_port
 from ops.config.directory import prepare
 from ops.lab.scratch_directory import free_base_port
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
-from tests.observability.queries import BOARDS, GRAFANA
+from tests.observability.queries import BOARDS, GRAFANA, REPOSITORY
 from tests.waiting import WITHIN_S
 
 INTERVAL_S_MAX = 60
@@ -129,6 +131,15 @@ def test_rate_alerts_fire_at_every_scrape_interval(tmp_path: Path, interval_s: i
         cwd=written.parent, capture_output=True, text=True, timeout=WITHIN_S, check=False,
     )  # fmt: skip
     assert process.returncode == 0, process.stdout + process.stderr
+
+
+def test_printed_grafana_command_has_the_settings_of_the_compose_file_and_listens_on_loopback(monkeypatch) -> None:
+    monkeypatch.setattr(command, "GRAFANA_DIRECTORY", Path("/My projects/it's/grafana"))
+    arguments = shlex.split(grafana_command("http://127.0.0.1:9690"))
+    assert arguments[arguments.index("-v") + 1] == "/My projects/it's/grafana:/etc/aulario:ro"
+    settings = dict(argument.split("=") for argument in arguments if argument.startswith("GF_"))
+    assert settings.pop("GF_SERVER_HTTP_ADDR") == "127.0.0.1"
+    assert settings == dict(re.findall(r'(GF_\w+): "?([^"\n]+)', (REPOSITORY / "compose.yaml").read_text()))
 
 
 def test_dashboard_ranges_span_several_scrapes_at_every_interval() -> None:

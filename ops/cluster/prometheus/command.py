@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 import shutil
 import socket
 from collections.abc import Sequence
@@ -30,6 +31,19 @@ INTERVAL_S: Final = 2
 
 GRAFANA_IMAGE: Final = "grafana/grafana:12.4.16"
 """The last minor release of a major version has the longest support: this one until May 2027."""
+
+GRAFANA_URL: Final = f"http://{HOST}:3000"
+
+GRAFANA_SETTINGS: Final = {
+    "GF_PATHS_PROVISIONING": "/etc/aulario/provisioning",
+    "GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH": "/etc/aulario/dashboards/cluster.json",
+    "GF_AUTH_ANONYMOUS_ENABLED": "true",
+    "GF_AUTH_ANONYMOUS_ORG_ROLE": "Viewer",
+    "GF_AUTH_DISABLE_LOGIN_FORM": "true",
+    "GF_AUTH_BASIC_ENABLED": "false",
+    "GF_SECURITY_DISABLE_INITIAL_ADMIN_CREATION": "true",
+}
+"""As in compose.yaml: visitors see *Cluster* without a login, and there is no account with a default password."""
 
 RETENTION: Final = ("--storage.tsdb.retention.time=15d", "--storage.tsdb.retention.size=1GB")
 READY_LIMIT_S: Final = 1.0
@@ -59,12 +73,13 @@ def is_ready(config: ClusterConfig) -> bool:
 
 
 def grafana_command(url: str) -> str:
-    """Return a command that runs Grafana with Aulario's dashboards for the Prometheus at `url`."""
-    return (
-        f"docker run --rm --network host -e GF_SERVER_HTTP_ADDR={HOST} -e PROMETHEUS_URL={url} "
-        f"-e PROMETHEUS_INTERVAL={INTERVAL_S}s "
-        f"-v {GRAFANA_DIRECTORY}:/etc/aulario:ro -e GF_PATHS_PROVISIONING=/etc/aulario/provisioning {GRAFANA_IMAGE}"
-    )
+    """Return a shell command that runs Grafana at `GRAFANA_URL`, with the dashboards for the Prometheus at `url`."""
+    # Prometheus listens on loopback, so the container shares the host's network and must limit its own address.
+    environment = {"GF_SERVER_HTTP_ADDR": HOST, "PROMETHEUS_URL": url, "PROMETHEUS_INTERVAL": f"{INTERVAL_S}s"}
+    arguments = ["docker", "run", "--rm", "--network", "host", "-v", f"{GRAFANA_DIRECTORY}:/etc/aulario:ro"]
+    for name, value in (environment | GRAFANA_SETTINGS).items():
+        arguments += ["-e", f"{name}={value}"]
+    return shlex.join([*arguments, GRAFANA_IMAGE])
 
 
 def program_path() -> str:

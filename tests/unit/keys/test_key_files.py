@@ -6,6 +6,7 @@ import json
 import os
 import re
 import stat
+import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
@@ -15,6 +16,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from zmq.utils import z85
 
+from nodes.keys.file_permissions import refuse_untrusted
+from nodes.keys.key_management import make_missing
 from nodes.keys.public_keys import (
     ALLOWED_FILES_MAX,
     KeysError,
@@ -107,12 +110,28 @@ def test_secret_file_accessible_to_other_users_is_refused(
 ) -> None:
     path = secret_path(tmp_path, stored_keys.principal)
     path.chmod(permissions)
-    assert load_error(tmp_path).startswith(f"{path} is accessible to other users; run chmod go= {path}")
+    assert load_error(tmp_path).startswith(f"{path} is accessible to other users; run `chmod go= {path}`")
     assert exposed_secret(tmp_path, stored_keys.principal) == stored_keys
     path.chmod(0o400)
     assert load_secret(tmp_path, stored_keys.principal) == stored_keys
     path.parent.chmod(0o755)
     assert load_error(tmp_path).startswith(f"{path.parent} is accessible to other users")
+
+
+@pytest.mark.parametrize("name", ["secret/server-a.toml", "allowed", "."])
+def test_suggested_chmod_command_repairs_a_path_with_spaces_and_quotes(tmp_path: Path, name: str) -> None:
+    directory = tmp_path / "the registrar's keys"
+    make_missing(directory, [server("a")])
+    (directory / name).chmod(0o777)
+
+    def check() -> None:
+        refuse_untrusted(directory, {os.geteuid()})
+        load_secret(directory, server("a"))
+
+    with pytest.raises(KeysError) as refusal:
+        check()
+    subprocess.run(["sh", "-c", str(refusal.value).split("`")[1]], check=True)
+    check()
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can change a file's owner")
@@ -128,7 +147,7 @@ def test_another_users_secret_is_refused_except_to_root(
 
 
 def test_error_names_a_missing_secret_or_one_of_another_principal(tmp_path: Path, stored_keys: SecretKeys) -> None:
-    assert load_error(tmp_path / "none").endswith("or run `aulario keys new 'server:a'`")
+    assert load_error(tmp_path / "none").endswith("or run `aulario keys new server:a`")
     assert "secret/server-b.toml is missing; copy it from" in load_error(tmp_path, "b")
     secret_path(tmp_path, server("a")).rename(secret_path(tmp_path, server("b")))
     assert load_error(tmp_path, "b").endswith("server-b.toml holds the keys of server:a, not of server:b")

@@ -186,7 +186,7 @@ def test_rotation_repairs_a_damaged_secret_as_the_error_suggests(tmp_path: Path,
     old_key = make_keys(tmp_path, WITNESS, let_in=True)
     path = secret_path(tmp_path, WITNESS)
     path.write_text(DAMAGES[damage](path.read_text()))
-    with pytest.raises(KeysError, match=r"; restore it, or create new keys: aulario keys rotate 'witness'$"):
+    with pytest.raises(KeysError, match=r"; restore it, or create new keys: aulario keys rotate witness$"):
         load_secret(tmp_path, WITNESS)
     rotation = rotate_keys(tmp_path, WITNESS, keep_old=keep_old)
     assert load_secret(tmp_path, WITNESS).public == rotation.public == AllowList(tmp_path).newest(WITNESS)
@@ -250,7 +250,7 @@ def test_key_changes_are_refused_in_a_directory_writable_by_others(config: Clust
         lambda: ensure_keys(config, [faculty(7)]),
     )
     for change in changes:
-        with pytest.raises(KeysError, match=r"allowed is writable by other users.* chmod go-w "):
+        with pytest.raises(KeysError, match=r"allowed is writable by other users.* `chmod go-w "):
             change()
     assert files(config.keys) == files_before
 

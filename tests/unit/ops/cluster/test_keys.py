@@ -180,7 +180,7 @@ def test_suggested_command_repairs_a_damaged_secret_key(cluster: Path) -> None:
 def test_group_writable_keys_directory_blocks_changes_and_is_reported(cluster: Path) -> None:
     directory = cluster / "keys"
     directory.chmod(0o770)
-    message = f"{directory} is writable by other users; check the allow-list for unknown keys, then run chmod go-w"
+    message = f"{directory} is writable by other users; check the allow-list for unknown keys, then run `chmod go-w"
     commands: tuple[tuple[str | Path, ...], ...] = (
         ("new", "operator:ana"), ("rotate", "server:a"), ("revoke", "server:a"),
         ("allow", next((directory / "allowed").glob("server-a.*"))),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shlex
+import subprocess
 import sys
 from contextlib import suppress
 
@@ -22,6 +23,14 @@ def test_wrapped_grafana_command_has_the_same_arguments():
     wrapped = wrap_command(command, 100)
     assert max(map(len, wrapped.splitlines())) <= 100 < len(command)
     assert shlex.split(wrapped.replace("\\\n", "")) == shlex.split(command)
+
+
+def test_command_is_not_wrapped_inside_quotes():
+    arguments = ["docker", "run", "-v", "/home/it's - mine/a -b", "--rm"]
+    wrapped = wrap_command(shlex.join(arguments), 10)
+    assert len(wrapped.splitlines()) == 3
+    printed = subprocess.run(["sh", "-c", f"printf '%s\\n' {wrapped}"], capture_output=True, text=True, check=True)
+    assert printed.stdout.splitlines() == arguments
 
 
 def test_event_is_dropped_if_nobody_reads_stderr(monkeypatch):
