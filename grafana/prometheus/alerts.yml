@@ -242,24 +242,45 @@ groups:
           description: "A program or faculty has reached a quota. Its requests are refused until an operator frees it."
           runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#limitreached"
 
+      # Two classes that want one room at the same hour are routine for a registrar. The next two alerts therefore fire
+      # only while rooms are allocated for the whole week: a room that is allocated by the hour has the state "shared".
       - alert: LabsExhausted
         expr: |
           max by (cluster) (
-            aulario_alerts_total{code=~"LABS_EXHAUSTED|NOT_ENOUGH_ROOMS"}
-              - aulario_alerts_total{code=~"LABS_EXHAUSTED|NOT_ENOUGH_ROOMS"} offset 15m
+            aulario_alerts_total{code="LABS_EXHAUSTED"} - aulario_alerts_total{code="LABS_EXHAUSTED"} offset 15m
               and on (cluster, instance) process_start_time_seconds == process_start_time_seconds offset 15m
-            or aulario_alerts_total{code=~"LABS_EXHAUSTED|NOT_ENOUGH_ROOMS"}
+            or aulario_alerts_total{code="LABS_EXHAUSTED"}
               and on (cluster, instance) process_start_time_seconds > time() - 960
-              unless resets(aulario_alerts_total{code=~"LABS_EXHAUSTED|NOT_ENOUGH_ROOMS"}[15m]) > 0
-            or round(increase(aulario_alerts_total{code=~"LABS_EXHAUSTED|NOT_ENOUGH_ROOMS"}[15m]))
+              unless resets(aulario_alerts_total{code="LABS_EXHAUSTED"}[15m]) > 0
+            or round(increase(aulario_alerts_total{code="LABS_EXHAUSTED"}[15m]))
           ) > 0
+          and on (cluster) max_over_time(aulario_rooms{kind="lab", state=~"held|confirmed"}[15m]) > 0
         for: 0s
         labels:
           severity: warning
         annotations:
-          summary: "A term of cluster {{ $labels.cluster }} has run out of labs or rooms"
+          summary: "A request in cluster {{ $labels.cluster }} found too few free labs"
           description: "Classrooms are lent as labs while they last; then requests are denied. The log names the term."
           runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#labsexhausted"
+
+      - alert: NotEnoughRooms
+        expr: |
+          max by (cluster) (
+            aulario_alerts_total{code="NOT_ENOUGH_ROOMS"} - aulario_alerts_total{code="NOT_ENOUGH_ROOMS"} offset 15m
+              and on (cluster, instance) process_start_time_seconds == process_start_time_seconds offset 15m
+            or aulario_alerts_total{code="NOT_ENOUGH_ROOMS"}
+              and on (cluster, instance) process_start_time_seconds > time() - 960
+              unless resets(aulario_alerts_total{code="NOT_ENOUGH_ROOMS"}[15m]) > 0
+            or round(increase(aulario_alerts_total{code="NOT_ENOUGH_ROOMS"}[15m]))
+          ) > 0
+          and on (cluster) max_over_time(aulario_rooms{state=~"held|confirmed"}[15m]) > 0
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          summary: "A request in cluster {{ $labels.cluster }} found too few suitable free rooms"
+          description: "It was denied or only partly granted. The log names the term."
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#notenoughrooms"
 
       - alert: ExpirySpike
         expr: |

@@ -611,6 +611,8 @@ tests:
   - name: "LabsExhausted: a term ran out of labs"
     interval: 30s
     input_series:
+      - series: 'aulario_rooms{cluster="c", instance="server-a", job="aulario-server", term="t", kind="lab", state="confirmed"}'
+        values: "60+0x64"
       - series: 'aulario_alerts_total{cluster="c", instance="server-a", job="aulario-server", code="LABS_EXHAUSTED"}'
         values: "0+0x4 1+0x60"
       - series: 'aulario_alerts_total{cluster="c", instance="server-b", job="aulario-server", code="LABS_EXHAUSTED"}'
@@ -628,18 +630,71 @@ tests:
             exp_annotations:
               description: "Classrooms are lent as labs while they last; then requests are denied. The log names the term."
               runbook_url: "docs/operate/troubleshooting.md#labsexhausted"
-              summary: "A term of cluster c has run out of labs or rooms"
+              summary: "A request in cluster c found too few free labs"
       - alertname: LabsExhausted
         eval_time: 25m
         exp_alerts: []
   - name: "LabsExhausted: overload is another alert"
     interval: 30s
     input_series:
+      - series: 'aulario_rooms{cluster="c", instance="server-a", job="aulario-server", term="t", kind="lab", state="confirmed"}'
+        values: "60+0x20"
       - series: 'aulario_alerts_total{cluster="c", instance="server-a", job="aulario-server", code="LABS_EXHAUSTED"}'
         values: "0+0x20"
       - series: 'aulario_alerts_total{cluster="c", instance="server-a", job="aulario-server", code="OVERLOAD"}'
         values: "0+1x20"
     alert_rule_test:
+      - alertname: LabsExhausted
+        eval_time: 5m
+        exp_alerts: []
+  - name: "NotEnoughRooms: a term ran out of classrooms, but not of labs"
+    interval: 30s
+    input_series:
+      - series: 'aulario_rooms{cluster="c", instance="server-a", job="aulario-server", term="t", kind="classroom", state="confirmed"}'
+        values: "380+0x40"
+      - series: 'aulario_rooms{cluster="c", instance="server-a", job="aulario-server", term="t", kind="lab", state="confirmed"}'
+        values: "1+0x40"
+      - series: 'aulario_alerts_total{cluster="c", instance="server-a", job="aulario-server", code="NOT_ENOUGH_ROOMS"}'
+        values: "0+0x4 1+0x35"
+    alert_rule_test:
+      - alertname: NotEnoughRooms
+        eval_time: 2m
+        exp_alerts: []
+      - alertname: NotEnoughRooms
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "warning"
+            exp_annotations:
+              description: "It was denied or only partly granted. The log names the term."
+              runbook_url: "docs/operate/troubleshooting.md#notenoughrooms"
+              summary: "A request in cluster c found too few suitable free rooms"
+      - alertname: LabsExhausted
+        eval_time: 5m
+        exp_alerts: []
+      - alertname: NotEnoughRooms
+        eval_time: 20m
+        exp_alerts: []
+  - name: "NotEnoughRooms, LabsExhausted: classes of a timetable clash"
+    interval: 30s
+    input_series:
+      - series: 'aulario_rooms{cluster="c", instance="server-a", job="aulario-server", term="t", kind="classroom", state="shared"}'
+        values: "2+0x10"
+      - series: 'aulario_rooms{cluster="c", instance="server-a", job="aulario-server", term="t", kind="classroom", state="confirmed"}'
+        values: "0+0x10"
+      - series: 'aulario_rooms{cluster="c", instance="server-a", job="aulario-server", term="t", kind="lab", state="shared"}'
+        values: "2+0x10"
+      - series: 'aulario_rooms{cluster="c", instance="server-a", job="aulario-server", term="t", kind="lab", state="confirmed"}'
+        values: "0+0x10"
+      - series: 'aulario_alerts_total{cluster="c", instance="server-a", job="aulario-server", code="NOT_ENOUGH_ROOMS"}'
+        values: "0+0x4 1+0x5"
+      - series: 'aulario_alerts_total{cluster="c", instance="server-a", job="aulario-server", code="LABS_EXHAUSTED"}'
+        values: "0+0x4 1+0x5"
+    alert_rule_test:
+      - alertname: NotEnoughRooms
+        eval_time: 5m
+        exp_alerts: []
       - alertname: LabsExhausted
         eval_time: 5m
         exp_alerts: []
@@ -1170,6 +1225,8 @@ tests:
   - name: "Counters whose first sample is not 0"
     interval: 15s
     input_series:
+      - series: 'aulario_rooms{cluster="c", instance="server-a", job="aulario-server", term="t", kind="lab", state="held"}'
+        values: "_ 60+0x80"
       - series: 'process_start_time_seconds{cluster="c", instance="server-a", job="aulario-server"}'
         values: "_ 10+0x80"
       - series: 'aulario_refusals_total{cluster="c", instance="server-a", job="aulario-server", code="LIMIT_REACHED"}'
@@ -1202,7 +1259,7 @@ tests:
             exp_annotations:
               description: "Classrooms are lent as labs while they last; then requests are denied. The log names the term."
               runbook_url: "docs/operate/troubleshooting.md#labsexhausted"
-              summary: "A term of cluster c has run out of labs or rooms"
+              summary: "A request in cluster c found too few free labs"
       - alertname: ExpirySpike
         eval_time: 1m
         exp_alerts:

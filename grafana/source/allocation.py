@@ -9,9 +9,7 @@ from grafana.source.panels import (
     COUNT,
     FAIR,
     GOOD,
-    MISSING,
-    NEUTRAL,
-    PER_SECOND,
+    REQUEST_RATE,
     SECONDS,
     SHARE,
     Board,
@@ -23,11 +21,14 @@ from grafana.source.panels import (
     stat,
 )
 from grafana.source.promql import CLUSTER, FACULTIES, SERVERS, WINDOW, current, events, peak, quantiles, while_up
-from grafana.source.shared import FIRING_ALERTS, STATUS_COLORS
+from grafana.source.shared import FIRING_ALERTS, NO_REQUESTS, NO_REQUESTS_TILE, STATUS_COLORS
 
 
-def _rooms(matchers: str, by: str = "cluster") -> str:
-    """Count rooms of the selected terms. Without a primary the recorded series can only be left from earlier."""
+def _rooms(matchers: str, by: str = "cluster, term") -> str:
+    """Count the rooms of each selected term. Terms share rooms, so a sum over terms would count them twice.
+
+    Without a primary the recorded series can only be left from earlier.
+    """
     rooms = f'cluster:aulario_rooms:primary{{{CLUSTER}, term=~"$term", {matchers}}}'
     return f"sum by ({by}) ({rooms}) and on (cluster) cluster:rsm_primaries:sum > 0"
 
@@ -40,13 +41,14 @@ def _leg(leg: str, title: str, description: str, matchers: str) -> Panel:
     queries = quantiles("aulario_request_seconds", f'{matchers}, leg="{leg}"', "cluster, pattern", "{{pattern}}")
     limits = (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD))
     return Panel(
-        title, description, SECONDS, queries, limits, Kind.POINTS, no_data="No results", ranked=True, log_scale=True
+        title, description, SECONDS, queries, limits, Kind.POINTS, no_data=NO_REQUESTS, ranked=True, log_scale=True
     )
 
 
 def _proposal_leg(leg: str, title: str, description: str, matchers: str) -> Panel:
     description += " Requests that take one round trip have no proposal and are not included."
-    return _leg(leg, title, description, matchers)._replace(no_data="No proposals: one round trip needs none")
+    no_data = "Appears with requests of a faculty without one_round_trip"
+    return _leg(leg, title, description, matchers)._replace(no_data=no_data)
 
 
 def _throughput(title: str, label: str, legend: str, names: str | None = None, width: int = 12) -> Panel:
@@ -58,46 +60,52 @@ def _throughput(title: str, label: str, legend: str, names: str | None = None, w
         rates = f"{rates} * {on} group_left (name) {info} or {on} {rates}"
     query = Query(rates, legend)
     description = "Results returned to programs per second."
-    return Panel(title, description, PER_SECOND, (query,), kind=Kind.STACK, width=width, ranked=True)
+    return Panel(title, description, REQUEST_RATE, (query,), kind=Kind.STACK, width=width, ranked=True)
+
+
+def _free_rooms(kind: str, title: str) -> Panel:
+    # No thresholds: in a healthy timetable, every room may be in use at some hour.
+    query = Query(_rooms(f'kind="{kind}", state="free"'), "{{term}}")
+    description = "Rooms without any allocation, by term. A room that is used for one hour a week is not counted."
+    return Panel(title, description, COUNT, (query,), kind=Kind.STATS, width=8, no_data=_NO_ROOMS)
 
 
 def _rooms_by_state(kind: str, title: str) -> Panel:
-    query = Query(_rooms(f'kind="{kind}", state!="mobile"', "cluster, state"), "{{state}}")
-    description = "Rooms by state, according to the primary. The states add up to all rooms of this kind."
-    colors = {"free": GOOD, "held": FAIR, "confirmed": NEUTRAL, "shared": "purple", "closed": MISSING}
-    return Panel(title, description, COUNT, (query,), kind=Kind.STACK, no_data=_NO_ROOMS, ranked=True, colors=colors)
+    query = Query(_rooms(f'kind="{kind}", state!="mobile"', "cluster, term, state"), "{{term}} {{state}}")
+    description = (
+        "Rooms by term and state, according to the primary. Held and confirmed rooms are taken for the whole week, "
+        "and shared ones at some hours. A term's states add up to all its rooms of this kind."
+    )
+    return Panel(title, description, COUNT, (query,), no_data=_NO_ROOMS, ranked=True)
 
 
-_NO_ROOMS: Final = "No open term, or no primary"
+_NO_ROOMS: Final = "Appears when a primary has an open term"
+_NO_FACULTY_TILE: Final = "Needs a running faculty"
 
 _OVERVIEW: Final = (
     stat(
-        "Results", "Results returned to programs per second, over the last minute.", PER_SECOND,
+        "Results", "Results returned to programs per second, over the last minute.", REQUEST_RATE,
         while_up(f"sum by (cluster) (cluster_status_pattern:aulario_results:rate1m{{{CLUSTER}}})", FACULTIES),
+        no_data=_NO_FACULTY_TILE,
     ),
     stat(
         "Granted", "Share of the results in the selected time that were ACCEPTED.", SHARE,
         _results_in_range(f'{FACULTIES}, status="ACCEPTED"') + f" / {_results_in_range(FACULTIES)}",
-        Limit(None, FAIR), Limit(0.8, GOOD), no_data="No results",
+        Limit(None, FAIR), Limit(0.8, GOOD), no_data=NO_REQUESTS_TILE,
     ),
     stat(
         "Slow requests", "Share slower than half a second, over the last five minutes. The objective is 1%.", SHARE,
         while_up(f"cluster:aulario_slow:ratio_5m{{{CLUSTER}}}", FACULTIES),
-        Limit(None, GOOD), Limit(0.01, FAIR), Limit(0.144, BAD), no_data="No results",
+        Limit(None, GOOD), Limit(0.01, FAIR), Limit(0.144, BAD), no_data=NO_REQUESTS_TILE,
     ),
     stat(
         "In progress", "Transactions that faculties have started and not finished.", COUNT,
         f"sum by (cluster) ({current('aulario_inflight', FACULTIES)})", Limit(None, GOOD), Limit(5_000, FAIR),
+        no_data=_NO_FACULTY_TILE,
     ),
-    stat(
-        "Free labs", "Free labs in the selected terms.", COUNT,
-        _rooms('kind="lab", state="free"'), Limit(None, BAD), Limit(1, FAIR), Limit(10, GOOD),
-    ),
-    stat(
-        "Free classrooms", "Free classrooms in the selected terms.", COUNT,
-        _rooms('kind="classroom", state="free"'), Limit(None, BAD), Limit(1, FAIR), Limit(50, GOOD),
-    ),
-    FIRING_ALERTS,
+    _free_rooms("classroom", "Free classrooms"),
+    FIRING_ALERTS._replace(width=16),
+    _free_rooms("lab", "Free labs"),
     _leg("program", "Whole request", "From a program's request to its result, at the faculty.", FACULTIES),
     Panel(
         "Results by status", "Results returned to programs, per step.", COUNT,
@@ -115,12 +123,12 @@ _LOAD: Final = Row(
         _throughput("Throughput by pattern", "pattern", "{{pattern}}"),
         Panel(
             "Refused requests", "Refused without effect: a queue or quota is full, or the server is not the primary.",
-            PER_SECOND,
+            REQUEST_RATE,
             (Query(f"sum by (cluster, code) (rate(aulario_refusals_total{{{CLUSTER}}}{WINDOW}))", "{{code}}"),),
             (Limit(None, GOOD), Limit(10, BAD)), ranked=True,
         ),
         Panel(
-            "Repeated requests", "Retries that were answered with the original result.", PER_SECOND,
+            "Repeated requests", "Retries that were answered with the original result.", REQUEST_RATE,
             (Query(f"sum by (cluster) (rate(aulario_duplicates_total{{{CLUSTER}}}{WINDOW}))", "retries"),),
         ),
         Panel(
@@ -141,7 +149,7 @@ _SHORTAGES: Final = Row(
         ),
         Panel(
             "Mobile labs", "Classrooms lent as labs. They are also counted as classrooms.", COUNT,
-            (Query(_rooms('kind="classroom", state="mobile"', "cluster, term"), "{{term}}"),),
+            (Query(_rooms('kind="classroom", state="mobile"'), "{{term}}"),),
             no_data=_NO_ROOMS, ranked=True,
         ),
         Panel(

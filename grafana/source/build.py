@@ -14,7 +14,18 @@ from grafana_foundation_sdk.models import common as display
 from grafana_foundation_sdk.models import dashboard as model
 from grafana_foundation_sdk.models.prometheus import PromQueryFormat
 
-from grafana.source.panels import COUNT, DATE, MISSING, PER_SECOND, SHARE, Board, Kind, Panel
+from grafana.source.panels import (
+    COUNT,
+    DATE,
+    EVENT_RATE,
+    MESSAGE_RATE,
+    MISSING,
+    REQUEST_RATE,
+    SHARE,
+    Board,
+    Kind,
+    Panel,
+)
 from grafana.source.promql import CLUSTER, firing
 
 SOURCE: Final = display.DataSourceRef(type_val="prometheus", uid="${datasource}")
@@ -39,7 +50,7 @@ PRIMARY_CHANGES: Final = (
 
 CRITICAL_ALERTS: Final = f"max by (cluster, alertname) (max_over_time({firing('critical')}[$__interval]))"
 
-_TILES: Final = (Kind.STAT, Kind.NAMES)
+_TILES: Final = (Kind.STAT, Kind.STATS, Kind.NAMES)
 
 
 def to_json(board: Board) -> str:
@@ -161,7 +172,7 @@ def _time_series(panel: Panel) -> Any:
         builder.scale_distribution(common.ScaleDistributionConfig().type(display.ScaleDistribution.LOG).log(10))
     else:
         builder.axis_soft_min(0)
-    if panel.unit in (COUNT, PER_SECOND, SHARE):
+    if panel.unit in (COUNT, REQUEST_RATE, EVENT_RATE, MESSAGE_RATE, SHARE):
         builder.axis_soft_max(1)  # otherwise a line at 0 gets an axis up to 100
     if panel.unit == COUNT:
         builder.decimals(0)
@@ -207,6 +218,8 @@ def _stat(panel: Panel) -> Any:
         .graph_mode(display.BigValueGraphMode.NONE)
         .text_mode(display.BigValueTextMode.AUTO)
     )
+    if panel.kind is Kind.STATS:
+        builder.text_mode(display.BigValueTextMode.VALUE_AND_NAME)
     if panel.kind is Kind.NAMES:
         builder.text_mode(display.BigValueTextMode.NAME).justify_mode(display.BigValueJustifyMode.CENTER)
     return builder
@@ -262,7 +275,7 @@ def _timeline(panel: Panel) -> Any:
     )
 
 
-_BUILDERS: Final = {Kind.STAT: _stat, Kind.NAMES: _stat, Kind.TABLE: _table, Kind.TIMELINE: _timeline}
+_BUILDERS: Final = {**dict.fromkeys(_TILES, _stat), Kind.TABLE: _table, Kind.TIMELINE: _timeline}
 
 
 def _configure(builder: Any, panel: Panel) -> Any:

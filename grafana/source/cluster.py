@@ -10,10 +10,10 @@ from grafana.source.panels import (
     BYTES,
     COUNT,
     DATE,
+    EVENT_RATE,
     FAIR,
     GOOD,
     NEUTRAL,
-    PER_SECOND,
     SECONDS,
     SHARE,
     Board,
@@ -39,9 +39,18 @@ from grafana.source.promql import (
     quantiles,
     while_up,
 )
-from grafana.source.shared import FIRING_ALERTS, IGNORED_MESSAGES, MEMORY, STATUS_COLORS, process_usage
+from grafana.source.shared import (
+    FIRING_ALERTS,
+    IGNORED_MESSAGES,
+    MEMORY,
+    NO_REQUESTS,
+    NO_REQUESTS_TILE,
+    STATUS_COLORS,
+    process_usage,
+)
 
 _PROCESS: Final = "{{instance}}"
+_NO_FAILOVER_TILE: Final = "Appears after a failover"
 _RETENTION: Final = "15d"
 _FAILOVER: Final = "cluster, epoch, primary"
 """The labels that identify a failover, whichever server reports it."""
@@ -67,7 +76,8 @@ def _latency(percent: int, window: str) -> str:
 def _latency_tile(percent: int, title: str) -> Panel:
     return stat(
         title, "From a program's request to its result, over the last five minutes. In a messenger: time to publish.",
-        SECONDS, _latency(percent, "[5m]"), Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD), no_data="No results",
+        SECONDS, _latency(percent, "[5m]"), Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD),
+        no_data=NO_REQUESTS_TILE,
     )  # fmt: skip
 
 
@@ -97,11 +107,11 @@ _OVERVIEW: Final = (
         "faculty has found the new primary: see Faculties without a primary. Planned switchovers do not count.",
         SECONDS,
         f"{_failover_seconds(_RETENTION)} and topk by (cluster) (1, {_failover_times(_RETENTION)})",
-        Limit(None, GOOD), Limit(3, BAD), no_data="None recorded",
+        Limit(None, GOOD), Limit(3, BAD), no_data=_NO_FAILOVER_TILE,
     ),
     stat(
         "Last failover was", "When the most recent failover of the last 15 days happened.", AGO,
-        f"max by (cluster) ({_failover_times(_RETENTION)}) * 1000", no_data="None recorded",
+        f"max by (cluster) ({_failover_times(_RETENTION)}) * 1000", no_data=_NO_FAILOVER_TILE,
     ),
     stat(
         "Failovers, 24 h", "Times that a backup replaced a failed primary, without planned switchovers.", COUNT,
@@ -117,14 +127,14 @@ _OVERVIEW: Final = (
     Panel(
         "Latency", "From a program's request to its result, at the faculty. In a messenger: time to publish.", SECONDS,
         tuple(Query(_latency(percent, WINDOW), f"p{percent}") for percent in (50, 95, 99)),
-        kind=Kind.POINTS, no_data="No results", log_scale=True,
+        kind=Kind.POINTS, no_data=NO_REQUESTS, log_scale=True,
     ),
     Panel(
         "Failed requests",
         "Requests for rooms that were refused (UNAVAILABLE) or timed out (UNKNOWN), per step. Faculties count them, so "
         "requests to a faculty that is down are missing. A denial for lack of rooms is not a failure.", COUNT,
         (Query(f"sum by (cluster, status) ({events('aulario_results_total', _FAILED)})", "{{status}}"),),
-        kind=Kind.BARS, no_data="No data from faculties", colors=STATUS_COLORS,
+        kind=Kind.BARS, no_data="Appears when Prometheus reaches a faculty", colors=STATUS_COLORS,
     ),
     Panel(
         "Servers", "The role of each server. A step in which it missed a scrape is shown as down.", COUNT,
@@ -152,7 +162,8 @@ _OVERVIEW: Final = (
             Query(f"{_failover_seconds('$__range', 'detect')} and {_IN_RANGE}", "Detect"),
             Query(f"{_failover_seconds('$__range', 'promote')} and {_IN_RANGE}", "Promote"),
         ),
-        kind=Kind.TABLE, no_data="None recorded", label_columns={"primary": "Primary", "epoch": "Epoch"},
+        kind=Kind.TABLE, no_data="Appears when a backup replaces a failed primary",
+        label_columns={"primary": "Primary", "epoch": "Epoch"},
     ),
 )  # fmt: skip
 
@@ -169,7 +180,7 @@ _REPLICATION: Final = Row(
             SECONDS, peak("cluster_instance:rsm_replication_lag_seconds:max"), Limit(None, GOOD), Limit(2, BAD),
         ),
         Panel(
-            "Events committed", "Events committed per second.", PER_SECOND,
+            "Events committed", "Events committed per second.", EVENT_RATE,
             (
                 Query(  # The commit point of a restarted server can be lower, which rate() takes for a counter reset.
                     f"max by (cluster) (rate(rsm_commit_seq{{{CLUSTER}}}{WINDOW})"
@@ -232,7 +243,7 @@ _CONNECTIONS: Final = Row(
                     "outage",
                 ),
             ),
-            kind=Kind.POINTS, no_data="None recorded", height=10,
+            kind=Kind.POINTS, no_data="Appears after a failover or switchover", height=10,
         ),
     ),
 )  # fmt: skip
@@ -265,16 +276,16 @@ _COMMITS: Final = Row(
         Panel(
             "Commit", "From sealing a batch until it is durable on every in-sync server.", SECONDS,
             quantiles("rsm_commit_seconds", CLUSTER),
-            (Limit(None, GOOD), Limit(0.3, BAD)), Kind.POINTS,
+            (Limit(None, GOOD), Limit(0.3, BAD)), Kind.POINTS, no_data=NO_REQUESTS,
         ),
         Panel(
             "Durable write", "One log write with its fsync. A write longer than stall_ms makes a server seem dead.",
             SECONDS, quantiles("rsm_fsync_seconds", CLUSTER, "cluster, instance", _PROCESS),
-            (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.3, BAD)), Kind.POINTS, ranked=True,
+            (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.3, BAD)), Kind.POINTS, no_data=NO_REQUESTS, ranked=True,
         ),
         Panel(
             "Events in a batch", "Events per fsync; grows with the load.", COUNT,
-            quantiles("rsm_batch_events", CLUSTER), kind=Kind.POINTS,
+            quantiles("rsm_batch_events", CLUSTER), kind=Kind.POINTS, no_data=NO_REQUESTS,
         ),
         Panel(
             "Waiting for a commit", "Age of the oldest uncommitted batch; the peak of each step.", SECONDS,
@@ -318,7 +329,7 @@ _REFUSED: Final = Row(
                     "{{instance}} {{socket}}: {{reason}}",
                 ),
             ),
-            kind=Kind.BARS, width=24, no_data="None recorded", ranked=True,
+            kind=Kind.BARS, width=24, no_data="Appears when a process refuses a peer's key", ranked=True,
         ),
         IGNORED_MESSAGES,
         Panel(

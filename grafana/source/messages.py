@@ -9,7 +9,8 @@ from grafana.source.panels import (
     COUNT,
     FAIR,
     GOOD,
-    PER_SECOND,
+    MESSAGE_RATE,
+    REQUEST_RATE,
     SECONDS,
     Board,
     Kind,
@@ -24,6 +25,7 @@ from grafana.source.promql import CLUSTER, WINDOW, current, down, events, peak, 
 from grafana.source.shared import FIRING_ALERTS, IGNORED_MESSAGES, MEMORY
 
 _SERVICES: Final = f'{CLUSTER}, job=~"aulario-(binder|store)"'
+_NO_MESSAGES: Final = "Appears when a user sends a message"
 _STORED: Final = f"cluster_instance:chat_messages:last{{{CLUSTER}}}"
 
 _OVERVIEW: Final = (
@@ -34,6 +36,7 @@ _OVERVIEW: Final = (
     stat(
         "Lock services", "Lock services registered with the binder. Sending needs one.", COUNT,
         f"max by (cluster) ({current('chat_lock_services')})", Limit(None, BAD), Limit(1, GOOD),
+        no_data="Needs a running binder",
     ),
     stat(
         "Stores", "Stores that respond. There should be five; sending needs two.", COUNT,
@@ -41,16 +44,19 @@ _OVERVIEW: Final = (
     ),
     stat("Clients", "Connected users and censors.", COUNT, f"sum by (cluster) ({current('chat_screens')})"),
     stat("Groups", "Chat groups that clients can subscribe to.", COUNT, f"max by (cluster) ({current('chat_groups')})"),
-    stat("Messages", "Stored messages and adverts.", COUNT, f"max by (cluster) ({current('chat_messages')})"),
+    stat(
+        "Messages", "Stored messages and adverts.", COUNT, f"max by (cluster) ({current('chat_messages')})",
+        no_data="Needs a running store",
+    ),
     FIRING_ALERTS,
     Panel(
         "Publishing", "From a message's arrival at the primary until it was sent to every subscriber.", SECONDS,
         quantiles("chat_publish_seconds", CLUSTER), (Limit(None, GOOD), Limit(0.5, BAD)), Kind.POINTS,
-        no_data="No messages", log_scale=True,
+        no_data=_NO_MESSAGES, log_scale=True,
     ),
     Panel(
         "Published and delivered", "Messages, adverts and notices per second. Each is delivered to many clients.",
-        PER_SECOND,
+        MESSAGE_RATE,
         (
             Query(f"sum by (cluster) (rate(chat_published_total{{{CLUSTER}}}{WINDOW}))", "published"),
             Query(f"sum by (cluster) (rate(chat_delivered_total{{{CLUSTER}}}{WINDOW}))", "delivered"),
@@ -111,7 +117,7 @@ _STORAGE: Final = Row(
         Panel(
             "Write", "From a message's arrival at a store until it is on disk.", SECONDS,
             quantiles("chat_write_seconds", CLUSTER, "cluster, instance", "{{instance}}"),
-            (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD)), Kind.POINTS, 24, no_data="No messages", ranked=True,
+            (Limit(None, GOOD), Limit(0.1, FAIR), Limit(0.5, BAD)), Kind.POINTS, 24, no_data=_NO_MESSAGES, ranked=True,
         ),
         Panel(
             "Waiting for the disk", "Queued writes and reads, at their peak. At 256 a store refuses more.", COUNT,
@@ -130,7 +136,7 @@ _LOCKS: Final = Row(
     "Locks",
     (
         Panel(
-            "Lock requests", "OK: granted. BUSY: other writers held the group for two seconds.", PER_SECOND,
+            "Lock requests", "OK: granted. BUSY: other writers held the group for two seconds.", REQUEST_RATE,
             (Query(f"sum by (cluster, code) (rate(chat_locks_total{{{CLUSTER}}}{WINDOW}))", "{{code}}"),),
             kind=Kind.STACK, ranked=True, colors={"OK": GOOD, "BUSY": FAIR},
         ),

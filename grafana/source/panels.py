@@ -10,7 +10,9 @@ SECONDS: Final = "s"
 BYTES: Final = "bytes"
 COUNT: Final = "locale"
 """A number with all its digits: the unit `short` would round 1,234 to 1.23 K."""
-PER_SECOND: Final = "cps"
+REQUEST_RATE: Final = "reqps"
+EVENT_RATE: Final = "eps"
+MESSAGE_RATE: Final = "mps"
 SHARE: Final = "percentunit"
 DATE: Final = "dateTimeAsIso"
 AGO: Final = "dateTimeFromNow"
@@ -22,11 +24,13 @@ BAD: Final = "red"
 NEUTRAL: Final = "blue"
 MISSING: Final = "#808080"
 
+NOT_SCRAPED: Final = "Appears when Prometheus reaches the cluster's processes"
+
 
 class Kind(Enum):
-    """The visualization of a panel. `STAT` shows a value and `NAMES` a tile for each series' name.
+    """The visualization of a panel. `STAT` shows one value, `STATS` each series' name and value, and `NAMES` its name.
 
-    `STAT`, `NAMES` and `TABLE` use instant queries.
+    These three and `TABLE` use instant queries.
     """
 
     LINES = "lines"
@@ -34,6 +38,7 @@ class Kind(Enum):
     STACK = "stack"
     BARS = "bars"
     STAT = "stat"
+    STATS = "stats"
     NAMES = "names"
     TABLE = "table"
     TIMELINE = "timeline"
@@ -65,7 +70,7 @@ class State(NamedTuple):
 
 
 class Panel(NamedTuple):
-    """A dashboard panel. The dashboard is 24 units wide. A panel without data shows `no_data`.
+    """A dashboard panel. The dashboard is 24 units wide. An empty panel shows `no_data`: what would fill it.
 
     Set `ranked` on a graph that can have more series than fit on a line. Its legend is then a table beside the graph,
     with the largest series first and without those that stayed at 0. Other legends show each series' `worst` value,
@@ -82,7 +87,7 @@ class Panel(NamedTuple):
     kind: Kind = Kind.LINES
     width: int = 12
     states: Mapping[int, State] = {}
-    no_data: str = "No data"
+    no_data: str = NOT_SCRAPED
     ranked: bool = False
     colors: Mapping[str, str] = {}
     worst: Literal["max", "min"] = "max"
@@ -116,7 +121,9 @@ class Board(NamedTuple):
     cluster_variable: str = "cluster"
 
 
-def stat(title: str, description: str, unit: str, expr: str, *limits: Limit, no_data: str = "No data") -> Panel:
-    """Return a stat panel with one value."""
+def stat(
+    title: str, description: str, unit: str, expr: str, *limits: Limit, no_data: str = "Needs a running server"
+) -> Panel:
+    """Return a stat panel with one value. It has room for about five words of `no_data`."""
     queries = (Query(expr, title),)
     return Panel(title, description, unit, queries, limits or (Limit(None, NEUTRAL),), Kind.STAT, 4, no_data=no_data)

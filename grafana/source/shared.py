@@ -13,6 +13,9 @@ STATUS_COLORS: Final = {
     "ACCEPTED": GOOD, "DENIED": FAIR, "CANCELED": NEUTRAL, "INVALID": "purple", "UNAVAILABLE": "orange", "UNKNOWN": BAD,
 }  # fmt: skip
 
+NO_REQUESTS: Final = "Appears with the first request: try aulario request"
+NO_REQUESTS_TILE: Final = "Appears after a request"
+
 _RULES_RUN: Final = f"cluster:rsm_primaries:sum{{{CLUSTER}}}"
 """Exists while Prometheus evaluates the rules for this cluster. Only then is the absence of alerts good news."""
 
@@ -23,7 +26,7 @@ FIRING_ALERTS: Final = Panel(
         Query(f"2 * max by (cluster, alertname) ({firing('critical')})", "{{alertname}}"),
         Query(f"max by (cluster, alertname) ({firing('warning')})", "{{alertname}}"),
         Query(f"0 * {_RULES_RUN} unless on (cluster) ({firing('critical')} or {firing('warning')})", "None"),
-        Query(f"-absent({_RULES_RUN})", "No data"),
+        Query(f"-absent({_RULES_RUN})", "Appears when Prometheus has loaded Aulario's rules"),
     ),
     (Limit(None, MISSING), Limit(0, GOOD), Limit(1, FAIR), Limit(2, BAD)), Kind.NAMES, 24,
 )  # fmt: skip
@@ -50,5 +53,5 @@ MEMORY: Final = process_usage(
 IGNORED_MESSAGES: Final = Panel(
     "Ignored messages", "Messages that were refused or dropped, per step, by reason.", COUNT,
     (Query(f"sum by (cluster, job, why) ({events('rsm_ignored_total')}) > 0", "{{job}}: {{why}}"),),
-    kind=Kind.BARS, no_data="None recorded", ranked=True,
+    kind=Kind.BARS, no_data="Appears when a process refuses or drops a message", ranked=True,
 )  # fmt: skip

@@ -22,8 +22,8 @@ ALERT_NAMES = (
     "ClockSkew", "ApplicationErrors",
     "WitnessMissing", "NoFaculty", "FacultyMissing",
     "EngineMissing", "FailoverSlow", "FailoverFlapping", "FsyncSlow", "LatencySLO", "Overloaded",
-    "LimitReached", "LabsExhausted", "ExpirySpike", "AuthRefusals", "StaleEpochWrites", "DiskFilling", "NoLockService",
-    "StorageDown", "StoreMissing", "ScreensMissEvents",
+    "LimitReached", "LabsExhausted", "NotEnoughRooms", "ExpirySpike", "AuthRefusals", "StaleEpochWrites", "DiskFilling",
+    "NoLockService", "StorageDown", "StoreMissing", "ScreensMissEvents",
 )  # fmt: skip
 
 
@@ -101,6 +101,19 @@ def test_stat_panels_use_instant_queries_and_are_gray_without_data(board: Path) 
     for panel in stats:
         assert all(target["instant"] and not target["range"] for target in panel["targets"]), panel["title"]
         assert color(panel, None) == "#808080", panel["title"]
+
+
+@pytest.mark.parametrize("board", BOARDS, ids=lambda board: board.stem)
+def test_an_empty_panel_says_what_would_fill_it(board: Path) -> None:
+    for panel in panels(board):
+        defaults = panel["fieldConfig"]["defaults"]
+        text = defaults["mappings"][0]["options"]["result"]["text"] if panel["type"] == "stat" else defaults["noValue"]
+        assert text.startswith(("Appears ", "Needs ")), panel["title"]
+
+
+def test_rates_of_requests_are_shown_in_requests_per_second() -> None:
+    rates = [panel for panel in panels(GRAFANA / "dashboards/allocation.json") if "per second" in panel["description"]]
+    assert {panel["fieldConfig"]["defaults"]["unit"] for panel in rates} == {"reqps"}
 
 
 def test_grafana_provisioning_does_not_override_the_default_data_source() -> None:

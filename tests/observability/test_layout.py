@@ -118,4 +118,4 @@ def test_proposal_graphs_are_collapsed_and_explain_why_they_may_be_empty():
     assert row["collapsed"]
     assert len(row["panels"]) == 4
     for panel in row["panels"]:
-        assert panel["fieldConfig"]["defaults"]["noValue"].startswith("No proposals")
+        assert panel["fieldConfig"]["defaults"]["noValue"].endswith("without one_round_trip")

@@ -236,7 +236,21 @@ def test_room_panel_ignores_a_deposed_primary_that_still_reports_as_primary(chec
     for name, epoch, free in (("a", 7, 167), ("b", 8, 0)):
         inputs += server(name, "primary", epoch=epoch)
         inputs.append(series("aulario_rooms", f"server-{name}", f"{free}x5", term="t", kind="classroom", state="free"))
-    check("5s", inputs, [shows("allocation: Free classrooms", 20, 0)], rules=True)
+    check("5s", inputs, [shows("allocation: Free classrooms", 20, (0, {"term": "t"}))], rules=True)
+
+
+def test_rooms_are_not_added_across_terms(check):
+    inputs = server("a", "primary", epoch=1)
+    for term, free in (("spring", 380), ("autumn", 12)):
+        for kind in ("classroom", "lab"):
+            inputs.append(series("aulario_rooms", "server-a", f"{free}x5", term=term, kind=kind, state="free"))
+    spring, autumn, free = {"term": "spring"}, {"term": "autumn"}, {"state": "free"}
+    expectations = []
+    for tile, graph in (("Free classrooms", "Classrooms"), ("Free labs", "Labs")):
+        expectations.append(shows(f"allocation: {tile}", 20, (380, spring), (12, autumn)))
+        expectations.append(shows(f"allocation: {graph}", 20, (380, spring | free), (12, autumn | free)))
+        assert "stacking" not in find_panel("allocation", graph)["fieldConfig"]["defaults"]["custom"]
+    check("5s", inputs, expectations, rules=True)
 
 
 def alert(name, severity, values, state="firing"):
@@ -263,7 +277,8 @@ def test_firing_alerts_are_named_and_colored_by_severity(check, board):
     ])  # fmt: skip
     panel = find_panel(board, "Firing alerts")
     assert panel["options"]["textMode"] == "name"
-    assert [target["legendFormat"] for target in panel["targets"]] == [*["{{alertname}}"] * 2, "None", "No data"]
+    legends = [target["legendFormat"] for target in panel["targets"]]
+    assert legends == ["{{alertname}}", "{{alertname}}", "None", "Appears when Prometheus has loaded Aulario's rules"]
     assert [color(panel, value) for value in (2, 1, 0, -1)] == ["red", "yellow", "green", "#808080"]
 
 

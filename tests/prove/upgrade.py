@@ -47,7 +47,7 @@ SOURCE: Final = ("es", "projections", "nodes", "ops")
 FACULTIES, PROGRAMS, CLIENTS = 2, 2, 2
 READY_WITHIN_S = 60.0
 DIGEST_WITHIN_S = 150.0
-LOAD_ALERTS: Final = frozenset({"LabsExhausted"})
+LOAD_ALERTS: Final = frozenset({"LabsExhausted", "NotEnoughRooms"})
 """Alerts that the load causes with or without an upgrade: it fills its terms."""
 
 
