@@ -58,10 +58,14 @@ def process_names(config: ClusterConfig, *, with_standby: bool = False) -> dict[
 
 def observe(config: ClusterConfig) -> Plain:
     """Query all processes concurrently and return the cluster status."""
+    return assemble(config, fetch_statuses(config))
+
+
+def fetch_statuses(config: ClusterConfig) -> dict[str, Plain | None]:
+    """Query all processes concurrently and return each one's `/status` by process name."""
     names = process_names(config, with_standby=True)
     with ThreadPoolExecutor(ASKING_AT_ONCE) as pool:
-        answers = dict(zip(names, pool.map(fetch_status, names.values()), strict=True))
-    return assemble(config, answers)
+        return dict(zip(names, pool.map(fetch_status, names.values()), strict=True))
 
 
 def assemble(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plain:

@@ -17,7 +17,7 @@ from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig, FacultyConfig
 from nodes.keys import principals
 from nodes.process.logs import logger
-from nodes.process.loop import PollRegistry, drain
+from nodes.process.loop import PollRegistry, drain, read_clock
 from nodes.replication.application_failures import FRONTEND, FailureReporter
 from nodes.replication.heartbeat_format import NODE_TOPIC, decode_node_beat
 from nodes.rooms import wire
@@ -38,6 +38,7 @@ from nodes.rooms.faculty.effects import (
 from nodes.rooms.faculty.metrics import FacultyMetrics
 from nodes.rooms.faculty.program_queues import BACKLOG_FULL, ProgramQueues, ReplyRoute
 from nodes.rooms.faculty.program_registry import ProgramRegistry
+from nodes.rooms.faculty.recent_latencies import RecentLatencies
 from nodes.rooms.faculty.unreachable_servers import UnreachableServers
 from nodes.rooms.latency_file import LatencyFileWriter
 from nodes.rooms.permissions import PROGRAMS
@@ -128,6 +129,7 @@ class FacultyShell:
         )
         self._timings = LatencyFileWriter(faculty.data)
         self._latency_samples: list[MeasuredResult] = []
+        self._recent_latencies = RecentLatencies()
         self._array_replies: dict[ReplyRoute[PeerSession], list[bytes]] = {}
         """The replies of this loop iteration to requests that came in arrays."""
         self._unreachable_servers = UnreachableServers(config.servers)
@@ -186,6 +188,7 @@ class FacultyShell:
             "unreached": self._unreachable_servers.unreached,
             "epoch": self.core.epoch,
             "in_flight": self.core.in_flight,
+            "recent_latencies_us": self._recent_latencies.counts(read_clock().boot_us),
         }
 
     def deadline(self) -> int:
@@ -350,6 +353,8 @@ class FacultyShell:
     def _record_timing(self, latency: RecordLatency) -> None:
         leg, duration_us, transaction_id, program_id, ended_us, status, code = latency
         self.metrics.observe(leg, duration_us)
+        if leg == "program":
+            self._recent_latencies.observe(duration_us, ended_us)
         self._latency_samples.append(
             (leg, self._pattern, status, self._faculty.id, program_id, transaction_id, ended_us, duration_us, code)
         )

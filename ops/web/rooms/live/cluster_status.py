@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
-from ops.cluster.status_polling import label, observe, processes_in
+from ops.cluster.status_polling import assemble, fetch_statuses, label, processes_in
 
 EVERY_S: Final = 1.0
 
@@ -22,23 +23,36 @@ class ClusterStatusCache:
         self._polled_s = float("-inf")
         self._answers: Mapping[str, Any] = {}
         self._seen_us: dict[str, int] = {}
+        self._latencies_us: Counter[int] = Counter()
 
     async def observed(self) -> ClusterStatus:
         """Return the status of all processes, refreshing it if it is more than a second old."""
         async with self._lock:
             if time.monotonic() - self._polled_s >= EVERY_S:
-                self._answers = await asyncio.to_thread(observe, self._config)
+                responses = await asyncio.to_thread(fetch_statuses, self._config)
+                self._answers = assemble(self._config, responses)
+                self._latencies_us = _combine_latencies(self._answers["faculties"], responses)
                 self._polled_s, now_us = time.monotonic(), time.time_ns() // 1_000
                 self._seen_us |= {label(process): now_us for process in processes_in(self._answers) if process["alive"]}
-        return ClusterStatus(self._answers, dict(self._seen_us))
+        return ClusterStatus(self._answers, dict(self._seen_us), self._latencies_us)
+
+
+def _combine_latencies(faculties: Iterable[Mapping[str, Any]], responses: Mapping[str, Any]) -> Counter[int]:
+    total: Counter[int] = Counter()
+    for faculty in faculties:
+        if faculty["alive"]:
+            # During an upgrade, a faculty of an older version reports no latencies.
+            total.update(dict(responses[label(faculty)].get("recent_latencies_us", ())))
+    return total
 
 
 class ClusterStatus(NamedTuple):
     """The status of the cluster's processes.
 
     `answers` holds their responses (see `ops.cluster.status_polling`). `seen_us` maps each process label to the time of
-    its last response.
+    its last response. `latencies_us` counts the recent requests of all responding faculties by latency.
     """
 
     answers: Mapping[str, Any]
     seen_us: Mapping[str, int]
+    latencies_us: Mapping[int, int]

@@ -1,4 +1,4 @@
-"""/sistema: the status of each process, including the active server and the number of log copies."""
+"""/sistema: the status of each process, the number of log copies, recent latency and the last failovers."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from ops.text.translations import Translations, moment
 from ops.web.rooms.actions.commands import operator_of
 from ops.web.rooms.live.cluster_status import ClusterStatus, ClusterStatusCache
 from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.views.system import last_failovers, latency_cells
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 
@@ -45,6 +46,8 @@ def routes(follower: LogFollower, status_cache: ClusterStatusCache) -> Sequence[
         return page(
             request, "rooms/system.html", rows=rows, silent=[row for row in rows if not row.is_alive],
             summary=_summary(cluster_status.answers["servers"], follower, translate),
+            latency=latency_cells(cluster_status.latencies_us, translate),
+            failovers=last_failovers(follower.history, translate),
             is_operator=operator_of(person_of(request)) is not None,
         )  # fmt: skip
 
@@ -64,7 +67,7 @@ def _summary(servers: Sequence[Mapping[str, Any]], follower: LogFollower, transl
 
 
 def _rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[ProcessRow]:
-    answers, seen_us = cluster_status
+    answers, seen_us = cluster_status.answers, cluster_status.seen_us
     servers = answers["servers"]
     head_seq = max((server["seq"] or 0 for server in servers if server["active"]), default=None)
     copies = next((in_sync(answers, server) for server in servers if server["active"]), set())
