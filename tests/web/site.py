@@ -1,4 +1,4 @@
-"""Browser helpers for the pages of a running cluster."""
+"""A cluster's pages and commands as tests use them, with an HTTP client or a browser."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from functools import cached_property
 from pathlib import Path
 from typing import Any, Final
+from urllib.parse import urlsplit
 
 import pytest
 from axe_playwright_python.sync_playwright import Axe
@@ -19,6 +20,9 @@ from ops.config.directory import config_in_force
 from ops.config.web_address import page_url
 from ops.web.command import new_link
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, spawn, wait_for
+from tests.unit.ops.command import json_lines
+from tests.web.client import Client
+from tests.web.in_process import InProcessCluster
 
 LANGUAGES: Final = {"es": "es-CO", "en": "en-GB"}
 THEMES: Final = ("light", "dark")
@@ -60,34 +64,50 @@ def new_context(browser: Browser, **options: Any) -> BrowserContext:
 
 
 class Site:
-    """A cluster, its web server and a browser."""
+    """A cluster and its web server. Only the tests that use a browser need `browser`."""
 
-    def __init__(self, cluster: RunningCluster, browser: Browser) -> None:
+    def __init__(self, cluster: RunningCluster | InProcessCluster, browser: Browser | None = None) -> None:
         self.cluster = cluster
         self.browser = browser
         self.url = page_url(cluster.config)
 
-    def run(self, *arguments: object, code: int = 0) -> None:
-        """Run a command, and wait until the web process has read its events."""
+    def run(self, *arguments: object, code: int = 0) -> str:
+        """Run a command and return its output, once the web server has read its events."""
         process = aulario(*arguments, "--dir", self.cluster.directory)
         assert process.returncode == code, process.stderr
         seq = self.cluster.active()["commit"]
         wait_for(lambda: (fetch_status(self.url) or {}).get("read", {}).get("rooms", 0) >= seq, "the news on the pages")
+        return process.stdout
 
-    def new_link(self) -> str:
-        """Return a new sign-in link, as `aulario web link` does."""
-        return new_link(self.cluster.directory, self.cluster.config)
+    def rows(self, *arguments: object) -> list[Any]:
+        """Run a command with `-o json` and return its rows."""
+        return json_lines(self.run(*arguments, "-o", "json"))
+
+    def new_link(self, *principals: str) -> str:
+        """Return a new sign-in link, as `aulario web link` does. By default it grants all of the cluster's keys."""
+        return new_link(self.cluster.directory, self.cluster.config, "\n".join(principals))
+
+    def browse(self, path: str, *principals: str, language: str = "es", signed_in: bool = True) -> Client:
+        """Open a page in a new HTTP client, signed in with all of the cluster's keys or only with `principals`."""
+        client = Client(self.url, language)
+        if principals:
+            client.sign_in(self.new_link(*principals))
+        elif signed_in:
+            client.cookies.update(self._session_cookies)
+        client.goto(path)
+        return client
 
     @cached_property
     def signed_in(self) -> Any:
-        """The cookies of a signed-in session."""
-        context = new_context(self.browser)
-        page = context.new_page()
-        page.goto(self.new_link())
-        page.wait_for_url(lambda url: "/entrar" not in url)
-        cookies = context.storage_state()
-        context.close()
-        return cookies
+        """The storage state of a browser that is signed in with all of the cluster's keys."""
+        scope = {"domain": urlsplit(self.url).hostname, "path": "/", "httpOnly": True, "sameSite": "Lax"}
+        return {"cookies": [{"name": name, "value": value, **scope} for name, value in self._session_cookies.items()]}
+
+    @cached_property
+    def _session_cookies(self) -> dict[str, str]:
+        client = Client(self.url)
+        client.sign_in(self.new_link())
+        return client.cookies
 
 
 class Visitor:

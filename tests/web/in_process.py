@@ -1,0 +1,226 @@
+"""A whole cluster and its web server in threads of the test process, with a clock that the test sets.
+
+The threads run the same functions as the processes of `aulario up`, on real ports and logs. There is no supervisor, so
+tests that kill a process or add a faculty need `tests.process.running_cluster`.
+"""
+
+from __future__ import annotations
+
+import gc
+import os
+import time
+from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import Future
+from contextlib import ExitStack, closing, contextmanager
+from datetime import datetime
+from functools import partial
+from pathlib import Path
+from threading import Thread
+from typing import Any, Final
+
+import pytest
+import structlog
+
+from es.log.directory_lock import DirectoryLock
+from nodes.config.cluster import BOTH, ClusterConfig
+from nodes.config.today import NOW_VARIABLE
+from nodes.keys.key_management import make_missing
+from nodes.process import logs
+from nodes.process.loop import Loop
+from nodes.replication import server as replication_server
+from nodes.replication import witness
+from nodes.replication.datadir import initialise
+from nodes.rooms.faculty import process as faculty
+from nodes.rooms.server import process as server
+from nodes.transport import sockets
+from ops.cluster.listen_address import listening
+from ops.cluster.status_polling import fetch_status, observe, unreadiness
+from ops.config.application_lookup import principals_of
+from ops.config.directory import log_directory, prepare, run_directory, term_on, write_running_config
+from ops.config.web_address import listen_port, page_url
+from ops.lab.scratch_directory import free_base_port
+from ops.terminal.time_zone import configured_zone, show_times_in
+from ops.web import process as web
+from ops.web.rooms import app as rooms_app
+from ops.web.rooms.actions import commands
+from ops.web.rooms.live import log_follower
+from tests.process.running_cluster import wait_for
+from tests.waiting import WITHIN_S
+
+NOW: Final = "2026-08-24 10:00"
+
+DEFAULT_SETTINGS: Final = {
+    "TZ": "UTC",
+    "AULARIO_WORKERS": "1",
+    # The threads share one interpreter lock with the test, so a pause must never count as a failure.
+    "AULARIO_TIMING_BEACON_MS": "100",
+    "AULARIO_TIMING_LEASE_MS": "60000",
+    "AULARIO_TIMING_STALL_MS": "60000",
+    "AULARIO_TIMING_SHRINK_MS": "60000",
+    "AULARIO_TIMING_GRACE_MS": "120000",
+    "AULARIO_TIMING_HB_INTERVAL_MS": "250",
+    "AULARIO_TIMING_HB_LIVENESS": "240",
+    "AULARIO_TIMING_ACK_TIMEOUT_MS": "60000",
+    "AULARIO_TIMING_ANSWER_MS": "60000",
+}
+
+
+class InProcessCluster:
+    """Has the methods of `RunningCluster` that only look at a cluster, and a clock."""
+
+    def __init__(self, directory: Path, config: ClusterConfig) -> None:
+        self.directory = directory
+        self.config = config
+
+    def set_time(self, now: str) -> None:
+        """Set the time that decides which meetings are over, for the servers, the pages and later commands."""
+        os.environ[NOW_VARIABLE] = now
+
+    def status(self) -> dict[str, Any]:
+        return observe(self.config)
+
+    def active(self) -> dict[str, Any]:
+        """Return the status of the primary, which never changes."""
+        return wait_for(lambda: fetch_status(self.config.server(self.config.preferred).http), "the primary's status")
+
+
+@contextmanager
+def in_process_cluster(
+    directory: Path, *, faculties: int = 2, settings: Mapping[str, str] | None = None
+) -> Iterator[InProcessCluster]:
+    """Run two servers, the witness, the faculties and the web server for the duration of the block.
+
+    `settings` are environment variables, as for `aulario up`. The clock starts at their `AULARIO_NOW`, or else at NOW,
+    and the default term is that of this date. Odd faculties use async, and even ones lbb. An `aulario.toml` that is
+    already in `directory` is used. Only one cluster can run at a time, because they would share the environment.
+    """
+    settings = {**DEFAULT_SETTINGS, NOW_VARIABLE: NOW, **(settings or {})}
+    settings.setdefault("AULARIO_TERM", term_on(datetime.fromisoformat(settings[NOW_VARIABLE])))
+    with ExitStack() as stack:
+        stack.enter_context(_environment(settings))
+        config = prepare(directory, base_port=free_base_port(), faculties=faculties, pattern=BOTH, overrides={})
+        initialise(config)
+        make_missing(config.keys, principals_of(config))
+
+        # Commands find the configuration of a running cluster through this lock and file.
+        run_directory(directory).mkdir(exist_ok=True)
+        stack.callback(DirectoryLock(run_directory(directory)).release)
+        write_running_config(directory, config)
+        stack.enter_context(_logging_to(log_directory(directory) / "cluster.log"))
+        stack.callback(show_times_in, configured_zone())
+        show_times_in(config.time_zone)
+
+        stack.enter_context(_node(witness, partial(witness.run, config)))
+        for name in (item.name for item in config.servers):
+            stack.enter_context(_node(replication_server, partial(server.run, config, name)))
+        if config.faculties:
+            stack.enter_context(_node(faculty, lambda: faculty.run(config, [item.id for item in config.faculties])))
+        stack.enter_context(_web_server(directory, config))
+        cluster = InProcessCluster(directory, config)
+        wait_for(lambda: unreadiness(cluster.status()) is None, "a ready cluster")
+        wait_for(lambda: (fetch_status(page_url(config)) or {}).get("read", {}).get("rooms"), "pages that read the log")
+        yield cluster
+
+
+@contextmanager
+def _environment(settings: Mapping[str, str]) -> Iterator[None]:
+    try:
+        with pytest.MonkeyPatch.context() as patch:
+            for name in [name for name in os.environ if name.startswith("AULARIO_")]:
+                patch.delenv(name)
+            for name, value in settings.items():
+                patch.setenv(name, value)
+            time.tzset()
+            yield
+    finally:
+        time.tzset()
+
+
+@contextmanager
+def _logging_to(path: Path) -> Iterator[None]:
+    previous = structlog.get_config()
+    path.parent.mkdir(exist_ok=True)
+    with closing(logs.configure(log_file=path)):
+        try:
+            yield
+        finally:
+            structlog.configure(**previous)
+
+
+@contextmanager
+def _thread(run: Callable[[], None], started: Future[Callable[[], None]]) -> Iterator[None]:
+    """Call `run` in a thread, and re-raise its exception. `run` must pass its stop function to `started`."""
+    finished: Future[None] = Future()
+
+    def run_and_report() -> None:
+        try:
+            finished.set_result(run())
+        except BaseException as error:  # noqa: BLE001 - raised in the test's thread
+            finished.set_exception(error)
+            if not started.done():
+                started.set_exception(error)
+
+    Thread(target=run_and_report, daemon=True).start()
+    stop = started.result(WITHIN_S)
+    try:
+        yield
+    finally:
+        if not finished.done():
+            stop()
+        finished.result(WITHIN_S)
+
+
+class _ThreadLoop(Loop):
+    """An event loop that leaves signals to the test process."""
+
+    def stop_on_signals(self) -> None:
+        pass
+
+    def on_signal(self, number: object, act: object) -> None:
+        pass
+
+
+@contextmanager
+def _node(module: Any, run: Callable[[], None]) -> Iterator[None]:
+    """Run a node's main function, without the signal handlers and process-wide tuning that `module` would set up."""
+    started: Future[Callable[[], None]] = Future()
+
+    def run_loop(loop: Loop, participant: Any, *closers: Callable[[], None], is_ready: bool = True) -> None:
+        started.set_result(loop.stop)
+        try:
+            loop.run(participant)
+        finally:
+            for close in closers:
+                close()
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(module, "Loop", _ThreadLoop)
+        patch.setattr(module, "run_process", run_loop)
+        with _thread(run, started):
+            patch.undo()
+            yield
+
+
+@contextmanager
+def _web_server(directory: Path, config: ClusterConfig) -> Iterator[None]:
+    started: Future[Callable[[], None]] = Future()
+
+    class StoppableServer(web._WebServer):
+        async def main_loop(self) -> None:
+            started.set_result(lambda: setattr(self, "should_exit", True))
+            await super().main_loop()
+
+    with ExitStack() as stack:
+        stack.callback(gc.set_threshold, *gc.get_threshold())
+        patch = stack.enter_context(pytest.MonkeyPatch.context())
+        patch.setattr(web, "_WebServer", StoppableServer)
+        patch.setattr(web, "interrupt_on_signals", lambda: None)
+        # A page normally waits only a few seconds for the result of a write, so load could change what it shows.
+        patch.setattr(rooms_app, "CommandSender", partial(rooms_app.CommandSender, wait_s=WITHIN_S / 2))
+        patch.setattr(log_follower, "READ_WITHIN_S", WITHIN_S / 2)
+        # The web server leaves its ZeroMQ contexts to the end of the process.
+        contexts = stack.enter_context(ExitStack())
+        patch.setattr(commands, "context", lambda: contexts.enter_context(sockets.context()))
+        listeners = stack.enter_context(listening("the web server", None, listen_port(config)))
+        stack.enter_context(_thread(lambda: web.serve(directory, config, listeners), started))
+        yield
