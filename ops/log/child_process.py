@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import pickle
 import signal
@@ -12,17 +13,23 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, BinaryIO, NoReturn, TypeAlias
 
+from nodes.process.forked_child import detach_from
+
 Send: TypeAlias = Callable[[Any], None]
 
 
 class ForkedChild:
-    """Call `run(send)` in a copy of this process, which must have no threads or sockets.
+    """Call `run(send)` in a copy of this process.
+
+    A process with threads or sockets must pass `detached`, so that the child closes the descriptors that it inherits.
+    `run` must then not log, use ZeroMQ or the event loop, or take any other lock that a thread of the parent uses.
 
     This avoids `multiprocessing`, which is slow to import and does not let a daemonic child have children.
     """
 
-    def __init__(self, run: Callable[[Send], None]) -> None:
+    def __init__(self, run: Callable[[Send], None], *, detached: bool = False) -> None:
         _flush_streams()  # otherwise both processes would write the buffered output
+        parent_pid = os.getpid()
         read_end, write_end = os.pipe()
         self._pipe = os.fdopen(read_end, "rb")
         self._exit_code: int | None = None
@@ -30,7 +37,7 @@ class ForkedChild:
             self._pid = os.fork()
             if self._pid == 0:
                 self._pipe.close()
-                _run_and_exit(run, sender)
+                _run_and_exit(partial(_run_detached, run, parent_pid, write_end) if detached else run, sender)
 
     def receive(self) -> Any:
         """Return the next message. Raise EOFError if the child has exited."""
@@ -80,6 +87,13 @@ class SpawnedChild:
 
 def _run_with_connection(run: Callable[[Send], None], connection: Any) -> None:
     run(connection.send)
+
+
+def _run_detached(run: Callable[[Send], None], parent_pid: int, pipe_descriptor: int, send: Send) -> None:
+    detach_from(parent_pid, keep=pipe_descriptor)
+    gc.freeze()  # collect the child's own garbage, but never finalize an object of the parent
+    gc.enable()
+    run(send)
 
 
 def _run_and_exit(run: Callable[[Send], None], pipe: BinaryIO) -> NoReturn:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 from es.codec import Batch
 from es.errors import LogMissing, WrongCluster
@@ -16,6 +17,27 @@ from ops.terminal.exit_codes import INTEGRITY, CommandExit
 
 GONE_MAX_S = 60.0
 """How long to wait for a replacement after the log file disappears."""
+
+
+class CommittedEvent(NamedTuple):
+    """An event that is known to be committed, and the hex hash of its batch, as in a receipt."""
+
+    seq: int
+    hash: str
+
+
+def proven_commit_seq(log: LmdbLog, known: CommittedEvent | None) -> int:
+    """Return the log's commit point, or the end of the batch of a later event that is known to be committed.
+
+    A server replies first, and stores the commit point only with its next write or heartbeat. The hash of a batch
+    covers all earlier batches, so a log that has the same hash is committed up to there.
+    """
+    commit_seq = log.commit_seq()
+    if known is not None and known.seq > commit_seq:
+        stamp = log.stamp_at(known.seq)
+        if stamp is not None and stamp.hash.hex() == known.hash:
+            return stamp.last_seq
+    return commit_seq
 
 
 class LogTailer:
@@ -43,8 +65,10 @@ class LogTailer:
         # An inode is not reused while its file is open.
         self._file, _ = _file_in(data_dir)
         self._log: LmdbLog | None = LmdbLog.open(data_dir, readonly=True)
-        self._read: tuple[int, int] | None = None
-        """The file's modification time and newest readable write before it was last read to the end.
+        self.known_committed: CommittedEvent | None = None
+        """Set this to read up to an event before the server has stored its commit point."""
+        self._read: tuple[int, int, CommittedEvent | None] | None = None
+        """The file's modification time, its newest readable write and `known_committed` before the last full read.
 
         The time only detects a file that was overwritten in place. It changes before a commit is readable.
         """
@@ -57,9 +81,11 @@ class LogTailer:
         cluster or server, CommandExit if the replacement has a different history, or LogError.
         """
         file, written_ns = _file_in(self._data_dir)
-        if self._log is not None and (newest := (written_ns, self._log.newest_write())) != self._read:
-            yield from self._unread(self._log)  # even if its file was removed
-            self._read = newest
+        if self._log is not None:  # even if its file was removed
+            version = written_ns, self._log.newest_write(), self.known_committed
+            if version != self._read:
+                yield from self._unread(self._log)
+                self._read = version
         if file is None:
             self._on_missing()
             return
@@ -69,7 +95,7 @@ class LogTailer:
 
     def commit_seq(self) -> int:
         """Return the sequence number of the last committed event, or 0 while the log is missing."""
-        return 0 if self._log is None else self._log.commit_seq()
+        return 0 if self._log is None else proven_commit_seq(self._log, self.known_committed)
 
     def close(self) -> None:
         """Close the log."""
@@ -78,7 +104,7 @@ class LogTailer:
             self._log = None
 
     def _unread(self, log: LmdbLog) -> Iterator[Batch]:
-        batches = committed(log, max(self._head.seq, 1))
+        batches = committed(log, max(self._head.seq, 1), self.commit_seq())
         if self._head != EMPTY:
             last = next(batches, None)
             if last is None:

@@ -48,14 +48,16 @@ class SubprocessIterator(Generic[_Item]):
     If reading the log kills the child, raise LogDamaged naming `path`, the log's data directory or its cluster's
     directory. If the child dies for another reason, raise SubprocessKilled.
 
-    By default the child is forked, which takes milliseconds. A process with threads or sockets must pass `afresh` to
-    spawn a new interpreter instead; `read` is then pickled. The child blocks until its results are consumed, and exits
-    with the thread that started it.
+    By default the child is forked, which takes milliseconds. A process with threads or sockets must pass either
+    `detached` (see `ForkedChild`), or `afresh` to spawn a new interpreter; `read` is then pickled. The child blocks
+    until its results are consumed, and exits with the thread that started it.
     """
 
-    def __init__(self, path: Path, read: Callable[[], Iterator[_Item]], *, afresh: bool = False) -> None:
+    def __init__(
+        self, path: Path, read: Callable[[], Iterator[_Item]], *, afresh: bool = False, detached: bool = False
+    ) -> None:
         self._path = path
-        start = SpawnedChild if afresh else ForkedChild
+        start = SpawnedChild if afresh else partial(ForkedChild, detached=detached)
         with only_while_waiting():  # defer interrupts: a child interrupted during startup prints a traceback
             self._child: SpawnedChild | ForkedChild = start(partial(_send_items, os.getpid(), read))
 

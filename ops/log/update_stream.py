@@ -6,10 +6,13 @@ import time
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
-from es.log.base import EMPTY, LogHead
+from es.log.base import LogHead
 from ops.log.follow import LogTailer
+
+if TYPE_CHECKING:
+    from multiprocessing.connection import Connection
 
 POLL_S: Final = 0.2
 SILENT_S: Final = 0.8
@@ -31,9 +34,10 @@ class LogUpdate(NamedTuple):
     trouble: str | None = None
 
 
-def news_of(data_dir: Path, after: LogHead = EMPTY) -> Iterator[LogUpdate]:
+def stream_updates(data_dir: Path, after: LogHead, wakeups: Connection) -> Iterator[LogUpdate]:
     """Yield a log's committed batches that follow `after`, then poll for new ones every POLL_S seconds.
 
+    A message on `wakeups` causes an immediate poll. It is the newest `CommittedEvent` that the parent knows, or None.
     Errors of `LogTailer` propagate.
     """
     notices: list[str] = []
@@ -52,4 +56,10 @@ def news_of(data_dir: Path, after: LogHead = EMPTY) -> Iterator[LogUpdate]:
             if time.monotonic() >= due_s or len(notices) != notices_sent:
                 notices_sent, due_s = len(notices), time.monotonic() + SILENT_S
                 yield LogUpdate(tuple(chunk), log.commit_seq(), is_all=True, trouble=notices[-1] if notices else None)
-            time.sleep(POLL_S)
+            timeout_s = POLL_S
+            while wakeups.poll(timeout_s):
+                try:
+                    log.known_committed = wakeups.recv()
+                except EOFError:  # the parent has exited
+                    return
+                timeout_s = 0  # one poll serves all queued messages

@@ -20,7 +20,7 @@ from nodes.rooms.clients.operator_client import RegistrarRequest, correction_req
 from nodes.rooms.clients.ordered_requests import ask_in_order
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.messages import NOT_RETRIED, TermChangeReply
+from nodes.rooms.wire.messages import NOT_RETRIED, Receipt, TermChangeReply
 from nodes.rooms.wire.older_releases import ignored_fields
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res
 from nodes.transport.curve import security_of
@@ -104,7 +104,8 @@ class BulkSubmission:
         self._security: Callable[[int], SocketSecurity] = cache(
             lambda faculty_id: security_of(target.config, principals.program(faculty_id))
         )
-        self._unanswered_count = self._changed_seq = 0
+        self._unanswered_count = 0
+        self._change_receipts: list[Receipt | None] = []
         self._supports_hours: set[int] = set()
         self.takes_whole_week = False
         """True if a result lacked the requested meeting times, because an older faculty or server ignored them."""
@@ -165,10 +166,16 @@ class BulkSubmission:
         return self._unresolved(self._requests.values())
 
     @property
+    def last_receipt(self) -> Receipt | None:
+        """The receipt of the newest event that a reply has named."""
+        receipts = [*self._change_receipts, *(response.receipt for response in self.results.values())]
+        return max(filter(None, receipts), key=lambda receipt: receipt.seq, default=None)
+
+    @property
     def last_seq(self) -> int:
         """The newest event that a reply has named, or 0."""
-        receipts = (response.receipt for response in self.results.values())
-        return max([self._changed_seq, *(receipt.seq for receipt in receipts if receipt)])
+        receipt = self.last_receipt
+        return 0 if receipt is None else receipt.seq
 
     @property
     def is_complete(self) -> bool:
@@ -226,7 +233,7 @@ class BulkSubmission:
             raise CommandExit(f"no primary answered {principal}: run the same command again", UNREACHABLE)
         if "since" in ignored_fields(request, answer):
             self.ignored_notes[request.transaction_id] = PAST_CHANGED
-        self._changed_seq = max(self._changed_seq, answer.receipt.seq if answer.receipt else 0)
+        self._change_receipts.append(answer.receipt)
         return answer
 
     def _withdraw(self) -> bool:

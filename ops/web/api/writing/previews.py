@@ -15,7 +15,7 @@ from ops.web.rooms.actions.dry_runs import dry_run_in_child
 
 async def preview(api: ApiContext, command: BookingCommand) -> DryRun:
     """Return the result that a command would have. Raises the ApiError with which it would be refused."""
-    result = await run_in_threadpool(dry_run_in_child, api.config, command, api.history.seq, today())
+    result = await run_in_threadpool(dry_run_in_child, api.config, command, api.history.head, today())
     if result is None:
         raise unavailable("no log on this machine can be read")
     if (answer := result.refusal) is not None:

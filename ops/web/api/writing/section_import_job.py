@@ -98,7 +98,8 @@ class SectionImport(NamedTuple):
             await run_in_threadpool(sender.run, is_unattended=True)
         except CommandExit as error:
             raise unavailable(str(error).removesuffix(": run the same command again")) from None
-        await wait_until_readable(api, submission.last_seq)
+        # The results of unchanged rows come from the preview, which can be ahead of the read model.
+        await wait_until_readable(api, max(submission.last_seq, submission.preview.seq))
         if submission.takes_whole_week:
             raise ApiError(500, FOR_WHOLE_WEEK.removeprefix("note: "), code=FAILED)
         if not submission.is_complete:

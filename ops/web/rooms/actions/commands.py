@@ -20,7 +20,7 @@ from nodes.transport.sockets import Context, context
 from ops.rooms.services.server_requests import ask_primary, is_unanswered
 from ops.rooms.services.submit import ask_faculty
 from ops.web.authentication import SignedInUser
-from ops.web.rooms.live.log_follower import READ_WITHIN_S, LogFollower
+from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomCell
 from projections.rooms.commands import INVALID, Answer, CorrectPlacements, Proposal, Reserve
 from projections.rooms.decisions.requested_changes import PLACEMENT_CHANGES_MAX
@@ -44,7 +44,7 @@ TOO_MANY: Final = "TOO_MANY"
 CHANGED: Final = "CHANGED"
 """A code used only by the pages, for a form that displayed allocations that have changed since."""
 
-Result = TypeVar("Result")
+Result = TypeVar("Result", bound=RegistrarAnswer | Proposal | None)
 
 
 def operator_of(person: SignedInUser | None) -> Principal | None:
@@ -98,15 +98,15 @@ async def wait_for_number(
 
     With `held`, a pending proposal is sufficient.
     """
-    try:
-        async with asyncio.timeout(READ_WITHIN_S):
-            while True:
-                for lifecycle in follower.requests.with_id(transaction_id):
-                    if lifecycle.faculty_id == faculty_id and (held or lifecycle.result != HELD):
-                        return lifecycle.number
-                await asyncio.sleep(0.05)
-    except TimeoutError:
+
+    def find_number() -> int | None:
+        for lifecycle in follower.requests.with_id(transaction_id):
+            if lifecycle.faculty_id == faculty_id and (held or lifecycle.result != HELD):
+                return lifecycle.number
         return None
+
+    await follower.wait_until(lambda: find_number() is not None)
+    return find_number()
 
 
 class CommandSender:
@@ -182,7 +182,10 @@ class CommandSender:
             self._in_flight[key].add_done_callback(lambda _: self._in_flight.pop(key))
         answer: asyncio.Future[Result] = self._in_flight[key]
         await asyncio.wait([answer], timeout=max(wait_s, self._wait_s))
-        return answer.result() if answer.done() else None
+        reply = answer.result() if answer.done() else None
+        if isinstance(reply, RegistrarAnswer):
+            self._follower.note_receipt(reply.receipt)
+        return reply
 
     def _start_thread(self, send: Callable[[Context], Result]) -> asyncio.Future[Result]:
         loop = asyncio.get_running_loop()

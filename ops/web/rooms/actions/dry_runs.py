@@ -1,31 +1,54 @@
-"""Dry-run a correction on the state in the local log. The child process imports this module, so it imports little."""
+"""Rebuild the state from a local log in a child process, and dry-run a correction on it.
+
+The child is forked, because a new interpreter would take most of a second to start. It can open the logs because the
+web process never does. It must not use the read model, which another thread may have been changing during the fork.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import closing
 from datetime import date
-from functools import partial
+from pathlib import Path
 
 from es.errors import EsError
+from es.log.base import LogHead
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.catalog_file import rooms_of
-from ops.log.reader import furthest, logs_here, place_of, read_committed
+from ops.log.follow import CommittedEvent, proven_commit_seq
+from ops.log.reader import held_by_all, logs_here, opened, place_of, read_committed
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.rooms.services.correction_effects import BookingCommand, DryRun, dry_run
 from ops.terminal.exit_codes import CommandExit
 
 
-def dry_run_in_child(config: ClusterConfig, command: BookingCommand, seq: int, today: date) -> DryRun | None:
-    """Dry-run a correction on a state that includes event `seq`. Return None if no local log is readable."""
+def dry_run_in_child(
+    config: ClusterConfig, command: BookingCommand, history_head: LogHead, today: date
+) -> DryRun | None:
+    """Dry-run a correction on the state from `read_state`. Return None if no local log is readable."""
+
+    def read() -> Iterator[DryRun]:
+        yield dry_run(read_state(config, history_head), command, today)
+
     try:
-        read = partial(_read, config, command, seq, today)
-        with closing(SubprocessIterator(place_of(logs_here(config)), read, afresh=True)) as child:
+        with closing(SubprocessIterator(place_of(logs_here(config)), read, detached=True)) as child:
             return next(child)
     except (SubprocessKilled, EsError, OSError, CommandExit):
         return None
 
 
-def _read(config: ClusterConfig, command: BookingCommand, seq: int, today: date) -> Iterator[DryRun]:
-    yield dry_run(read_committed(furthest(logs_here(config)), Fold([rooms_of(config)]), seq), command, today)
+def read_state(config: ClusterConfig, history_head: LogHead) -> Fold:
+    """Return the newest committed state in the local logs. Call this in a child process.
+
+    `history_head` is the end of the read model, which can be ahead of the commit points that the logs have stored.
+    """
+    known = CommittedEvent(history_head.seq, history_head.hash.hex())
+    commit_seqs: dict[Path, int] = {}
+    for data_dir in logs_here(config):
+        with opened(data_dir) as log:
+            commit_seqs[data_dir] = proven_commit_seq(log, known)
+    data_dir, end_seq = max(commit_seqs.items(), key=lambda item: item[1])
+    if len(commit_seqs) == len(config.servers):  # another client may have received its reply just now
+        end_seq = max(end_seq, held_by_all(list(commit_seqs)))
+    return read_committed(data_dir, Fold([rooms_of(config)]), end_seq)

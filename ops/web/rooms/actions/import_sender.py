@@ -10,7 +10,6 @@ from nodes.config.cluster import ClusterConfig
 from ops.rooms.services.bulk_submit import BulkSubmission
 from ops.rooms.services.import_sending import send_import
 from ops.rooms.services.preview_mismatches import MismatchCause, cause_of
-from ops.rooms.services.term_for_import import import_history
 from ops.web.rooms.actions.imports import ImportJob
 from ops.web.rooms.live.log_follower import LogFollower
 from projections.rooms.planning.import_options import ImportOptions
@@ -45,10 +44,10 @@ class ImportSender:
 
     async def _causes(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
         """Read the history on the event loop, which is the only place where it changes."""
+        self._follower.note_receipt(submission.last_receipt)
         await self._follower.reads(submission.last_seq)
         if not submission.is_complete:  # the next preview must know what this import has done so far
-            job = self._job
-            job.context = job.context._replace(history=import_history(self._follower.history, job.term))
+            self._job.note_history(self._follower.history)
         return [cause_of(self._follower.history, mismatch) for mismatch in submission.mismatches]
 
     def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:

@@ -14,12 +14,11 @@ from typing import Final, NamedTuple
 from starlette.concurrency import run_in_threadpool
 
 from es.errors import EsError
-from es.replication.fold import Fold
+from es.log.base import EMPTY, LogHead
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import RequestImport
 from nodes.rooms import principals
-from nodes.rooms.catalog_file import rooms_of
-from ops.log.reader import furthest, logs_here, place_of, read_committed
+from ops.log.reader import logs_here, place_of
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.rooms.services.bulk_submit import BulkSubmission
 from ops.rooms.services.import_limits import ExceededLimit, exceeded_limit
@@ -30,6 +29,7 @@ from ops.rooms.services.term_for_import import import_history
 from ops.terminal.exit_codes import CommandExit
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.actions.commands import operator_of
+from ops.web.rooms.actions.dry_runs import read_state
 from ops.web.rooms.actions.import_archive import FileStore, ImportFile
 from ops.web.rooms.actions.new_faculties import UnknownFaculties
 from ops.web.rooms.actions.uploads import FileReview
@@ -94,6 +94,7 @@ class ImportJob:
     file: ImportFile | None = None
     stored_key: str | None = None
     store_error: str | None = None
+    _history_head: LogHead = EMPTY
     _previewed: threading.Event = field(default_factory=threading.Event)
 
     @property
@@ -122,15 +123,19 @@ class ImportJob:
         earlier_preview = None if self.submission is None else self.submission.preview
         self.version += 1
         self.options = self.options._replace(since=default_start(whole_term=self.whole_term))
-        self.context = self.context._replace(
-            history=import_history(history, self.term), unclear=unclear_names(self.parsed_file)
-        )
+        self.context = self.context._replace(unclear=unclear_names(self.parsed_file))
+        self.note_history(history)
         self.planning, self.submission, self.error = PlanningProgress(), None, None
         self.differences, self.refusal, self.was_outdated = [], None, False
         self._previewed.clear()
         await run_in_threadpool(_preview_slots.acquire)
         threading.Thread(target=self._finish_refresh, args=(config, earlier_preview), daemon=True).start()
         await self.wait_for_preview(wait_s)
+
+    def note_history(self, history: RequestHistory) -> None:
+        """Base the next preview on a state that includes all of `history`. Call this on the event loop."""
+        self.context = self.context._replace(history=import_history(history, self.term))
+        self._history_head = history.head
 
     async def store_file(self, store: FileStore) -> None:
         """Store the uploaded file for download. A failure does not stop the import."""
@@ -169,10 +174,17 @@ class ImportJob:
     ) -> ListPreview | None:
         """Return a preview, or None if no local log is readable."""
         dry_run = partial(
-            _dry_run, config, self.parsed_file.requests, self.term, options, earlier_preview, self.context
+            _dry_run,
+            config,
+            self._history_head,
+            self.parsed_file.requests,
+            self.term,
+            options,
+            earlier_preview,
+            self.context,
         )
         try:
-            with closing(SubprocessIterator(place_of(logs_here(config)), dry_run, afresh=True)) as child:
+            with closing(SubprocessIterator(place_of(logs_here(config)), dry_run, detached=True)) as child:
                 while isinstance(item := next(child), PlanningProgress):
                     self.planning = item
                 return item
@@ -213,6 +225,7 @@ def changeable_faculties(config: ClusterConfig, person: SignedInUser | None) -> 
 
 def _dry_run(
     config: ClusterConfig,
+    history_head: LogHead,
     requests: Sequence[ImportedRequest],
     term: str,
     options: ImportOptions,
@@ -221,7 +234,7 @@ def _dry_run(
 ) -> Iterator[PlanningProgress | ListPreview]:
     """Yield the planner's progress at intervals, and finally the preview. Runs in a child process."""
     gc.set_threshold(YOUNG_OBJECTS_MAX)
-    state = read_committed(furthest(logs_here(config)), Fold([rooms_of(config)]))
+    state = read_state(config, history_head)
     progress = PlanningProgress()
 
     def record(phase: Phase, assigned_count: int) -> None:

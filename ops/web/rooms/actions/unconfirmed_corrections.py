@@ -93,7 +93,7 @@ class CorrectionPreviews:
         history = self._history
         seq, calendar = history.seq, calendar_of(history, command.term, {})
         old_sections = sections_in(history, command) if command.term in history.terms else {}
-        result = await run_in_threadpool(dry_run_in_child, self._config, command, seq, today())
+        result = await run_in_threadpool(dry_run_in_child, self._config, command, history.head, today())
         if result is None:
             return Res(command.transaction_id, UNAVAILABLE, NO_PREVIEW)
         if (answer := result.refusal) is not None:

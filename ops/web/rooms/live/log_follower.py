@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import threading
 import time
 from collections.abc import Callable, Collection, Mapping
 from contextlib import closing, suppress
 from functools import partial
+from multiprocessing.connection import Connection, Pipe
 from typing import Final, NamedTuple
 
 from es.codec import Batch, decode_batch, stamp_of
@@ -18,8 +20,10 @@ from es.machine import UnknownEvent
 from es.process_priority import pause_after
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.replication.snapshots.files import SnapshotFiles
+from nodes.rooms.wire.messages import Receipt
+from ops.log.follow import CommittedEvent
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
-from ops.log.update_stream import LogUpdate, news_of
+from ops.log.update_stream import LogUpdate, stream_updates
 from ops.terminal.exit_codes import CommandExit
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogReader
@@ -34,6 +38,9 @@ Readers report several times a second, even if idle.
 """
 
 READ_WITHIN_S: Final = 2.0
+WAKE_INTERVAL_S: Final = 0.01
+"""How often the readers poll their logs while a response waits for an event."""
+
 RETRY_S: Final = 5.0
 """The delay before reopening an unreadable log, which may have been repaired in the meantime."""
 
@@ -89,7 +96,7 @@ class LogFollower:
 
     Each log is read by its own child process and relayed by its own thread, so a damaged log cannot block the others. A
     batch is committed if any log has it as committed: the first copy to arrive is applied, and later copies are
-    compared with it. All other public methods are read-only.
+    compared with it. No other public method changes the read model.
     """
 
     def __init__(self, config: ClusterConfig) -> None:
@@ -103,6 +110,9 @@ class LogFollower:
         self._is_stopping = threading.Event()
         self._threads: list[threading.Thread] = []
         self._children: dict[str, SubprocessIterator[LogUpdate]] = {}
+        self._wakeup_pipes: list[Connection] = []
+        self._known_committed: CommittedEvent | None = None
+        self._applied = asyncio.Event()
         self._ends: dict[str, int] = {}
         self._diverged_at: dict[str, int] = {}
         self._errors: dict[str, str] = {}
@@ -120,7 +130,10 @@ class LogFollower:
         loop = asyncio.get_running_loop()
         for server in self._servers:
             name = f"log of {server.name}"
-            thread = threading.Thread(target=self._follow, args=(server, loop), name=name, daemon=True)
+            wakeups, wakeup_pipe = Pipe(duplex=False)
+            os.set_blocking(wakeup_pipe.fileno(), False)
+            self._wakeup_pipes.append(wakeup_pipe)
+            thread = threading.Thread(target=self._follow, args=(server, wakeups, loop), name=name, daemon=True)
             self._threads.append(thread)
             thread.start()
 
@@ -131,13 +144,28 @@ class LogFollower:
             child.close()
         for thread in self._threads:
             await asyncio.to_thread(thread.join)
+        for pipe in self._wakeup_pipes:
+            pipe.close()
+
+    def note_receipt(self, receipt: Receipt | None) -> None:
+        """Record that a reply's event is committed, so that waiting for it need not outlast a server's heartbeat."""
+        if receipt is not None and (self._known_committed is None or receipt.seq > self._known_committed.seq):
+            self._known_committed = CommittedEvent(receipt.seq, receipt.hash)
 
     async def reads(self, seq: int) -> None:
         """Wait until the read model includes event `seq`, for at most READ_WITHIN_S seconds."""
-        with suppress(TimeoutError):
-            async with asyncio.timeout(READ_WITHIN_S):
-                while self.history.seq < seq:
-                    await asyncio.sleep(0.02)
+        await self.wait_until(lambda: self.history.seq >= seq)
+
+    async def wait_until(self, condition: Callable[[], bool]) -> None:
+        """Read new events without delay until `condition` holds, for at most READ_WITHIN_S seconds."""
+        deadline_s = time.monotonic() + READ_WITHIN_S
+        while not condition() and time.monotonic() < deadline_s:
+            for pipe in self._wakeup_pipes:
+                with suppress(OSError):  # the pipe is closed, or full because its log is not here or its reader hangs
+                    pipe.send(self._known_committed)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(WAKE_INTERVAL_S):
+                    await self._applied.wait()
 
     async def hash_of(self, seq: int) -> str | None:
         """Return the hex hash of the batch containing event `seq`, as in receipts, or None if it is not read yet."""
@@ -164,18 +192,18 @@ class LogFollower:
 
     # -- Methods that run in a log's thread
 
-    def _follow(self, server: ServerConfig, loop: asyncio.AbstractEventLoop) -> None:
-        while not self._is_stopping.is_set():
-            if (server.data / DATA_FILE).exists():
-                error_text = self._relay(server, loop)
-                loop.call_soon_threadsafe(self._on_reader_exit, server.name, error_text)
-            self._is_stopping.wait(RETRY_S)
+    def _follow(self, server: ServerConfig, wakeups: Connection, loop: asyncio.AbstractEventLoop) -> None:
+        with wakeups:
+            while not self._is_stopping.is_set():
+                if (server.data / DATA_FILE).exists():
+                    error_text = self._relay(server, wakeups, loop)
+                    loop.call_soon_threadsafe(self._on_reader_exit, server.name, error_text)
+                self._is_stopping.wait(RETRY_S)
 
-    def _relay(self, server: ServerConfig, loop: asyncio.AbstractEventLoop) -> str:
+    def _relay(self, server: ServerConfig, wakeups: Connection, loop: asyncio.AbstractEventLoop) -> str:
         """Relay updates from a log's child process until it ends. Return the error message, or "" if stopping."""
-        with closing(
-            SubprocessIterator(server.data, partial(news_of, server.data, self._begins_after), afresh=True)
-        ) as child:
+        read = partial(stream_updates, server.data, self._begins_after, wakeups)
+        with closing(SubprocessIterator(server.data, read, afresh=True)) as child:
             self._children[server.name] = child
             try:
                 while not self._is_stopping.is_set():
@@ -220,6 +248,8 @@ class LogFollower:
             self._live_s, self._live_us = time.monotonic(), time.time_ns() // 1_000
         if self.history.seq > known_seq:
             self._on_change(self._change_after(known_seq))
+            self._applied.set()
+            self._applied.clear()
 
     def _read(self, name: str, batches: Collection[bytes]) -> None:
         """Apply new batches, and compare known batches with those already applied. Raises UnknownEvent."""

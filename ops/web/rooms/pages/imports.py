@@ -51,6 +51,9 @@ PATH: Final = "/pedir/lista"
 PLANNING_PATIENCE_S: Final = 1.5
 """How long a request waits for a plan before the page shows the planner's progress instead."""
 
+SENDING_PATIENCE_S: Final = 0.5
+"""The same for sending, so that a short list shows its results at once and not with the page's next refresh."""
+
 
 def _forbidden_faculties(job: ImportJob, config: ClusterConfig, person: SignedInUser | None) -> Sequence[str]:
     """Return the names of the file's faculties for which the user may not request rooms."""
@@ -237,8 +240,10 @@ class _ImportPages:
             job.submission = BulkSubmission(job.requests, target, preview, operator=operator)
         job.is_sending, job.error, job.refusal, job.differences, job.was_outdated = True, None, None, [], False
         sender = ImportSender(job, self._config, self._follower, approve=lambda _preview: False)
-        threading.Thread(target=_send, args=(job, sender), daemon=True).start()
+        sending = threading.Thread(target=_send, args=(job, sender), daemon=True)
+        sending.start()
         await job.store_file(FileStore(self._directory))
+        await run_in_threadpool(sending.join, SENDING_PATIENCE_S)
 
 
 def _apply_choices(job: ImportJob, fields: FormData, person: SignedInUser) -> bool:

@@ -19,7 +19,7 @@ from es.log.base import LogWrite, NodeIdentity
 from es.log.chain_rules import head_of
 from es.log.lmdb_log import LmdbLog
 from nodes.process.parent_death import die_with_parent
-from ops.log.follow import GONE_MAX_S, LogTailer
+from ops.log.follow import GONE_MAX_S, CommittedEvent, LogTailer
 from ops.terminal.exit_codes import INTEGRITY, CommandExit
 from tests.contract.chains import IDENTITY, chain
 
@@ -91,6 +91,22 @@ def test_newly_committed_batches_are_returned_once(follower: Follower) -> None:
     assert (follower.news(), follower.news()) == (BATCHES[3:4], [])
     follower.add(BATCHES[5:])
     assert (follower.news(), follower.notices) == (BATCHES[4:], [])
+
+
+def test_a_known_committed_event_is_read_before_its_commit_point_is_stored(follower: Follower) -> None:
+    follower.add(BATCHES[3:], commit_seq=BATCHES[2].last_seq)
+    assert follower.news() == []
+    follower.log.known_committed = CommittedEvent(BATCHES[4].first_seq, BATCHES[4].hash.hex())
+    assert (follower.news(), follower.log.commit_seq()) == (BATCHES[3:5], BATCHES[4].last_seq)
+    follower.add([], commit_seq=BATCHES[5].last_seq)
+    assert follower.news() == BATCHES[5:]
+
+
+@pytest.mark.parametrize("seq", [BATCHES[3].last_seq, BATCHES[4].last_seq], ids=["another hash", "past the end"])
+def test_a_committed_event_that_the_log_lacks_does_not_commit_its_batches(follower: Follower, seq: int) -> None:
+    follower.add(BATCHES[3:4], commit_seq=BATCHES[2].last_seq)
+    follower.log.known_committed = CommittedEvent(seq, BATCHES[4].hash.hex())
+    assert (follower.news(), follower.log.commit_seq()) == ([], BATCHES[2].last_seq)
 
 
 def test_a_poll_during_a_commit_does_not_hide_that_commit(follower: Follower) -> None:

@@ -18,6 +18,7 @@ from es.log.base import LogWrite, NodeIdentity
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from nodes.config.cluster import ClusterConfig, one_host
 from nodes.replication.snapshots.files import SnapshotFiles
+from nodes.rooms.wire.messages import Receipt
 from ops.log.update_stream import PORTION_BATCHES
 from ops.web.rooms.live import log_follower as module
 from ops.web.rooms.live.log_follower import HistoryUpdate, LogFollower
@@ -47,12 +48,12 @@ def a_history(*transactions: str) -> Driver:
     return driver
 
 
-def store(config: ClusterConfig, server: str, batches: list[Batch]) -> None:
-    """Add committed batches to a server's log."""
+def store(config: ClusterConfig, server: str, batches: list[Batch], *, is_committed: bool = True) -> None:
+    """Add batches to a server's log."""
     path = next(entry.data for entry in config.servers if entry.name == server)
     is_new = not (path / DATA_FILE).exists()
     log = LmdbLog.create(path, NodeIdentity("campus", server, "7f3e")) if is_new else LmdbLog.open(path)
-    log.write(LogWrite(batches, commit_seq=batches[-1].last_seq))
+    log.write(LogWrite(batches, commit_seq=batches[-1].last_seq if is_committed else None))
     log.close()
 
 
@@ -97,6 +98,45 @@ def test_event_committed_in_either_log_is_applied_once(config: ClusterConfig) ->
             assert await follower.hash_of(driver.batches[-1].last_seq + 1) is None
 
     asyncio.run(test())
+
+
+def test_a_receipt_makes_its_event_readable_before_the_commit_point_is_stored(config: ClusterConfig) -> None:
+    driver = a_history("first")
+    store(config, "a", driver.batches)
+    stored = len(driver.batches)
+    driver.allocate("confirmed", 1, 0)
+    confirmed = driver.batches[-1]
+    driver.allocate("unconfirmed", 1, 0)
+    store(config, "a", driver.batches[stored:], is_committed=False)
+
+    async def test() -> None:
+        async with following(config) as (follower, _):
+            await until(lambda: follower.freshness().is_live)
+            assert not follower.requests.with_id("confirmed")
+            follower.note_receipt(Receipt(confirmed.epoch, confirmed.last_seq, confirmed.hash.hex(), copies=2))
+            follower.note_receipt(Receipt(confirmed.epoch, 1, driver.batches[0].hash.hex(), copies=2))  # of a retry
+            async with asyncio.timeout(WITHIN_S):
+                while not follower.requests.with_id("confirmed"):
+                    await follower.reads(confirmed.last_seq)
+            assert follower.history.seq == confirmed.last_seq
+
+    asyncio.run(test())
+
+
+def test_waiting_is_not_blocked_by_a_log_that_has_no_reader(
+    config: ClusterConfig, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(module, "WAKE_INTERVAL_S", 0)
+    monkeypatch.setattr(module, "READ_WITHIN_S", WITHIN_S)
+    wakeups = iter(range(1_500))  # more than fit in a pipe
+
+    async def test() -> None:
+        async with following(config) as (follower, _):
+            follower.note_receipt(Receipt(1, 1, "0" * 64, copies=2))
+            await follower.wait_until(lambda: next(wakeups, None) is None)
+
+    asyncio.run(test())
+    assert list(wakeups) == []
 
 
 @pytest.mark.parametrize(
