@@ -84,7 +84,7 @@ def idle(against: Path | None, rounds: int) -> None:
     for checkout in alternating(against, rounds + 1):
         with (
             TemporaryDirectory(prefix="aulario-bench-") as root,
-            _running(checkout, ("--dir", f"{root}/cluster", "--base-port", str(free_base_port()))) as pid,
+            running_up(checkout, ("--dir", f"{root}/cluster", "--base-port", str(free_base_port()))) as pid,
         ):
             time.sleep(SETTLE_S)
             before_s = tree_s(pid)
@@ -110,12 +110,12 @@ def _children_processor_s() -> float:
 
 def _time_until_ready(checkout: Checkout, options: Sequence[str]) -> float:
     start_s = time.monotonic()
-    with _running(checkout, options):
+    with running_up(checkout, options):
         return time.monotonic() - start_s
 
 
 @contextmanager
-def _running(checkout: Checkout, options: Sequence[str]) -> Iterator[int]:
+def running_up(checkout: Checkout, options: Sequence[str]) -> Iterator[int]:
     """Run `aulario up`, and yield its process id once it is ready."""
     with checkout.start("up", *options, "-o", "json", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as process:
         assert process.stdout is not None
