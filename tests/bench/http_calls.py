@@ -120,7 +120,7 @@ def _measure_round(checkout: Checkout, sections: int) -> dict[str, float]:
         before_s = tree_s(pid)
         time.sleep(IDLE_S)
         figures["idle load, % of a core"] = 100 * (tree_s(pid) - before_s) / IDLE_S
-        figures["idle memory (PSS), MB"] = _tree_memory_kb(pid) / 1_024
+        figures["idle memory, MB"] = _tree_memory_kb(pid) / 1_024
     return figures
 
 
@@ -145,8 +145,8 @@ def _running(checkout: Checkout) -> Iterator[tuple[Path, int]]:
 
 
 def _tree_memory_kb(pid: int) -> int:
-    """Return the proportional set size of a process and its descendants, which counts each shared page once."""
-    own_kb = int(Path(f"/proc/{pid}/smaps_rollup").read_text().split("\nPss:")[1].split()[0])
+    """Return the anonymous memory of a process and its descendants, counting each shared page once."""
+    own_kb = int(Path(f"/proc/{pid}/smaps_rollup").read_text().split("\nPss_Anon:")[1].split()[0])
     return own_kb + sum(map(_tree_memory_kb, children_of(pid)))
 
 
