@@ -7,9 +7,10 @@ from typing import Final, NamedTuple
 
 from nodes.imports.columns import ColumnVocabulary, cell_at, header_of, named_columns
 from nodes.imports.files.csv_editor import edit_csv
+from nodes.imports.files.sheet_xml import is_xlsx
 from nodes.imports.files.tables import SEPARATORS, DecodedFile, Row, SourceRow, Table
 from nodes.imports.files.workbook import HEADER_ROWS_MAX
-from nodes.imports.files.xlsx_editor import SheetCells, edit_xlsx, is_xlsx, values_as_xlsx
+from nodes.imports.files.xlsx_editor import SheetCells, edit_xlsx, values_as_xlsx
 from nodes.imports.table_detection import select_tables, title_row
 from projections.rooms.planning.preview import ImportedRequest
 

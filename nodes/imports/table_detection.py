@@ -437,7 +437,7 @@ def _read_table(table: Table, vocabulary: ColumnVocabulary, column_names: str | 
         if header is not None:
             notes.append(Diagnostic("titles", (vocabulary.key,), (table.rows[header.row_index].line,)))
     rows = table.rows if header is None else table.rows[header.row_index + 1 :]
-    check_length(rows)
+    check_length(rows, is_truncated=table.is_truncated)
     rows = strip_zero_decimals(rows)
     if column_names is not None:
         columns = named_columns(column_names, header, vocabulary)

@@ -219,6 +219,7 @@ def _read_people_file(
 ) -> Mapping[str, Sequence[str]]:
     """Read a file of people and return their groups by name. Exits if the file or any name is invalid."""
     from nodes.imports.files.diagnostics import InvalidImportFile  # imported late: no other command needs these
+    from nodes.imports.files.tables import read_content
     from ops.chat.people_import import UnknownNameColumn, read_people
 
     merged_names: list[str] = []
@@ -234,7 +235,7 @@ def _read_people_file(
         return True
 
     try:
-        people = read_people(file.read(), is_same_person, existing_names)
+        people = read_people(read_content(file), is_same_person, existing_names)
     except (InvalidImportFile, UnknownNameColumn) as error:
         raise CommandExit(f"{file.name}: {printable(str(error))}", REFUSED) from None
     for principal in people:

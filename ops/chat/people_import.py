@@ -14,8 +14,9 @@ from typing import Final, NamedTuple, TypeAlias
 from es.name_validation import composed, plain
 from nodes.config.text_encoding import decoded
 from nodes.imports.cells import is_placeholder, labels_in
-from nodes.imports.files.diagnostics import InvalidImportFile
-from nodes.imports.files.tables import Row, decoded_as_western, read_source
+from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
+from nodes.imports.files.tables import Row, Table, decoded_as_western, iter_lines, read_source
+from nodes.imports.files.workbook import ROWS_MAX
 from nodes.keys.principals import is_person_name
 
 _NAME, _GIVEN, _MIDDLE, _SURNAME, _GROUP, _EMAIL, _NUMBER = range(7)
@@ -37,6 +38,9 @@ _TITLES: Final = {
 _FIELD_OF: Final = {title: field for field, titles in _TITLES.items() for title in titles.split()}
 _NOT_IN_TITLES: Final = re.compile(r"\[.*\]|[\W_]")
 """Ignored in titles, so that `First Name [Required]`, `first_name` and `Apellido(s)` are recognized."""
+
+TEXT_ROWS_MAX: Final = 500_000
+"""The row limit of a text file. It allows a row for each of five groups of the 100 000 people that a chat can have."""
 
 TITLE_ROWS_MAX: Final = 10
 
@@ -175,7 +179,7 @@ def _full_name(values: Mapping[int, Sequence[str]]) -> str:
 
 def _rows(data: bytes) -> Sequence[Row]:
     try:
-        tables = read_source(data).tables
+        tables = read_source(data, text_rows_max=TEXT_ROWS_MAX).tables
     except InvalidImportFile as error:
         if error.diagnostic.code != "no_table":
             raise
@@ -183,5 +187,19 @@ def _rows(data: bytes) -> Sequence[Row]:
             text = decoded(data)
         except UnicodeDecodeError:
             text = decoded_as_western(data) or ""  # read_source has refused other code pages
-        return [Row(number, [line]) for number, line in enumerate(text.splitlines(), 1) if line.strip()]
-    return max(tables, key=lambda table: table.evenness).rows
+        tables = [_single_column(text)]
+    table = max(tables, key=lambda table: table.evenness)
+    if table.is_truncated:
+        rows_max = TEXT_ROWS_MAX if table.sheet is None else ROWS_MAX
+        raise InvalidImportFile(Diagnostic("too_long", (str(rows_max),)))
+    return table.rows
+
+
+def _single_column(text: str) -> Table:
+    rows = []
+    for number, line in enumerate(iter_lines(text), 1):
+        if line.strip():
+            rows.append(Row(number, [line.rstrip("\r\n")]))
+        if len(rows) > TEXT_ROWS_MAX:
+            break
+    return Table(rows, len(rows), is_truncated=len(rows) > TEXT_ROWS_MAX)

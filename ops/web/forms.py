@@ -1,4 +1,4 @@
-"""Parse HTML form submissions."""
+"""Parse HTML form submissions, refusing oversized ones while they arrive."""
 
 from __future__ import annotations
 
@@ -8,16 +8,30 @@ from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
-from ops.web.security_middleware import BODY_BYTES_MAX
+from ops.web.security_middleware import BODY_BYTES_MAX, limit_body
 
 FIELDS_MAX: Final = 4_000
 """Maximum number of form fields. A form can have one field per room of a term."""
 
+FORM_BYTES_MAX: Final = 1_000_000
+"""Maximum size of a form without a file. The largest one renames every room of a term, which takes under 500 KB."""
 
-async def form_of(request: Request) -> FormData:
+FIELD_BYTES_MAX: Final = 200_000
+"""Maximum size of one field, since decoding takes up to 80 times as much memory. The longest is an encoded URL."""
+
+
+async def form_of(request: Request, *, accepts_file: bool = False) -> FormData:
     """Return a request's form fields. Raises HTTPException without Starlette's untranslated detail text."""
+    is_multipart = request.headers.get("content-type", "").lower().startswith("multipart/form-data")
+    bytes_max = BODY_BYTES_MAX if accepts_file and is_multipart else FORM_BYTES_MAX
+    if int(request.headers.get("content-length", 0)) > bytes_max:
+        raise HTTPException(413)
+    # A chunked body has no Content-Length, so its bytes are counted too.
+    limited_request = Request(request.scope, limit_body(request.receive, bytes_max))
     try:
-        return await request.form(max_fields=FIELDS_MAX, max_part_size=BODY_BYTES_MAX)
+        return await limited_request.form(
+            max_files=1 if accepts_file else 0, max_fields=FIELDS_MAX, max_part_size=FIELD_BYTES_MAX
+        )
     except HTTPException as error:
-        is_urlencoded = request.headers.get("content-type", "").startswith("application/x-www-form-urlencoded")
-        raise HTTPException(413 if is_urlencoded else error.status_code) from None  # such a form fails only on size
+        # Starlette reports its limits as 400, but a URL-encoded form can fail only on size.
+        raise HTTPException(error.status_code if is_multipart else 413) from None

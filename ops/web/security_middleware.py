@@ -90,7 +90,7 @@ class _SecurityMiddleware:
         elif scope["type"] == "websocket":
             await self._app(scope, receive, send)
         else:
-            await self._app(scope, _limit_body(receive), send_guarded)
+            await self._app(scope, limit_body(receive, BODY_BYTES_MAX), send_guarded)
 
 
 def is_from_proxy(scope: Scope) -> bool:
@@ -118,14 +118,15 @@ def _is_cross_site(scope: Scope) -> bool:
     return not is_own_origin if site is None else site != "same-origin"
 
 
-def _limit_body(receive: Receive) -> Receive:
+def limit_body(receive: Receive, bytes_max: int) -> Receive:
+    """Wrap an ASGI `receive` so that it raises a 413 as soon as the body exceeds `bytes_max`."""
     received_bytes = 0
 
     async def receive_bounded() -> Message:
         nonlocal received_bytes
         message = await receive()
         received_bytes += len(message.get("body", b""))
-        if received_bytes > BODY_BYTES_MAX:
+        if received_bytes > bytes_max:
             raise HTTPException(413)
         return message
 

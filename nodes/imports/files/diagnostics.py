@@ -16,6 +16,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     "broken": "this spreadsheet cannot be read ({0}): save it as CSV",
     "too_large": "this spreadsheet takes too much time or memory: copy the table to a new file, or save it as CSV",
     "too_long": "the file has more than {0} rows",
+    "too_many_bytes": "the file is larger than {0} MB: copy the table to a new file",
     "no_header": "line {0} is not a recognized header: {1}",
     "grid": "this is a timetable grid with courses in its cells: list one section per row, with columns for the "
             "course, day and times",

@@ -10,9 +10,10 @@ import posixpath
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
+from io import BytesIO
 from typing import Final
 from xml.etree.ElementTree import Element, fromstring, iterparse
-from zipfile import ZipFile
+from zipfile import ZipFile, is_zipfile
 
 from nodes.imports.files.number_formats import BUILT_IN_FORMATS, NumberFormat, parse_format
 
@@ -99,6 +100,12 @@ def _ods_text(cell: Element) -> str:
 
 def _count(element: Element, name: str) -> int:
     return int(element.get(_TABLE + name, 1))
+
+
+def is_xlsx(data: bytes) -> bool:
+    """Return whether a spreadsheet is an XLSX or XLSM file, rather than XLS, XLSB or ODS."""
+    file = BytesIO(data)
+    return data.startswith(b"PK") and is_zipfile(file) and "xl/workbook.xml" in ZipFile(file).namelist()
 
 
 def xlsx_sheet_files(archive: ZipFile) -> Iterator[tuple[str, str]]:

@@ -9,15 +9,17 @@ from __future__ import annotations
 import csv
 import re
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
-from io import StringIO
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from types import MappingProxyType
-from typing import Final, NamedTuple
+from typing import IO, Final, NamedTuple
 
 from es.name_validation import without_invisible
 from nodes.config.text_encoding import decoded, line_of
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
-from nodes.imports.files.workbook import NUMBER, ROWS_MAX, SheetRow, read_sheets
+from nodes.imports.files.workbook import NUMBER, ROWS_MAX, TABLE_ROWS_MAX, SheetRow, read_sheets
+
+FILE_MB_MAX: Final = 100
+"""The maximum size of a file that a command reads. This allows 3 KB for each row of the longest list."""
 
 WESTERN: Final = "cp1252"
 """Windows-1252, the code page of Western Europe and the Americas."""
@@ -43,6 +45,7 @@ The Central European code page either encodes them identically or uses the same 
 these positions. Runs of such characters do not match, because they may be Greek or Chinese.
 """
 
+_UNSAFE_CHARACTER: Final = re.compile(rf"(?=[^\x00-\x7f])(?!{_SAFE_CHARACTERS.pattern})")
 
 _FOREIGN: Final = re.compile(
     r"[£¥¯¢¤¦¬][^\W\d_]|[^\W\d_]{2}[£¥¿¹²³ºª][^\W\d_]|[a-zà-ÿ][ŒŸ]|[a-z][aeiou]º|\bª[a-z]|"
@@ -55,6 +58,8 @@ Examples: `£ódŸ`, `Braºov`, `Bacãu`, `Güneþ`.
 
 _ESCAPED: Final = re.compile(r"""'(?P<formula>'*\s*[-=+@\uff1d\uff0b\uff0d\uff20].*)|="(?P<text>[^"]*)\"""", re.DOTALL)
 """Text that was protected from spreadsheets: `'-1.05`, as Aulario writes it, or `="01"`, as other programs do."""
+
+_LINE: Final = re.compile(r"[^\r\n]*(?:\r\n?|\n)|[^\r\n]+")
 
 SEPARATORS: Final = (",", ";", "\t")
 _SPREADSHEET_MAGIC: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
@@ -72,7 +77,7 @@ def decoded_as_western(data: bytes) -> str | None:
         return None
     if _FOREIGN.search(text):
         return None
-    if _SAFE_CHARACTERS.sub("", text).isascii():
+    if not _UNSAFE_CHARACTER.search(text):
         return text
     from chardet import detect_all
 
@@ -125,11 +130,13 @@ class Table(NamedTuple):
     """The rows of a sheet, or of a text file (`sheet` is None).
 
     `evenness` is the number of rows that have the most common width. It is used to choose among candidate tables.
+    `is_truncated` means that reading stopped at the row limit. Such a table is refused only if it is chosen.
     """
 
     rows: Sequence[Row]
     evenness: int
     sheet: str | None = None
+    is_truncated: bool = False
 
 
 class DecodedFile(NamedTuple):
@@ -142,10 +149,20 @@ class DecodedFile(NamedTuple):
     first_non_utf8_line: int | None = None
 
 
-def read_source(data: bytes, *, verbatim: bool = False) -> DecodedFile:
+def read_content(file: IO[bytes]) -> bytes:
+    """Return the content of an open file, or raise `InvalidImportFile` if it is too large to be a list."""
+    bytes_max = FILE_MB_MAX * 1_000_000
+    data = file.read(bytes_max + 1)
+    if len(data) > bytes_max:
+        raise InvalidImportFile(Diagnostic("too_many_bytes", (str(FILE_MB_MAX),)))
+    return data
+
+
+def read_source(data: bytes, *, verbatim: bool = False, text_rows_max: int = TABLE_ROWS_MAX) -> DecodedFile:
     """Return the candidate tables of a file, or raise `InvalidImportFile`.
 
     With `verbatim`, cells are read as stored: escapes are kept, number formats are ignored and error cells are empty.
+    The table of a text file is truncated if it has more than `text_rows_max` rows.
     """
     if not data.strip(b"\0\t\r\n ,;\xef\xbb\xbf"):
         raise InvalidImportFile(Diagnostic("empty"))
@@ -160,7 +177,8 @@ def read_source(data: bytes, *, verbatim: bool = False) -> DecodedFile:
         raise InvalidImportFile(Diagnostic("markup"))
     if text.lstrip()[:15].upper() == "BEGIN:VCALENDAR":
         raise InvalidImportFile(Diagnostic("calendar"))
-    tables = [_split(text, separator, without_invisible if verbatim else _unescape) for separator in SEPARATORS]
+    clean = without_invisible if verbatim else _unescape
+    tables = [_split(text, separator, clean, text_rows_max) for separator in SEPARATORS]
     if not any(table.evenness for table in tables):
         raise InvalidImportFile(Diagnostic("no_table"))
     return DecodedFile(tables, first_non_utf8_line)
@@ -181,10 +199,16 @@ def _decode(data: bytes) -> tuple[str, int | None]:
     return text, line
 
 
-def _split(text: str, separator: str, clean: Callable[[str], str]) -> Table:
+def iter_lines(text: str) -> Iterator[str]:
+    """Yield the lines of a text with their line endings. Unlike `StringIO`, this does not copy the whole text."""
+    for match in _LINE.finditer(text):
+        yield match[0]
+
+
+def _split(text: str, separator: str, clean: Callable[[str], str], rows_max: int) -> Table:
     if separator not in text:
         return Table((), 0)
-    reader = csv.reader(StringIO(text, newline=""), delimiter=separator)
+    reader = csv.reader(iter_lines(text), delimiter=separator)
     rows, line = [], 1
     try:
         for raw_cells in reader:
@@ -193,11 +217,13 @@ def _split(text: str, separator: str, clean: Callable[[str], str]) -> Table:
             cells = raw_cells if is_clean else list(map(clean, raw_cells))
             if any(map(str.strip, cells)):
                 rows.append(Row(line, cells))
+            if len(rows) > rows_max:
+                break
             line = reader.line_num + 1
     except csv.Error:  # an unterminated quoted field means that this is the wrong separator
         return Table((), 0)
     widths = Counter(len(row.cells) for row in rows if len(row.cells) > 1)
-    return Table(rows, max(widths.values(), default=0))
+    return Table(rows, max(widths.values(), default=0), is_truncated=len(rows) > rows_max)
 
 
 def _unescape(cell: str) -> str:
@@ -214,7 +240,7 @@ def _stored_table(rows: Sequence[SheetRow], sheet: str) -> Table:
         tags = {column: cell[1] for column, cell in enumerate(cells) if not isinstance(cell, str)}
         marks = {column: tag for column, tag in tags.items() if tag not in (NUMBER, "error")}
         table_rows.append(Row(line, list(map(without_invisible, texts)), marks))
-    return Table(table_rows, len(rows), sheet)
+    return Table(table_rows, len(rows), sheet, is_truncated=len(rows) > TABLE_ROWS_MAX)
 
 
 def _displayed_table(rows: Sequence[SheetRow], sheet: str) -> Table:
@@ -229,10 +255,10 @@ def _displayed_table(rows: Sequence[SheetRow], sheet: str) -> Table:
             is_hidden=is_hidden,
             merged=merged_columns,
         ))  # fmt: skip
-    return Table(table_rows, len(rows), sheet)
+    return Table(table_rows, len(rows), sheet, is_truncated=len(rows) > TABLE_ROWS_MAX)
 
 
-def check_length(rows: Sequence[Row]) -> None:
-    """Raise `InvalidImportFile` if there are more than `ROWS_MAX` rows."""
-    if len(rows) > ROWS_MAX:
+def check_length(rows: Sequence[Row], *, is_truncated: bool = False) -> None:
+    """Raise `InvalidImportFile` if there are more than `ROWS_MAX` rows, or if they come from a truncated table."""
+    if is_truncated or len(rows) > ROWS_MAX:
         raise InvalidImportFile(Diagnostic("too_long", (str(ROWS_MAX),)))

@@ -19,6 +19,7 @@ import msgpack
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
 from nodes.imports.files.number_formats import NumberFormat, displayed, general
 from nodes.imports.files.sheet_xml import SheetDetails, read_details
+from nodes.imports.files.xlsx_truncation import truncate_sheets
 
 MEMORY_BYTES_MAX: Final = 512 << 20
 PROCESSOR_S_MAX: Final = 10
@@ -30,6 +31,9 @@ ROWS_MAX: Final = 30_000
 
 HEADER_ROWS_MAX: Final = 30
 """The number of rows searched for a header, which may be preceded by captions."""
+
+TABLE_ROWS_MAX: Final = HEADER_ROWS_MAX + ROWS_MAX
+"""Reading stops at the first non-empty row beyond this number."""
 
 NUMBER: Final = "number"
 _DAY_ONE: Final = ("1899-12-31", "1900-01-01", "1904-01-02")
@@ -69,6 +73,19 @@ def read_sheets(data: bytes) -> list[Sheet]:
 
 
 def _sheets(data: bytes) -> list[Sheet]:
+    """Return the visible sheets. Of a very long XLSX sheet, load only enough rows to refuse it."""
+    # The margin is for empty rows, which do not count towards the limit.
+    if truncated := truncate_sheets(data, 2 * TABLE_ROWS_MAX):
+        shorter_data, truncated_names = truncated
+        sheets = _load_sheets(shorter_data)
+        if all(len(sheet.rows) > TABLE_ROWS_MAX for sheet in sheets if sheet.name in truncated_names):
+            return sheets
+        # A truncated sheet is mostly empty rows, so it may be within the limit and has to be read in full.
+        del truncated, shorter_data, sheets
+    return _load_sheets(data)
+
+
+def _load_sheets(data: bytes) -> list[Sheet]:
     from python_calamine import CalamineWorkbook, SheetTypeEnum, SheetVisibleEnum
 
     file = BytesIO(data)
@@ -104,7 +121,7 @@ def _rows(sheet: Any, details: SheetDetails) -> list[SheetRow]:
             if left < min(len(rows[row]), len(rows[top])):  # empty cells can be merged too
                 rows[row][left] = rows[top][left]
                 merged_columns.setdefault(row, []).append(left)
-    row_indexes = islice(filled_rows, HEADER_ROWS_MAX + ROWS_MAX + 1)
+    row_indexes = islice(filled_rows, TABLE_ROWS_MAX + 1)
     return [(row + 1, rows[row], row in details.hidden, merged_columns.get(row, [])) for row in row_indexes]
 
 

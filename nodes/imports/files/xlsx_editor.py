@@ -15,7 +15,7 @@ from shutil import copyfileobj
 from typing import Final
 from xml.etree.ElementTree import ParseError, fromstring
 from xml.sax.saxutils import escape, quoteattr
-from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile, is_zipfile
+from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile
 
 from nodes.imports.files.diagnostics import Diagnostic, InvalidImportFile
 from nodes.imports.files.sheet_xml import column_index, xlsx_sheet_files
@@ -40,12 +40,6 @@ _WIDTH_MAX: Final = 60
 
 SheetCells = Mapping[int, Mapping[int, str]]
 """Text by row number (from 1) and column index (from 0)."""
-
-
-def is_xlsx(data: bytes) -> bool:
-    """Return whether a spreadsheet is an XLSX or XLSM file, rather than XLS, XLSB or ODS."""
-    file = BytesIO(data)
-    return data.startswith(b"PK") and is_zipfile(file) and "xl/workbook.xml" in ZipFile(file).namelist()
 
 
 def edit_xlsx(data: bytes, sheets: Mapping[str, SheetCells]) -> bytes:

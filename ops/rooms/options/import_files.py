@@ -14,6 +14,7 @@ import click
 from nodes.config.cluster import one_host
 from nodes.imports.columns import IGNORED, Column
 from nodes.imports.files.diagnostics import DURATION_OPTION, WARNINGS, Diagnostic, InvalidImportFile
+from nodes.imports.files.tables import read_content
 from nodes.imports.room_types import LEFT_OUT
 from nodes.imports.rooms import RoomImport, read_rooms
 from nodes.imports.table_detection import ALL_SHEETS
@@ -99,8 +100,9 @@ def read_list(path: Path, read: Callable[..., _Read], *, ask: bool = False) -> _
     With `ask`, offer a user at a terminal to read the other sheets that have the same columns. If no table is
     recognized, raise CommandExit and suggest a helpful option.
     """
-    data = path.read_bytes()
     try:
+        with path.open("rb") as file:
+            data = read_content(file)
         parsed_file = read(data)
         if ask and parsed_file.similar_sheets and sys.stdin.isatty():
             sheets = printable(", ".join(parsed_file.similar_sheets))

@@ -79,6 +79,7 @@ def print_copy(
     """Write the copy to stdout, and a summary to stderr. Raise CommandExit."""
     # Imported here, so that listing allocations does not load the importer.
     from nodes.imports.files.diagnostics import InvalidImportFile
+    from nodes.imports.files.tables import read_content
     from ops.rooms.options.import_files import import_error, print_warnings
     from ops.rooms.services.row_matching import TermRequests
     from ops.rooms.services.write_back import ReadOptions, file_with_rooms
@@ -92,7 +93,9 @@ def print_copy(
     )
     requests = TermRequests(history, term, today)
     try:
-        result = file_with_rooms(into.path.read_bytes(), requests, faculties, options, texts_of("en"))
+        with into.path.open("rb") as file:
+            data = read_content(file)
+        result = file_with_rooms(data, requests, faculties, options, texts_of("en"))
     except InvalidImportFile as error:
         raise import_error(into.path, error) from None
     if sys.stdout.isatty() and result.copy.data.startswith(b"PK\x03\x04"):

@@ -63,7 +63,7 @@ class Dispatcher:
         parse = self._parameters if len(path) + len(query) <= _CACHED_URL_BYTES_MAX else self._parse_parameters
         if (parameters := parse(method, path, query)) is not None:
             arguments["parameters"] = parameters
-        if (body := parse_body(endpoint, await _content(request))) is not None:
+        if (body := parse_body(endpoint, await _content(request, is_authenticated=not endpoint.is_public))) is not None:
             arguments["body"] = body
             arguments["call"] = arguments["call"].revalidated()  # the body may have taken long to arrive
         if not endpoint.is_public:
@@ -119,14 +119,15 @@ def json_response(value: object) -> Response:
     return Response(msgspec.json.encode(value), media_type="application/json")
 
 
-async def _content(request: Request) -> bytes:
+async def _content(request: Request, *, is_authenticated: bool = True) -> bytes:
+    """Return the body. A public route takes none, so read only the first chunk, which is enough to refuse it."""
     length = int(request.headers.get("content-length", 0))
     if length > BODY_BYTES_MAX:
         raise HTTPException(413)
     if not length and "transfer-encoding" not in request.headers:
         return b""
     try:
-        return await asyncio.wait_for(request.body(), BODY_WITHIN_S)
+        return await asyncio.wait_for(request.body() if is_authenticated else anext(request.stream()), BODY_WITHIN_S)
     except TimeoutError:
         raise unavailable(f"the body did not arrive within {BODY_WITHIN_S} seconds") from None
 

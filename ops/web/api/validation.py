@@ -18,6 +18,10 @@ _NAMED: Final = re.compile(r"Object (?P<fault>contains unknown|missing required)
 _SURROGATE: Final = re.compile("[\ud800-\udfff]")
 _NAME_SHOWN_MAX: Final = 100
 
+OBJECTS_MAX: Final = 100_000
+VALUES_MAX: Final = 1_000_000
+"""Limits of a JSON body. A section list of the maximum length has up to 60 000 objects and 750 000 fields."""
+
 
 def parse_parameters(endpoint: Endpoint, path_values: Mapping[str, str], query: bytes) -> Input | None:
     """Return the path and query parameters, or None if the endpoint has none. Raises ApiError."""
@@ -47,6 +51,9 @@ def parse_body(endpoint: Endpoint, content: bytes) -> Input | None:
         if content:
             raise bad_field("body", "this route takes no body")
         return None
+    # msgspec checks the length of an array only after it has built every item, so estimate the size first.
+    if content.count(b"{") > OBJECTS_MAX or content.count(b",") > VALUES_MAX:
+        raise bad_field("body", f"more than {OBJECTS_MAX:,} objects or {VALUES_MAX:,} values; send a shorter list")
     try:
         return msgspec.json.decode(content.removeprefix(BOM_UTF8), type=endpoint.body)
     except msgspec.ValidationError as error:

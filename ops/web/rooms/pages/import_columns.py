@@ -111,7 +111,9 @@ class ColumnChooser:
         options = {name: str(value) for name, value in form.items() if name not in _FILE_FIELDS}
         upload, columns = form.get("archivo"), str(form.get("columnas", "")) or None
         if isinstance(upload, UploadFile) and upload.filename:
-            return UploadedFile(upload.filename, await upload.read(), options, columns, sheets_in(form))
+            data = await upload.read()
+            await upload.close()
+            return UploadedFile(upload.filename, data, options, columns, sheets_in(form))
         if "guardado" not in form:
             return None
         file = self._stored(request, str(form["guardado"]))

@@ -107,7 +107,7 @@ class _ImportPages:
     async def upload(self, request: Request) -> Response:
         """Parse an uploaded file, dry-run its requests and redirect to the preview."""
         faculties = self._config.faculty_names()
-        fields, translate = await form_of(request), texts_in(request)
+        fields, translate = await form_of(request, accepts_file=True), texts_in(request)
         file = await self.chooser.file_in(request, fields)
         term, faculty = str(fields.get("periodo", "")), str(fields.get("facultad", ""))
         term = term if term in self._map_builder.terms() else self._map_builder.default_term

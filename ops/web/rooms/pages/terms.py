@@ -95,7 +95,7 @@ def routes(
 
     async def upload_list(request: Request) -> Response:
         """Parse an uploaded room list and redirect to its preview."""
-        form, translate = await form_of(request), texts_in(request)
+        form, translate = await form_of(request, accepts_file=True), texts_in(request)
         term, file = composed(str(form.get("periodo", "")).strip()), await chooser.file_in(request, form)
         show_again = partial(terms, request, 400, typed=term, sheets=sheets_in(form), columns=form.get("columnas"))
         if name_fault(term):
@@ -131,7 +131,7 @@ def routes(
         )  # fmt: skip
 
     async def apply_list(request: Request) -> Response:
-        form, upload, person = await request.form(), uploads.get(request.path_params["key"]), person_of(request)
+        form, upload, person = await form_of(request), uploads.get(request.path_params["key"]), person_of(request)
         operator = operator_of(person)
         if upload is None or upload.found.catalog is None:
             raise HTTPException(404, texts_in(request)("lists.gone"))
