@@ -2,10 +2,14 @@
 #
 #   docker compose up --detach --wait
 #   docker compose exec aulario aulario web link
+#
+# Or take the tour, on a throwaway cluster:
+#
+#   docker compose up tour
 name: aulario
 
 services:
-  aulario:
+  aulario: &aulario
     build:
       context: .
       dockerfile: Containerfile
@@ -28,6 +32,25 @@ services:
     # `aulario up` gives its processes 10 s to stop.
     stop_grace_period: 20s
     restart: unless-stopped
+
+  tour:
+    <<: *aulario
+    profiles: [tour]
+    command: ["tour", "--dir", "/tmp/tour", "--default-ports", "--web-listen", "0.0.0.0", "--metrics-listen", "0.0.0.0"]
+    environment:
+      - AULARIO_TIME_ZONE
+      - AULARIO_DIR=/tmp/tour
+    # The sign-in link is printed only to a terminal.
+    tty: true
+    # Prometheus scrapes the host `aulario`. The shared port keeps the two services from running at the same time.
+    networks:
+      default:
+        aliases: [aulario]
+    ports:
+      - "127.0.0.1:9680:9680"
+    volumes: []
+    restart: "no"
+    depends_on: [prometheus, grafana]
 
   prometheus:
     image: prom/prometheus:v3.13.5

@@ -56,13 +56,14 @@ VERBS = {
     "switchover": _LazyCommand("ops.cluster.switchover:switchover", "Change the primary without failing a request."),
     "term": _LazyCommand("ops.rooms.term_command_group:term", "List, open and close terms."),
     "today": _LazyCommand("ops.rooms.today:today", "Show what needs a decision, or the free rooms by hour."),
+    "tour": _LazyCommand("ops.lab.tour.command:tour", "Explore a throwaway cluster with a full term and failovers."),
     "up": _LazyCommand("ops.launch.up:up", "Run a whole cluster until it is stopped."),
     "web": _LazyCommand("ops.web.command:web", "Serve a cluster's web interface."),
     "witness": _LazyCommand("ops.cluster.process_commands:witness", "Run the witness."),
 }
 
 SECTIONS = {
-    "Get started": ("demo", "up", "web"),
+    "Get started": ("tour", "demo", "up", "web"),
     "Allocate rooms": ("today", "term", "request", "release", "dismiss", "room"),
     "Look up and audit": ("allocations", "program", "explain", "replay", "audit", "log"),
     "Set up a cluster": ("init", "config", "keys", "engine", "server", "witness", "faculty"),
@@ -100,7 +101,7 @@ def cli() -> None:
 
     \b
     Examples:
-      aulario demo
+      aulario tour
       aulario up --dir cluster
       aulario request --dir cluster --faculty 1 "Ingeniería de Sistemas" 7 2
       aulario status --dir cluster

@@ -1,1 +1,1 @@
-"""Tools that run their own throwaway cluster: the demo, failure drills, the simulator and the performance report."""
+"""Tools that run their own throwaway cluster: the tour, the demo, failure drills, the simulator and the report."""

@@ -9,7 +9,6 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
 from itertools import count
 from pathlib import Path
 from typing import Any
@@ -20,17 +19,17 @@ from nodes.config.cluster import BOTH
 from nodes.process.loop import read_clock
 from nodes.rooms.clients.concurrent_requests import RequestToSend
 from ops.cluster.launcher import interrupt_on_signals, running_cluster
-from ops.config.directory import is_cluster, prepare
+from ops.config.directory import prepare
 from ops.lab.consistency_check import at_rest, until
 from ops.lab.reference_load import draw_load
 from ops.lab.report.load_driver import LoadDriver, first_result_after_failover, opened_stage
 from ops.lab.report.translations import LANGUAGES
 from ops.lab.scenarios.cases import SCENARIOS
 from ops.lab.scenarios.runner import run_scenario
-from ops.lab.scratch_directory import free_base_port, scratch_directory
+from ops.lab.scratch_directory import free_base_port, new_cluster_directory
 from ops.log.audit import broken_rules, first_difference
 from ops.log.reader import opened
-from ops.terminal.exit_codes import INTEGRITY, OK, REFUSED, UNREACHABLE, CommandExit
+from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import JSON, TABLE, output_option, print_json, print_table
 from ops.terminal.streams import telling
@@ -81,7 +80,7 @@ def demo(scenario: str | None, seed: int | None, directory: Path | None, languag
     if seed is not None:
         raise click.UsageError("--seed is for the reference load; a scenario always sends the same requests")
     interrupt_on_signals()
-    with _directory(directory, keep=False) as cluster_dir:
+    with new_cluster_directory("demo", directory, keep=False) as cluster_dir:
         run_scenario(scenario, cluster_dir, language or "en", output)
 
 
@@ -90,7 +89,7 @@ def _run_reference_load(seed: int | None, directory: Path | None, output: str) -
     seed = secrets.randbits(32) if seed is None else seed
     interrupt_on_signals()
     click.echo(f"seed {seed}", err=True)
-    with _directory(directory, keep=True) as cluster_dir:
+    with new_cluster_directory("demo", directory, keep=True) as cluster_dir:
         config = prepare(cluster_dir, base_port=free_base_port(), pattern=BOTH, one_round_trip=False, overrides={})
         with running_cluster(cluster_dir, config, shared=True) as cluster, opened_stage(cluster) as stage:
             click.echo(f"ready after {time.monotonic() - began_s:.1f} s: {len(config.servers)} servers, witness, "
@@ -140,19 +139,6 @@ def _verdict(summary: Mapping[str, Any]) -> tuple[str, int]:
     if summary["unknown"]:
         return f"{summary['unknown']} programs never received their result", UNREACHABLE
     return "all guarantees held", OK
-
-
-@contextmanager
-def _directory(requested_path: Path | None, *, keep: bool) -> Iterator[Path]:
-    """Yield the requested directory, or a temporary one that stays after a failure, and after success if `keep`."""
-    if requested_path is not None:
-        if is_cluster(requested_path.absolute()):
-            raise CommandExit(f"{requested_path} already contains a cluster: give the demo a new directory", REFUSED)
-        yield requested_path.absolute()
-        return
-    with scratch_directory("demo") as scratch:
-        yield scratch.path
-        scratch.is_kept = keep
 
 
 def run_load(stage: LoadDriver, requests: Sequence[RequestToSend]) -> float | None:

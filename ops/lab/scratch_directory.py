@@ -17,8 +17,9 @@ import click
 
 from nodes.config.cluster import BASE_PORTS, HOST
 from ops.cluster.launcher import undisturbed
+from ops.config.directory import is_cluster
 from ops.lab.check_results import UnsupportedHost
-from ops.terminal.exit_codes import UNREACHABLE, CommandExit
+from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 
 BASE_PORTS_TRIED: Final = range(20_000, 32_000, BASE_PORTS)
 """The candidate base ports, all below the kernel's ephemeral port range."""
@@ -54,6 +55,20 @@ def scratch_directory(purpose: str) -> Iterator[ScratchDirectory]:
         if not scratch.is_kept:
             with undisturbed():
                 shutil.rmtree(scratch.path)
+
+
+@contextmanager
+def new_cluster_directory(purpose: str, requested_path: Path | None, *, keep: bool) -> Iterator[Path]:
+    """Yield the requested directory, or a temporary one that stays after a failure, and after success if `keep`."""
+    if requested_path is not None:
+        if is_cluster(requested_path.absolute()):
+            message = f"{requested_path} already contains a cluster: give the {purpose} a new directory"
+            raise CommandExit(message, REFUSED)
+        yield requested_path.absolute()
+        return
+    with scratch_directory(purpose) as scratch:
+        yield scratch.path
+        scratch.is_kept = keep
 
 
 def free_base_port(ports: int = BASE_PORTS) -> int:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sys
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -165,7 +165,7 @@ def up(
     preload = ["ops.web.process"] if has_web else []
     with (
         running_cluster(directory, config, whole=False, shared=not apart, preload=preload) as cluster,
-        _control_socket(cluster, directory, shared=not apart, chat=chat) as control,
+        open_control_socket(cluster, directory, shared=not apart, chat=chat) as control,
     ):
         for name in cluster.absent:
             _report_exit(cluster, name, restart=restart)
@@ -173,14 +173,14 @@ def up(
         if config.application == ROOMS:
             cluster.ready["term"] = _term_status(config)
         if has_web:
-            _start_web(cluster, directory, web_listen)
+            start_web(cluster, directory, web_listen)
         if chat:
             cluster.ready[CHAT] = _chat_status(cluster, directory, web_listen, guests=guests)
         show_times_in(config.time_zone)
         monitors = _event_monitors(cluster, directory)
         _announce_ready(cluster, directory, output)
         with suppress(KeyboardInterrupt):
-            _watch(cluster, directory, control, monitors, restart=restart)
+            supervise(cluster, directory, control, monitors, restart=restart)
 
 
 def _check_options(
@@ -241,7 +241,7 @@ def _warn_of_omitted_faculties(directory: Path, config: ClusterConfig) -> None:
 
 
 @contextmanager
-def _control_socket(
+def open_control_socket(
     cluster: RunningCluster, directory: Path, *, shared: bool, chat: bool
 ) -> Iterator[ControlSocket | None]:
     """Listen for requests to add faculties. Yield None for a chat, or if the file system does not support sockets."""
@@ -283,9 +283,9 @@ def _start_companions(
 
         start_chat(cluster, directory, restart=restart)
     if observe:
-        _observe(cluster, directory, chat=chat)
+        start_prometheus(cluster, directory, chat=chat)
     if metrics_address is not None:
-        _start_metrics(cluster, directory, metrics_address, chat=chat)
+        start_metrics(cluster, directory, metrics_address, chat=chat)
 
 
 def _term_status(config: ClusterConfig) -> dict[str, Any]:
@@ -317,7 +317,7 @@ def _announce_ready(cluster: RunningCluster, directory: Path, output: str) -> No
         warn(f"the ready line was lost: {error}; the cluster runs")
 
 
-def _observe(cluster: RunningCluster, directory: Path, *, chat: bool) -> None:
+def start_prometheus(cluster: RunningCluster, directory: Path, *, chat: bool) -> None:
     """Start Prometheus, wait until it has scraped every process, and add its URL to the output of `aulario up`."""
     options = ["--chat"] if chat else []
     cluster.supervisor.start({PROGRAM: [PROGRAM, "--dir", str(directory.absolute()), *options]})
@@ -327,8 +327,8 @@ def _observe(cluster: RunningCluster, directory: Path, *, chat: bool) -> None:
     cluster.ready["prometheus"] = {"url": url}
 
 
-def _start_metrics(cluster: RunningCluster, directory: Path, address: IpAddress, *, chat: bool) -> None:
-    """Start the metrics gateway. If it exits, the cluster keeps running and `_watch` reports the reason."""
+def start_metrics(cluster: RunningCluster, directory: Path, address: IpAddress, *, chat: bool) -> None:
+    """Start the metrics gateway. If it exits, the cluster keeps running and `supervise` reports the reason."""
     if is_exposed(address):
         warn(metrics_warning(cluster.config, address))
     options = ["--listen", str(address), *(["--chat"] if chat else [])]
@@ -340,10 +340,10 @@ def _would_leak_links(web_address: IpAddress | None) -> bool:
     return is_exposed(web_address) and not sys.stdout.isatty()
 
 
-def _start_web(cluster: RunningCluster, directory: Path, address: IpAddress | None) -> None:
+def start_web(cluster: RunningCluster, directory: Path, address: IpAddress | None) -> None:
     """Start the web interface, wait until it responds, and add its link to the output of `aulario up`.
 
-    If it exits first, the cluster keeps running and `_watch` reports the reason.
+    If it exits first, the cluster keeps running and `supervise` reports the reason.
     """
     supervisor, url = cluster.supervisor, page_url(cluster.config)
     if is_exposed(address):
@@ -376,15 +376,19 @@ def _event_monitors(cluster: RunningCluster, directory: Path) -> list[EventMonit
     return monitors
 
 
-def _watch(
+def supervise(
     cluster: RunningCluster,
     directory: Path,
     control: ControlSocket | None,
     monitors: Sequence[EventMonitor],
     *,
     restart: bool,
+    on_turn: Callable[[], None] = lambda: None,
 ) -> None:
-    """Supervise the processes until Ctrl-C. If all exit permanently, raise CommandExit with the last exit code."""
+    """Supervise the processes until Ctrl-C, and call `on_turn` several times a second.
+
+    If all processes exit permanently, raise CommandExit with the last exit code.
+    """
     supervisor = cluster.supervisor
     refused: list[str] = []
     standby = _standby(cluster, directory)
@@ -406,6 +410,7 @@ def _watch(
             control.serve_one()
         for monitor in monitors:
             monitor.turn()
+        on_turn()
         time.sleep(TURN_S)
 
 

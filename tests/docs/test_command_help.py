@@ -17,7 +17,7 @@ EXPECTED = {
     "replace-witness", "config validate", "config show", "config ports",
     "log tail", "log show", "log verify", "log checkpoint", "log export",
     "audit check", "drill kill-primary", "drill freeze", "drill partition", "drill rolling-restart",
-    "sim", "report", "replay", "prometheus", "allocations", "explain", "release", "term list", "term close",
+    "tour", "sim", "report", "replay", "prometheus", "allocations", "explain", "release", "term list", "term close",
     "term dates",
     "room check", "room close", "room move", "room reopen", "room swap", "room list", "room use", "room week",
     "room undo",

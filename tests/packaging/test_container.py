@@ -26,7 +26,7 @@ from tests.waiting import WITHIN_S
 ROOT = Path(__file__).parents[2]
 IMAGE = (ROOT / "Containerfile").read_text()
 COMPOSE = (ROOT / "compose.yaml").read_text()
-SERVICES = dict(re.findall(r"^  (\w+):\n((?:    .*\n)+)", COMPOSE, re.MULTILINE))
+SERVICES = dict(re.findall(r"^  (\w+):(?: &\w+)?\n((?:    .*\n)+)", COMPOSE, re.MULTILINE))
 SCRAPING = ROOT / "grafana/prometheus/compose.yml"
 
 
@@ -55,7 +55,7 @@ def test_container_ports_match_the_defaults_and_are_published_on_loopback():
     assert only_match(r"url: (.+)", SCRAPING.read_text()) == f"http://aulario:{prometheus.PORT}/targets"
     lists = "".join(re.findall(r"ports:\n((?: +- .*\n)+)", COMPOSE))
     published = [re.sub(r"\$\{\w+:-(.*)\}", r"\1", port) for port in re.findall(r'- "?([^"\n]+)', lists)]
-    assert published == [f"127.0.0.1:{port}:{port}" for port in (WEB_PORT, 9090, 3000)]
+    assert published == [f"127.0.0.1:{port}:{port}" for port in (WEB_PORT, WEB_PORT, 9090, 3000)]
     page = (ROOT / "docs/operate/install.md").read_text()
     assert all(f"`http://{port.rpartition(':')[0]}`" in page for port in published)
 
@@ -67,12 +67,27 @@ def test_container_runs_as_non_root_and_stores_the_cluster_in_the_volume():
     assert only_match(r"^USER (\d+):", IMAGE) == only_match(r"useradd --uid (\d+)", IMAGE) != "0"
 
 
+def test_the_tour_service_is_optional_and_keeps_its_cluster_out_of_the_volume():
+    service = SERVICES["tour"]
+    options = options_of(json.loads(only_match(r"command: (.+)", service)))
+    assert "profiles: [tour]" in service and "volumes: []" in service
+    assert options["directory"] == Path(only_match(r"AULARIO_DIR=(.+)", service)), "the health check reads it"
+    assert options["directory"].parent == Path(only_match(r"tmpfs:\n +- (.+)", SERVICES["aulario"]))
+
+
+def test_the_tour_service_is_reachable_like_the_main_service():
+    options = options_of(json.loads(only_match(r"command: (.+)", SERVICES["tour"])))
+    assert options["default_ports"] and options["web_listen"].is_unspecified
+    assert options["metrics_listen"].is_unspecified
+    assert only_match(r"aliases: \[(.+)\]", SERVICES["tour"]) == only_match(r"url: http://(\w+)", SCRAPING.read_text())
+
+
 def test_compose_stop_grace_period_exceeds_the_cluster_shutdown_timeout():
     assert int(only_match(r"stop_grace_period: (\d+)s", COMPOSE)) > STOP_WITHIN_S
 
 
 def test_the_time_zone_variable_sets_the_zone(tmp_path, monkeypatch):
-    monkeypatch.setenv(only_match(r"- (AULARIO_\w+)", COMPOSE), "America/Bogota")
+    monkeypatch.setenv(only_match(r"- (AULARIO_\w+)", SERVICES["aulario"]), "America/Bogota")
     assert prepare(tmp_path, faculties=0, overrides={}).time_zone == "America/Bogota"
 
 

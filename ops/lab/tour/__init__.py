@@ -1,0 +1,1 @@
+"""`aulario tour`: a throwaway cluster with an invented term, light traffic and regular failovers."""

@@ -1,0 +1,133 @@
+"""`aulario tour`: run a throwaway cluster with an invented term until Ctrl-C."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import signal
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+import click
+
+from nodes.config.cluster import BOTH
+from nodes.config.file import ENVIRONMENT_PREFIX
+from nodes.config.today import NOW_VARIABLE
+from nodes.rooms.catalog_file import catalog_text
+from ops.cluster.launcher import RunningCluster, interrupt_on_signals, running_cluster
+from ops.cluster.listen_address import IpAddress, listen_option
+from ops.cluster.prometheus.command import PROGRAM as PROMETHEUS
+from ops.cluster.status_polling import observe, unreadiness
+from ops.config.directory import prepare
+from ops.lab.report.load_driver import opened_stage
+from ops.lab.scratch_directory import free_base_port, new_cluster_directory
+from ops.lab.tour.client import TourClient
+from ops.lab.tour.term import InventedTerm, campus_rooms
+from ops.lab.tour.traffic import BOOKINGS_KEPT, Traffic
+from ops.lab.tour.welcome import print_welcome
+from ops.launch.console import print_event
+from ops.launch.event_monitor import EventMonitor
+from ops.launch.up import open_control_socket, start_metrics, start_prometheus, start_web, supervise
+from ops.terminal.options import DIRECTORY
+from ops.terminal.time_zone import show_times_in, today
+
+REQUEST_EVERY_S: Final = 2.0
+FIRST_KILL_AFTER_S: Final = 20.0
+KILL_EVERY_S: Final = 120.0
+KEPT_VARIABLES: Final = (NOW_VARIABLE, "AULARIO_TIME_ZONE", "AULARIO_TIMING_")
+
+
+@click.command()
+@click.option("--dir", "directory", type=DIRECTORY, help="Create the cluster in this new directory and keep it.")
+@click.option("--default-ports", is_flag=True, help="Use the ports of aulario up instead of a free range.")
+@listen_option("--web-listen", "Let the web interface also listen on this IP address, unencrypted; 0.0.0.0 means all.")
+@listen_option("--metrics-listen", "Serve all metrics on this IP address instead of running Prometheus.")
+def tour(
+    directory: Path | None, default_ports: bool, web_listen: IpAddress | None, metrics_listen: IpAddress | None
+) -> None:
+    """Run a throwaway cluster with an invented term, light traffic and regular failovers, until Ctrl-C.
+
+    The term is half over today. It has a few hundred sections, a closed room, a cancelled meeting and a denied request.
+    A room is requested every two seconds, and released later; some proposals expire. The primary is killed after
+    20 seconds and then every two minutes, and restarts as the backup.
+
+    The command prints a sign-in link, an audit command to try, and how to open Grafana. It runs Prometheus if that is
+    installed. The cluster has its own temporary directory and ports, so it can run beside yours.
+
+    \b
+    Examples:
+      aulario tour
+      aulario tour --dir kept-tour
+    """
+    _drop_cluster_variables()
+    interrupt_on_signals()
+    with new_cluster_directory("tour", directory, keep=False) as cluster_dir:
+        click.echo("Starting a cluster and filling an invented term...", err=True)
+        base_port = None if default_ports else free_base_port()
+        rooms = catalog_text(campus_rooms())
+        config = prepare(cluster_dir, base_port=base_port, pattern=BOTH, rooms=rooms, overrides={})
+        show_times_in(config.time_zone)
+        term = InventedTerm(config.term, today())
+        with (
+            running_cluster(cluster_dir, config, shared=True, preload=["ops.web.process"]) as cluster,
+            open_control_socket(cluster, cluster_dir, shared=True, chat=False) as control,
+        ):
+            start_web(cluster, cluster_dir, web_listen)  # before ZeroMQ starts threads, which rule out a quick fork
+            with opened_stage(cluster) as driver:
+                client = TourClient(driver)
+                closure_seq = client.load_term(term)
+                if metrics_listen is not None:
+                    start_metrics(cluster, cluster_dir, metrics_listen, chat=False)
+                elif shutil.which(PROMETHEUS):
+                    start_prometheus(cluster, cluster_dir, chat=False)
+                activity = _Activity(cluster, client, term)
+                for _ in range(BOOKINGS_KEPT):  # so that the library is not empty at first
+                    activity.send_traffic()
+                monitor = EventMonitor(observe(config))
+                with suppress(KeyboardInterrupt):
+                    print_welcome(cluster.ready, cluster_dir, term, closure_seq, has_gateway=metrics_listen is not None)
+                    supervise(cluster, cluster_dir, control, [monitor], restart=True, on_turn=activity.turn)
+
+
+def _drop_cluster_variables() -> None:
+    """Ignore variables that describe the user's own cluster. AULARIO_KEYS, for one, would share its keys."""
+    for name in list(os.environ):
+        if name.startswith(ENVIRONMENT_PREFIX) and not name.startswith(KEPT_VARIABLES):
+            del os.environ[name]
+
+
+class _Activity:
+    """Send the traffic and kill the primary on schedule. The supervisor restarts the killed server."""
+
+    def __init__(self, cluster: RunningCluster, client: TourClient, term: InventedTerm) -> None:
+        self._cluster = cluster
+        self._client = client
+        self._term = term
+        self._traffic = Traffic(cluster.config)
+        self._next_request_s = 0.0
+        self._next_kill_s = time.monotonic() + FIRST_KILL_AFTER_S
+
+    def send_traffic(self) -> None:
+        for faculty_id, message in self._traffic.next_messages(min(today(), self._term.last)):
+            self._client.send(faculty_id, message)
+
+    def turn(self) -> None:
+        now_s = time.monotonic()
+        if now_s >= self._next_request_s:
+            self._next_request_s = now_s + REQUEST_EVERY_S
+            self.send_traffic()
+        elif now_s >= self._next_kill_s:
+            was_killed = self._kill_primary()
+            self._next_kill_s = now_s + (KILL_EVERY_S if was_killed else REQUEST_EVERY_S)
+
+    def _kill_primary(self) -> bool:
+        """Kill the primary, unless no backup is ready to take over. Return whether it was killed."""
+        status = observe(self._cluster.config)
+        if unreadiness(status) is not None:
+            return False
+        primary = next(server for server in status["servers"] if server["active"])
+        print_event(f"tour: killing the primary, server {primary['name']}", None)
+        os.kill(primary["pid"], signal.SIGKILL)
+        return True

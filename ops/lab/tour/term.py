@@ -1,0 +1,147 @@
+"""The invented term of the tour: its rooms, and the messages that fill them. It uses no clock or socket."""
+
+from __future__ import annotations
+
+import random
+import tomllib
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from datetime import date, timedelta
+from importlib import resources
+from typing import Any, Final, NamedTuple
+
+from nodes.rooms.wire.schema import DatesRequest, PlacementsRequest, ProgramRequest
+from projections.rooms.commands import Amendment, Change
+from projections.rooms.domain.catalog import LAB, Room
+from projections.rooms.domain.meeting_times import DAYS, hours_of
+from projections.rooms.domain.requirements import Requirements
+
+WEEKS: Final = 16
+CURRENT_WEEK: Final = 8
+BREAK_WEEK: Final = 5
+
+TIME_SLOTS: Final = {
+    ("MO", "WE", "FR"): (
+        "07:00-08:30", "08:30-10:00", "10:00-11:30", "11:30-13:00",
+        "14:00-15:30", "15:30-17:00", "17:00-18:30", "18:30-20:00",
+    ),
+    ("TU", "TH"): ("07:00-09:00", "09:00-11:00", "11:00-13:00", "14:00-16:00", "16:00-18:00", "18:00-20:00"),
+    ("SA", "SU"): ("07:00-10:00", "10:00-13:00", "14:00-17:00", "17:00-20:00"),
+}
+"""Weekends are as busy as weekdays, because the calendar opens on today."""
+
+OCCUPANCY: Final = 0.75
+SEED: Final = 1
+AUDITORIUM: Final = "Auditorio"
+CLOSED_ROOM: Final = "Ceiba 102"
+
+
+class Section(NamedTuple):
+    """A section of a course, and the room that is planned for it."""
+
+    transaction_id: str
+    faculty_id: int
+    course: str
+    room: Room
+    days: tuple[str, ...]
+    requirements: Requirements
+
+    def to_request(self) -> ProgramRequest:
+        classrooms, labs = (0, 1) if self.room.kind == LAB else (1, 0)
+        return ProgramRequest(
+            self.course, classrooms, labs, None, self.transaction_id, fit=self.requirements, planned=self.room.id
+        )
+
+
+class InventedTerm:
+    """A term that is half over on `today`, with a closure, a cancelled meeting and a denied section on that day."""
+
+    def __init__(self, name: str, today: date) -> None:
+        self.name = name
+        self.today = today
+        self.first = today - timedelta(days=today.weekday(), weeks=CURRENT_WEEK - 1)
+        self.last = self.first + timedelta(weeks=WEEKS, days=-1)
+        self.sections = list(_plan_sections())
+
+    def dates_request(self) -> DatesRequest:
+        monday = self.first + timedelta(weeks=BREAK_WEEK - 1)
+        term_break = str(monday), str(monday + timedelta(days=6)), "Semana de receso"
+        return DatesRequest("dates", self.name, str(self.first), str(self.last), (term_break,))
+
+    def late_section(self) -> Section:
+        """Return a section that is denied: it only fits the auditorium, which another section has at that time."""
+        in_auditorium = [section for section in self.sections if section.room.id == AUDITORIUM]
+        rival = next(filter(self._meets_today, in_auditorium))
+        requirements = rival.requirements._replace(seats=150, group="01")
+        return rival._replace(transaction_id="late-section", course="Cátedra de Paz", requirements=requirements)
+
+    def closure_request(self) -> PlacementsRequest:
+        """Return a closure of ten days. The primary chooses other rooms for the displaced sections."""
+        displaced = [section for section in self.sections if section.room.id == CLOSED_ROOM]
+        moves = [Change(section.faculty_id, section.transaction_id, CLOSED_ROOM, to=None) for section in displaced]
+        return PlacementsRequest(
+            "closure",
+            self.name,
+            reason="Reparación del techo",
+            closes=(CLOSED_ROOM,),
+            changes=tuple(moves),
+            first=str(self.today),
+            last=str(self.today + timedelta(days=9)),
+        )
+
+    def cancellation_request(self) -> PlacementsRequest:
+        section = next(filter(self._meets_today, self.sections))
+        return PlacementsRequest(
+            "cancellation",
+            self.name,
+            reason="Salida de campo",
+            amendments=(Amendment(section.faculty_id, section.transaction_id, cancels=True),),
+            first=str(self.today),
+            last=str(self.today),
+        )
+
+    def _meets_today(self, section: Section) -> bool:
+        return DAYS[self.today.weekday()] in section.days
+
+
+def campus_rooms() -> list[Room]:
+    rooms: list[Room] = []
+    for group in _read_room_groups():
+        rooms += _rooms_in(group)
+    return rooms
+
+
+def _read_room_groups() -> list[Mapping[str, Any]]:
+    text = resources.files("ops").joinpath("data/tour.toml").read_text(encoding="utf-8")
+    return list(tomllib.loads(text)["groups"])
+
+
+def _rooms_in(group: Mapping[str, Any]) -> Iterator[Room]:
+    for name, seats in group["rooms"].items():
+        yield Room(name, group["kind"], group["building"], seats, tuple(group["labels"]))
+
+
+def _plan_sections() -> Iterator[Section]:
+    """Fill most time slots of every room with one of the courses that its group hosts."""
+    rng = random.Random(SEED)
+    section_counts: Counter[str] = Counter()
+    for group in _read_room_groups():
+        courses = [(int(faculty_id), name) for faculty_id, names in group["courses"].items() for name in names]
+        if not courses:
+            continue
+        for room in _rooms_in(group):
+            for days, times in _draw_time_slots(rng):
+                faculty_id, course = rng.choice(courses)
+                section_counts[course] += 1
+                requirements = Requirements(
+                    seats=rng.randint(room.seats * 2 // 3, room.seats),
+                    hours=hours_of(f"{day} {times}" for day in days),
+                    group=f"{section_counts[course]:02}",
+                )
+                yield Section(f"{rng.getrandbits(32):08x}", faculty_id, course, room, days, requirements)
+
+
+def _draw_time_slots(rng: random.Random) -> Iterator[tuple[tuple[str, ...], str]]:
+    for days, slots in TIME_SLOTS.items():
+        for times in rng.sample(slots, round(OCCUPANCY * len(slots))):
+            yield days, times

@@ -1,0 +1,57 @@
+"""The text with which the tour introduces itself."""
+
+from __future__ import annotations
+
+import shlex
+import sys
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import click
+
+from ops.cluster.prometheus.command import grafana_command
+from ops.lab.tour.term import CLOSED_ROOM, CURRENT_WEEK, WEEKS, InventedTerm
+from ops.launch.console import INDENT, wrap_command
+from ops.terminal.wrapping import echo, terminal_width
+
+
+def print_welcome(
+    ready_status: Mapping[str, Any], directory: Path, term: InventedTerm, closure_seq: int, *, has_gateway: bool
+) -> None:
+    """Describe the term, and print the link and commands to try."""
+    echo(
+        f"\nTerm {term.name} is in week {CURRENT_WEEK} of {WEEKS}, with {len(term.sections)} sections. "
+        f"Today {CLOSED_ROOM} is closed, a meeting is cancelled, and a section has no room."
+    )
+    if "web" in ready_status:
+        echo("\nSign in. A link works once, within ten minutes; the command prints another:")
+        click.echo(INDENT + ready_status["web"]["url"])
+        _print_command(_aulario_command("web", "link", "--dir", str(directory)))
+
+    echo("\nIn another terminal, replay the log to see where the closed room's sections went:")
+    since = str(closure_seq - 1)
+    _print_command(_aulario_command("replay", "--since", since, "--room", CLOSED_ROOM, "--dir", str(directory)))
+
+    if "prometheus" in ready_status:
+        url = ready_status["prometheus"]["url"]
+        echo(f"\nPrometheus is at {url}. For the dashboards, start Grafana and open http://127.0.0.1:3000:")
+        _print_command(grafana_command(url))
+    elif not has_gateway:
+        echo("\nFor the Grafana dashboards, install Prometheus (apt-get install prometheus) and start the tour again.")
+
+    echo(
+        "\nThe library's rooms are being booked and released. The primary is killed in 20 seconds, and then every "
+        "two minutes. Press Ctrl-C to end the tour.\n"
+    )
+
+
+def _aulario_command(*arguments: str) -> str:
+    """Return a command with an absolute path, because another terminal may not have the virtual environment active."""
+    script = Path(sys.argv[0]).absolute()
+    program = [str(script)] if script.name == "aulario" else [sys.executable, "-m", "aulario"]
+    return shlex.join([*program, *arguments])
+
+
+def _print_command(command: str) -> None:
+    click.echo(wrap_command(INDENT + command, terminal_width()))
