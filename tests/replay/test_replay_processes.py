@@ -11,8 +11,8 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
-from tests.replay.test_replay_command import store, timetable
 from tests.unit.ops.command import REPOSITORY
+from tests.unit.ops.log.test_replay_command import store, timetable
 from tests.waiting import WITHIN_S
 
 REPLAY_WITH_STALLED_VERIFIER = """
