@@ -44,6 +44,7 @@ from ops.web import process as web
 from ops.web.rooms import app as rooms_app
 from ops.web.rooms.actions import commands
 from ops.web.rooms.live import log_follower
+from tests.inherited_logs import closing_logs_in_children
 from tests.process.running_cluster import wait_for
 from tests.waiting import WITHIN_S
 
@@ -110,6 +111,7 @@ def in_process_cluster(
         stack.callback(show_times_in, configured_zone())
         show_times_in(config.time_zone)
 
+        stack.enter_context(closing_logs_in_children())
         stack.enter_context(_node(witness, partial(witness.run, config)))
         for name in (item.name for item in config.servers):
             stack.enter_context(_node(replication_server, partial(server.run, config, name)))
