@@ -5,6 +5,8 @@ from __future__ import annotations
 import os
 import sys
 
+from aulario.platform_check import require_linux
+
 
 def home() -> str:
     """Return the directory that contains `es/`: this package in a wheel, its parent in a checkout."""
@@ -14,6 +16,7 @@ def home() -> str:
 
 def main() -> None:
     """Run the command line, and make Python subprocesses import the same code."""
+    require_linux()
     sys.path.insert(0, home())
     os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [home(), os.environ.get("PYTHONPATH")]))
     os.environ["PYTHONSAFEPATH"] = "1"  # otherwise the current directory would take precedence
