@@ -7,7 +7,7 @@ import zipfile
 from importlib.metadata import Distribution, distributions
 from pathlib import Path
 
-from tests.packaging.environments import REPOSITORY
+from tests.packaging.environments import REPOSITORY, Environment
 from tests.waiting import WITHIN_S
 
 PACKAGES = {"es", "nodes", "ops", "projections"}
@@ -31,6 +31,12 @@ def test_no_dependency_has_the_same_top_level_name_as_a_project_package() -> Non
 def test_wheel_installs_only_the_aulario_top_level_name(wheel: Path) -> None:
     names = {Path(name).parts[0] for name in zipfile.ZipFile(wheel).namelist()}
     assert {name for name in names if not name.endswith(".dist-info")} == {"aulario", "aulario.pth"}
+
+
+def test_editable_installation_adds_only_the_checkout_to_the_path(in_place: Environment) -> None:
+    """Python 3.15 prints a warning at every start if a .pth file names a missing directory."""
+    path_files = in_place.site_packages.glob("*aulario*.pth")
+    assert [path.read_text().strip() for path in path_files] == [str(REPOSITORY)]
 
 
 def test_wheel_contains_every_module_and_data_file(wheel: Path) -> None:
