@@ -11,8 +11,8 @@ from ops.log.event_summaries import COLUMNS, Transaction, brief_row, courses_in,
 from ops.log.reader import committed, opened
 from ops.log.subprocess_reader import from_child
 from ops.terminal.abbreviations import short_ids
-from ops.terminal.grid import print_header, write_lines
-from ops.terminal.listing import aligned_row, fit_row, print_listing
+from ops.terminal.grid import aligned_lines, line_width, print_header, write_lines
+from ops.terminal.listing import COLUMN_WIDTH_MIN, fit_cell, print_listing
 from ops.terminal.output import TABLE, cell_text, print_rows
 from ops.terminal.time_zone import zone_name
 from ops.terminal.wrapping import terminal_width
@@ -21,14 +21,14 @@ from projections.rooms.history.export import EventExporter
 
 Event = Mapping[str, Any]
 
-FOLLOW_WIDTHS: Final = {"seq": 5, "time": 8, "type": 17, "what": 0}
-"""The columns of `--follow` in a terminal. Their widths are fixed, because the rows are not known in advance."""
+FOLLOW_WIDTHS: Final = {"seq": 5, "time": 8, "type": 17}
+"""The columns of `--follow` before "what". Their widths are set here, because the rows are not known in advance."""
 FOLLOW_COURSES_MAX: Final = 10_000
 """`--follow` remembers the courses of this many requests, to name them in later events."""
 
 
 def print_events(data_dir: Path, events: Sequence[Event]) -> None:
-    """Print events of the log in `data_dir`: in a terminal one line each, and otherwise in full."""
+    """Print events of the log in `data_dir`: summarized in a terminal, and otherwise in full."""
     time_heading = f"time ({zone_name()})"
     if terminal_width() is None:
         print_rows(map(row, events), COLUMNS, TABLE, headings={"time": time_heading})
@@ -44,26 +44,36 @@ def print_events(data_dir: Path, events: Sequence[Event]) -> None:
 
 
 def follow_events(data_dir: Path, chunks: Iterable[Sequence[Event]]) -> None:
-    """Print each chunk of events as it arrives. A terminal gets a single header."""
+    """Print each chunk of events as it arrives. A terminal gets another header only if the columns change."""
     width = terminal_width()
     if width is None:
         for events in chunks:
             print_events(data_dir, events)
         return
-    widths = list(FOLLOW_WIDTHS.values())
-    print_header([aligned_row(list(FOLLOW_WIDTHS), widths, width)], width)
+    columns: dict[str, int] = {}
     courses: OrderedDict[Transaction, str] = OrderedDict()
     for events in chunks:
+        needed_columns = _follow_columns(events[-1]["seq"] if events else 0, width)
+        if needed_columns != columns:
+            columns, widths = needed_columns, list(needed_columns.values())
+            print_header(aligned_lines([[name] for name in columns], widths), width)
         # Searching the whole log for every batch would be too slow. A prefix that is ambiguous is refused when used.
         ids = short_ids(_transaction_ids(events), ())
         courses.update(courses_in(events))
         for event in events:
             cells = brief_row(event, ids, courses)
             cells["time"] = cells["time"].partition(" ")[2]
-            fitted = fit_row([cell_text(cells[name]) for name in FOLLOW_WIDTHS], width)
-            write_lines([aligned_row(fitted, widths, width)])
+            wrapped_cells = [fit_cell(cell_text(cells[name]), columns[name])[0] for name in columns]
+            write_lines(aligned_lines(wrapped_cells, widths))
         while len(courses) > FOLLOW_COURSES_MAX:
             courses.popitem(last=False)
+
+
+def _follow_columns(last_seq: int, width: int) -> dict[str, int]:
+    """Return the width of each column of `--follow` for the events up to `last_seq`."""
+    columns = FOLLOW_WIDTHS | {"seq": max(FOLLOW_WIDTHS["seq"], len(str(last_seq)))}
+    remaining_width = width - line_width([*columns.values(), 0])
+    return columns | {"what": max(remaining_width, COLUMN_WIDTH_MIN)}
 
 
 def _transaction_ids(events: Iterable[Event]) -> list[str]:
@@ -86,7 +96,7 @@ def _events_of(data_dir: Path, transactions: Iterable[Transaction], before_seq: 
     request_ids = {request_id_of(transaction_id) for _, transaction_id in transactions}
     exporter = EventExporter()
     with opened(data_dir) as log:
-        for batch in committed(log):
+        for batch in log.batches():  # every event before a committed one is committed
             if batch.first_seq >= before_seq:
                 return
             if any(entry.request_id in request_ids for entry in batch.entries):

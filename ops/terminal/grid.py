@@ -38,10 +38,7 @@ def print_unlimited(columns: Sequence[str], cells: Cells) -> None:
 def print_wrapped(columns: Sequence[str], cells: Cells, width: int) -> None:
     """Print every cell in full within `width` columns, wrapping the widest columns if necessary."""
     widths = natural_widths(columns, cells)
-    minimums = []
-    for column in zip(columns, *cells, strict=True):
-        longest_word = max((width_of(word) for cell in set(column) for word in cell.split()), default=1)
-        minimums.append(min(longest_word, WORD_WIDTH_MAX))
+    minimums = [longest_word_width(column) for column in zip(columns, *cells, strict=True)]
     is_long = [natural > WORD_WIDTH_MAX for natural in widths]
     comfortable = [minimums[index] if is_long[index] else natural for index, natural in enumerate(widths)]
     gap = GAP if line_width(comfortable) <= width else 1
@@ -53,11 +50,22 @@ def print_wrapped(columns: Sequence[str], cells: Cells, width: int) -> None:
         widths[max(shrinkable, key=lambda index: (is_long[index], widths[index]))] -= 1
 
     def lines_of(row: Sequence[str]) -> list[str]:
-        lines = zip_longest(*map(wrapped_cell, row, widths), fillvalue="")
-        return [(" " * gap).join(map(padded, line, widths)).rstrip() for line in lines]
+        return aligned_lines(map(wrapped_cell, row, widths), widths, gap)
 
     print_header(lines_of(columns), line_width(widths, gap))
     write_lines(chain.from_iterable(map(lines_of, cells)))
+
+
+def aligned_lines(wrapped_cells: Iterable[Sequence[str]], widths: Sequence[int], gap: int = GAP) -> list[str]:
+    """Return the lines of one row, given the lines of each of its cells."""
+    lines = zip_longest(*wrapped_cells, fillvalue="")
+    return [(" " * gap).join(map(padded, line, widths)).rstrip() for line in lines]
+
+
+def longest_word_width(cells: Iterable[str]) -> int:
+    """Return the width that a column needs to wrap only between words, up to WORD_WIDTH_MAX."""
+    longest = max((width_of(word) for cell in set(cells) for word in cell.split()), default=1)
+    return min(longest, WORD_WIDTH_MAX)
 
 
 def print_records(columns: Sequence[str], cells: Cells) -> None:

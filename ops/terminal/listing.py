@@ -1,11 +1,10 @@
-"""Print a listing: a table that takes exactly one line per row in a terminal.
+"""Print a listing: a table that takes one line per row in a terminal, except for unusually long rows.
 
 Space is saved in this order:
 
 1. Empty columns are dropped. A value or a date that is the same in every row moves to a heading above the table.
 2. Optional columns are truncated or hidden.
-3. An unusually long cell takes the padding of the other cells in its row.
-4. A row that still does not fit is truncated.
+3. The longest cells of required columns are wrapped within their column, and truncated after a few lines.
 
 A note below the table reports hidden columns and truncated rows. A pipe gets every column in full.
 """
@@ -15,15 +14,25 @@ from __future__ import annotations
 import re
 from bisect import bisect_left
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from functools import cached_property
 from typing import Any, Final
 
-from ops.terminal.grid import GAP, line_width, print_header, print_records, write_lines
+from ops.terminal.grid import (
+    GAP,
+    aligned_lines,
+    line_width,
+    longest_word_width,
+    print_header,
+    print_records,
+    write_lines,
+)
 from ops.terminal.output import EMPTY_CELL, cell_text, count, print_table
-from ops.terminal.wrapping import echo, terminal_width, truncated, width_of
+from ops.terminal.wrapping import echo, terminal_width, truncated, width_of, wrapped_cell
 
 OPTIONAL_WIDTH_MIN: Final = 20
 """An optional column is hidden rather than truncated to less than this width."""
 COLUMN_WIDTH_MIN: Final = 8
+CELL_LINES_MAX: Final = 3
 
 _TIMESTAMP: Final = re.compile(r"\d{4}-\d\d-\d\d \d\d:[\d:.]+")
 
@@ -32,21 +41,26 @@ class _Column:
     def __init__(self, name: str, cells: list[str]) -> None:
         self.name = name
         self.cells = cells
-        self.is_clipped = False
-        """Whether a cell that is wider than the column is truncated, instead of pushing its neighbors aside."""
+        self.lines_max = CELL_LINES_MAX
         self._widths = sorted(map(width_of, cells)) or [0]
         self.width = max(width_of(name), self._widths[-1])
         self.minimum_width = max(width_of(name), min(self.width, COLUMN_WIDTH_MIN))
 
-    def cells_at_full_width(self) -> int:
-        """Return the number of cells that would overflow if the column were any narrower."""
-        return len(self._widths) - bisect_left(self._widths, self.width)
+    @cached_property
+    def _word_width(self) -> int:
+        return longest_word_width(self.cells)
+
+    def narrowing_cost(self) -> tuple[bool, int, int]:
+        """Return a sort key that prefers to keep words whole, then to wrap few cells, then to narrow a wide column."""
+        splits_word = self.width <= self._word_width
+        wrapped_cells = len(self._widths) - bisect_left(self._widths, self.width)
+        return splits_word, wrapped_cells, -self.width
 
 
 def print_listing(
     rows: Iterable[Mapping[str, Any]], columns: Sequence[str], *, keep: Collection[str], optional: Sequence[str] = ()
 ) -> None:
-    """Print a table with one line per row.
+    """Print a table that fits the terminal with as few lines as possible.
 
     The columns in `keep` never move to the heading. Those in `optional`, most important first, may be hidden.
     """
@@ -104,53 +118,40 @@ def _columns_that_fit(columns: Sequence[_Column], optional_columns: Sequence[str
         available_width = width - line_width([shown_column.width for shown_column in chosen_columns]) - GAP
         if available_width >= min(column.width, OPTIONAL_WIDTH_MIN):
             column.width = min(column.width, available_width)
-            column.is_clipped = True
+            column.lines_max = 1
             chosen_columns.append(column)
     return [column for column in columns if column in chosen_columns]
 
 
 def _print_lines(columns: Sequence[_Column], width: int) -> int:
     """Print the header and the rows. Return the number of truncated rows."""
-    # Narrow the columns in which the fewest cells then overflow, so that most rows stay aligned.
     while line_width([column.width for column in columns]) > width:
         shrinkable = [column for column in columns if column.width > column.minimum_width]
-        min(shrinkable, key=lambda column: (column.cells_at_full_width(), -column.width)).width -= 1
+        min(shrinkable, key=_Column.narrowing_cost).width -= 1
     widths = [column.width for column in columns]
-    print_header([aligned_row([column.name for column in columns], widths, width)], line_width(widths))
+    print_header(aligned_lines([[column.name] for column in columns], widths), line_width(widths))
     lines, truncated_rows = [], 0
     for row in zip(*(column.cells for column in columns), strict=True):
-        clipped = [
-            truncated(cell, column.width) if column.is_clipped else cell
-            for cell, column in zip(row, columns, strict=True)
-        ]
-        fitted = fit_row(clipped, width)
-        truncated_rows += fitted != row
-        lines.append(aligned_row(fitted, widths, width))
+        wrapped_cells, is_truncated = [], False
+        for cell, column in zip(row, columns, strict=True):
+            cell_lines, is_complete = fit_cell(cell, column.width, column.lines_max)
+            wrapped_cells.append(cell_lines)
+            is_truncated |= not is_complete
+        truncated_rows += is_truncated
+        lines += aligned_lines(wrapped_cells, widths)
     write_lines(lines)
     return truncated_rows
 
 
-def fit_row(row: Sequence[str], width: int) -> tuple[str, ...]:
-    """Truncate the longest cells of a row until it fits into `width` columns."""
-    widths = list(map(width_of, row))
-    while line_width(widths) > width and max(widths) > 1:
-        widths[widths.index(max(widths))] -= 1
-    return tuple(map(truncated, row, widths))
-
-
-def aligned_row(row: Sequence[str], widths: Sequence[int], width: int) -> str:
-    """Join cells into a line of at most `width` columns, with each cell as close to its column's start as possible."""
-    cell_widths = list(map(width_of, row))
-    remaining_width = line_width(cell_widths)
-    line, line_end, column_start = "", 0, 0
-    for index, cell in enumerate(row):
-        earliest = line_end + GAP if index else 0
-        start = max(earliest, min(column_start, width - remaining_width))
-        line += " " * (start - line_end) + cell
-        line_end = start + cell_widths[index]
-        column_start += widths[index] + GAP
-        remaining_width -= cell_widths[index] + GAP
-    return line
+def fit_cell(text: str, width: int, lines_max: int = CELL_LINES_MAX) -> tuple[list[str], bool]:
+    """Wrap text into at most `lines_max` lines of `width` columns. Also return whether all of it fits."""
+    lines = wrapped_cell(text, width)
+    if len(lines) <= lines_max:
+        return lines, True
+    rest = text
+    for line in lines[: lines_max - 1]:
+        rest = rest.lstrip().removeprefix(line.lstrip())
+    return [*lines[: lines_max - 1], truncated(rest.lstrip(), width)], False
 
 
 def _print_omissions(hidden: Sequence[str], truncated_rows: int) -> None:

@@ -1,8 +1,9 @@
-"""Tables that take one line per row in a terminal."""
+"""Tables that fit a terminal and keep their columns aligned."""
 
 from __future__ import annotations
 
 import random
+import re
 
 import pytest
 from rich.cells import cell_len
@@ -52,9 +53,26 @@ def test_least_important_column_is_hidden_and_reported():
     assert note.startswith("(not shown: by;")
 
 
-def test_long_cell_is_not_truncated_if_its_row_has_spare_width():
-    rows = [{"course": "c" * 30, "room": "A-1"}, {"course": "Art", "room": "r" * 30}]
-    assert [line.split() for line in listing(rows, 40)[1:]] == [list(row.values()) for row in rows]
+def test_long_cell_is_wrapped_within_its_column():
+    rows = [
+        {"course": "Art", "room": "A-10 A-11 A-12 A-13 A-14 A-15", "seats": 30},
+        {"course": "Linear Algebra", "room": "B-1", "seats": 25},
+        {"course": "Marine Biology", "room": "B-2", "seats": 20},
+    ]
+    assert listing(rows, 37) == [
+        "course          room            seats",
+        "Art             A-10 A-11 A-12  30",
+        "                A-13 A-14 A-15",
+        "Linear Algebra  B-1             25",
+        "Marine Biology  B-2             20",
+    ]
+
+
+def test_cell_is_truncated_after_three_lines():
+    rows = [{"course": "Art", "room": " ".join(f"A-{number}" for number in range(10, 30))}]
+    lines = listing(rows, 19)
+    assert lines[1:4] == ["Art     A-10 A-11", "        A-12 A-13", "        A-14 A-15…"]
+    assert lines[4].startswith("(1 row truncated;")
 
 
 def test_optional_column_is_truncated_before_a_required_one_and_is_reported():
@@ -66,22 +84,31 @@ def test_optional_column_is_truncated_before_a_required_one_and_is_reported():
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_every_row_takes_one_line_and_any_truncation_is_reported(seed):
+def test_every_cell_stays_in_its_column_and_any_truncation_is_reported(seed):
     rng = random.Random(seed)
     width, names = rng.randint(60, 120), ("course", "hours", "room", "by")
     rows = [
-        {name: "".join(rng.choices("abé生", k=1 + int(rng.expovariate(1 / 12)))) for name in names} for _ in range(30)
+        {"row": str(number)}
+        | {name: "".join(rng.choices("abé生", k=1 + int(rng.expovariate(1 / 12)))) for name in names}
+        for number in range(30)
     ]
     header, *lines = listing(rows, width, keep=names, optional=("by",))
     assert max(map(cell_len, lines)) <= width
-    note = " ".join(lines[len(rows) :])
-    shown_columns = header.split()
-    truncated_lines = [
-        line for row, line in zip(rows, lines, strict=False) if line.split() != [row[name] for name in shown_columns]
-    ]
-    assert all("…" in line for line in truncated_lines)
-    assert (f"{len(truncated_lines)} row" in note) == bool(truncated_lines)
-    assert ("not shown: by" in note) == ("by" not in shown_columns)
+    table, _, note = "\n".join(lines).partition("\n(")
+    columns = {match.start(): match[0] for match in re.finditer(r"\S+", header)}
+    printed_rows = []
+    for line in table.splitlines():
+        if not line.startswith(" "):
+            printed_rows.append(dict.fromkeys(columns.values(), ""))
+        for match in re.finditer(r"\S+", line):
+            printed_rows[-1][columns[cell_len(line[: match.start()])]] += match[0]
+
+    for row, printed in zip(rows, printed_rows, strict=True):
+        for name, cell in printed.items():
+            assert cell == row[name] or (cell.endswith("…") and row[name].startswith(cell[:-1]))
+    truncated_rows = sum("…" in "".join(printed.values()) for printed in printed_rows)
+    assert (f"{truncated_rows} row" in note) == bool(truncated_rows)
+    assert ("not shown: by" in note) == ("by" not in columns.values())
 
 
 def test_pipe_gets_every_column_in_full(capsys):
