@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 import time
 from collections.abc import AsyncIterator, Iterator
 from contextlib import contextmanager, suppress
@@ -29,6 +30,8 @@ CHECK_S: Final = 0.25
 READ_WITHIN_S: Final = 20
 SEND_WITHIN_S: Final = 60
 
+_EVENT_ID: Final = re.compile(rf"(?P<seq>[0-9]{{1,{len(str(INTEGER_MAX))}}})(?::(?P<hash>[0-9a-f]{{64}}))?")
+
 Hash = Annotated[str, Meta(pattern="^[0-9a-f]{64}$", max_length=64)]
 
 
@@ -37,6 +40,7 @@ class EventQuery(Input):
     hash: Annotated[Hash | None, Meta(description="The hash of event `after`, to detect a restored log.")] = None
     limit: Limit = LIMIT_DEFAULT
     wait: Annotated[int, Meta(ge=0, le=WAIT_MAX_S, description="Seconds to wait at the end of the log.")] = 0
+    hashed_ids: Annotated[bool, Meta(description="Stream ids as `SEQ:HASH`, to detect a restored log.")] = False
 
 
 class Event(Struct):
@@ -111,10 +115,9 @@ async def list_events(call: Call, parameters: EventQuery) -> EventPage | Respons
     api, request, after_seq = call.api, call.request, parameters.after
     readers = api.service(EventReaders)
     await require_event(api, "after", after_seq)
-    if parameters.hash not in (None, api.history.hash_of(after_seq).hex()):
-        raise other_log("hash", f"event {after_seq} has another hash")
+    _check_hash(api, "hash", after_seq, parameters.hash)
     if wants_event_stream(request):
-        return _EventStream(_stream(call, await _resumed_position(call, after_seq), parameters.limit), readers.streams)
+        return _EventStream(_stream(call, await _resumed_position(call, after_seq), parameters), readers.streams)
     if parameters.wait:
         with readers.long_polls.slot():
             await _wait(call, after_seq, parameters.wait)
@@ -126,19 +129,31 @@ async def _resumed_position(call: Call, after_seq: int) -> int:
     header = call.request.headers.get("last-event-id")
     if not header:
         return after_seq
-    if not (header.isascii() and header.isdecimal() and len(header) <= len(str(INTEGER_MAX))):
+    event_id = _EVENT_ID.fullmatch(header)
+    if event_id is None:
         raise bad_field("Last-Event-ID", "expected the id of an event")
-    await require_event(call.api, "Last-Event-ID", int(header))
-    return int(header)
+    seq = int(event_id["seq"])
+    await require_event(call.api, "Last-Event-ID", seq)
+    _check_hash(call.api, "Last-Event-ID", seq, event_id["hash"])
+    return seq
 
 
-async def _stream(call: Call, after_seq: int, limit: int) -> AsyncIterator[bytes]:
+def _check_hash(api: ApiContext, field: str, seq: int, expected_hash: str | None) -> None:
+    """Raise a 409 if the client received event `seq` from another history."""
+    if expected_hash not in (None, api.history.hash_of(seq).hex()):
+        raise other_log(field, f"event {seq} has another hash")
+
+
+async def _stream(call: Call, after_seq: int, parameters: EventQuery) -> AsyncIterator[bytes]:
     """Yield events until the token is revoked or the server cannot continue. A reconnecting client learns why."""
     with suppress(ApiError):
         while not call.api.is_stopping():
-            events = await _read(call, after_seq, limit)
-            lines = (b"id: %d\ndata: %b\n\n" % numbered_event for numbered_event in enumerate(events, after_seq + 1))
-            yield b"".join(lines) or b": keep-alive\n\n"
+            events = await _read(call, after_seq, parameters.limit)
+            messages = []
+            for seq, event in enumerate(events, after_seq + 1):
+                event_id = f"{seq}:{call.api.history.hash_of(seq).hex()}" if parameters.hashed_ids else str(seq)
+                messages.append(b"id: %b\ndata: %b\n\n" % (event_id.encode(), event))
+            yield b"".join(messages) or b": keep-alive\n\n"
             after_seq += len(events)
             await _wait(call, after_seq, KEEP_ALIVE_S)
 
