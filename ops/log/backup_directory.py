@@ -7,6 +7,7 @@
     signers/       the servers' public keys, to verify the checkpoints
     programs/ID    the program ids that a faculty has assigned
     web.json       the calendar feeds and the names of the API tokens; older backups lack it
+    time           the log has every event before this time, in µs since the Unix epoch; older backups lack it
     complete       the last event that was copied and verified; written last
 
 A backup contains no secret keys.
@@ -28,6 +29,7 @@ ROOMS: Final = "rooms.csv"
 SIGNERS: Final = "signers"
 PROGRAMS: Final = "programs"
 WEB: Final = "web.json"
+TIME: Final = "time"
 COMPLETE: Final = "complete"
 
 
@@ -55,6 +57,16 @@ def read_marker(backup: Path) -> BackupCompletionMarker:
         return BackupCompletionMarker(**json.loads((backup / COMPLETE).read_text(encoding="utf-8")))
     except (FileNotFoundError, ValueError, TypeError):
         raise CommandExit(f"{backup} has no complete backup; run aulario backup again", REFUSED) from None
+
+
+def read_backup_time(data_dir: Path) -> int | None:
+    """Return the time in µs up to which a backup's log is complete. Return None for other logs and older backups."""
+    if (backup := backup_containing(data_dir)) is None:
+        return None
+    try:
+        return int((backup / TIME).read_bytes())
+    except (FileNotFoundError, ValueError):
+        return None
 
 
 def check_marker(data_dir: Path, log: EventLog) -> None:

@@ -1,29 +1,33 @@
-"""`aulario log`: read the event log in the data directory of a running or stopped node."""
+"""`aulario log`: read the event log of a running or stopped cluster, a data directory or a backup."""
 
 from __future__ import annotations
 
 import sys
 import time
-from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import closing
-from functools import partial
+from contextlib import ExitStack, closing, contextmanager
+from functools import partial, update_wrapper
 from itertools import chain, islice
 from pathlib import Path
-from typing import TypeAlias, TypeVar
+from typing import Any, TypeAlias, TypeVar
 
 import click
 
 from es.codec import Batch
+from es.log.base import EMPTY
+from es.log.chain_rules import head_of
 from ops.log import event_summaries
 from ops.log.event_table import follow_events, print_events
 from ops.log.follow import LogTailer
-from ops.log.reader import LOG_DIRECTORY, committed, opened
+from ops.log.most_recent_log import LogSource, log_options, log_options_without_argument, longest_log
+from ops.log.reader import LOG_DIRECTORY, committed, end_of_reading, is_standalone_log, opened
 from ops.log.subprocess_reader import all_from_child
 from ops.log.verify_command import checkpoint, verify
 from ops.terminal.exit_codes import USAGE, CommandExit
+from ops.terminal.options import ClusterOptions, Command
 from ops.terminal.output import CSV, JSON, TABLE, csv_text, json_encoder, output_option, print_rows
 from ops.terminal.streams import rest
+from ops.terminal.wrapping import echo
 from projections.rooms.history.export import EventExporter, Row
 
 COLUMNS = ("seq", "epoch", "ts", "actor", "type", "hash", "body")
@@ -36,32 +40,35 @@ _Event = TypeVar("_Event")
 _Convert: TypeAlias = Callable[[EventExporter, Batch], Iterator[_Event]]
 _Chunk = TypeVar("_Chunk")
 
-data_dir_argument = click.argument("data_dir", type=LOG_DIRECTORY)
-
 
 @click.group()
 def log() -> None:
     """Read a node's event log.
 
+    DATA_DIR is a server's data directory, a copy of one, or a backup. Without it, the cluster's longest log on this
+    machine is read.
+
     \b
     Examples:
-      aulario log tail cluster/server-a
-      aulario log export cluster/server-a -o json
+      aulario log tail
+      aulario log export --dir cluster -o json
       aulario log verify cluster/server-b
       aulario log checkpoint cluster/server-b
     """
 
 
 @log.command()
-@data_dir_argument
+@log_options
 @click.option("-n", "--lines", type=click.IntRange(0, TAIL_EVENTS_MAX), default=10, show_default=True,
               help="The number of events to print.")  # fmt: skip
 @click.option("-f", "--follow", is_flag=True, help="Keep printing events as they are committed, until Ctrl-C.")
 @output_option(TABLE, JSON, CSV)
-def tail(data_dir: Path, lines: int, follow: bool, output: str) -> None:
+def tail(cluster: ClusterOptions, lines: int, follow: bool, output: str) -> None:
     """Print the last committed events.
 
-    If the log is replaced during --follow, for example because its server is rebuilt, a notice goes to stderr and
+    Without DATA_DIR, --follow reads all of the cluster's logs on this machine, so it continues after a failover.
+
+    If a log is replaced during --follow, for example because its server is rebuilt, a notice goes to stderr and
     output resumes after the last printed event once the new log has caught up.
 
     Exit status 4 if the new log belongs to another cluster or server or has a different history, or if the log is
@@ -69,48 +76,67 @@ def tail(data_dir: Path, lines: int, follow: bool, output: str) -> None:
 
     \b
     Examples:
-      aulario log tail cluster/server-a -n 20
+      aulario log tail -n 20
       aulario log tail cluster/server-a --follow -o json
     """
-    read = partial(_tail, data_dir, lines, follow)
-    if output == TABLE:
-        chunks = _while_stdout_open(all_from_child(data_dir, partial(read, event_summaries.with_calendars)))
+    with _chosen_log(cluster) as source:
+        read = partial(_tail, source, lines, follow)
+        if output != TABLE:
+            _print_text(source.data_dir, partial(read, _rows), output)
+            return
+        chunks = _while_stdout_open(all_from_child(source.data_dir, partial(read, event_summaries.with_calendars)))
         if follow:
-            follow_events(data_dir, chunks)
+            follow_events(source.data_dir, chunks)
         else:
-            print_events(data_dir, list(chain.from_iterable(chunks)))
-    else:
-        _print_text(data_dir, partial(read, _rows), output)
+            print_events(source.data_dir, list(chain.from_iterable(chunks)))
+
+
+def _event_range_arguments(command: Command) -> Command:
+    """Add the arguments [DATA_DIR] SEQ [LAST_SEQ], which click cannot parse because the first is optional."""
+
+    def run(*, arguments: tuple[str, ...], **options: Any) -> Any:
+        first, *others = arguments
+        has_data_dir = not first.isdecimal() or (bool(others) and is_standalone_log(Path(first)))
+        numbers = others if has_data_dir else arguments
+        if len(numbers) not in (1, 2):
+            raise click.UsageError("expected SEQ and optionally LAST_SEQ, as in: aulario log show 12 20")
+        context = click.get_current_context()
+        data_dir = LOG_DIRECTORY.convert(first, None, context) if has_data_dir else None
+        seqs = [click.IntRange(1).convert(number, None, context) for number in numbers]
+        return command(data_dir=data_dir, seq=seqs[0], last_seq=seqs[-1], **options)
+
+    wrapper: Any = update_wrapper(run, command)
+    argument = click.argument("arguments", nargs=-1, required=True, metavar="[DATA_DIR] SEQ [LAST_SEQ]")
+    return argument(wrapper)  # type: ignore[no-any-return]
 
 
 @log.command()
-@data_dir_argument
-@click.argument("seq", type=click.IntRange(1))
-@click.argument("last_seq", type=click.IntRange(1), required=False)
+@_event_range_arguments
+@log_options_without_argument
 @output_option(JSON, TABLE, CSV)
-def show(data_dir: Path, seq: int, last_seq: int | None, output: str) -> None:
+def show(cluster: ClusterOptions, seq: int, last_seq: int, output: str) -> None:
     """Print the committed event SEQ, or the events from SEQ to LAST_SEQ.
 
     \b
     Examples:
-      aulario log show cluster/server-a 12
+      aulario log show 12
       aulario log show cluster/server-a 12 20 -o table
     """
-    end = seq if last_seq is None else last_seq
-    if end < seq:
-        raise click.UsageError(f"LAST_SEQ {end} is before SEQ {seq}")
-    read = partial(_between, data_dir, seq, end)
-    if output == TABLE:
-        chunks = all_from_child(data_dir, partial(read, event_summaries.with_calendars))
-        print_events(data_dir, list(chain.from_iterable(chunks)))
-    else:
-        _print_text(data_dir, partial(read, _rows), output)
+    if last_seq < seq:
+        raise click.UsageError(f"LAST_SEQ {last_seq} is before SEQ {seq}")
+    with _chosen_log(cluster) as source:
+        read = partial(_between, source, seq, last_seq)
+        if output == TABLE:
+            chunks = all_from_child(source.data_dir, partial(read, event_summaries.with_calendars))
+            print_events(source.data_dir, list(chain.from_iterable(chunks)))
+        else:
+            _print_text(source.data_dir, partial(read, _rows), output)
 
 
 @log.command()
-@data_dir_argument
+@log_options
 @output_option(JSON, CSV)
-def export(data_dir: Path, output: str) -> None:
+def export(cluster: ClusterOptions, output: str) -> None:
     """Print every committed event, as one JSON object per line or as CSV.
 
     Each event has seq, epoch, ts (µs), actor, type, hash (of its batch) and body.
@@ -120,31 +146,55 @@ def export(data_dir: Path, output: str) -> None:
 
     \b
     Examples:
-      aulario log export cluster/server-a -o json > events.jsonl
+      aulario log export -o json > events.jsonl
       aulario log export cluster/server-b -o csv > events.csv
     """
-    _print_text(data_dir, partial(_between, data_dir, 1, None, _rows), output)
+    with _chosen_log(cluster) as source:
+        _print_text(source.data_dir, partial(_between, source, 1, None, _rows), output)
 
 
 log.add_command(verify)
 log.add_command(checkpoint)
 
 
-def _tail(data_dir: Path, lines: int, follow: bool, convert: _Convert[_Event]) -> Iterator[Sequence[_Event] | None]:
+@contextmanager
+def _chosen_log(cluster: ClusterOptions) -> Iterator[LogSource]:
+    """Choose the log as `longest_log` does. Warn if the user asked for the cluster's log and it may be incomplete."""
+    with longest_log(cluster) as source:
+        if cluster.data_dir is None and source.note:
+            echo(f"from the log in {source.data_dir}; {source.note}", err=True)
+        yield source
+
+
+def _tail(source: LogSource, lines: int, follow: bool, convert: _Convert[_Event]) -> Iterator[Sequence[_Event] | None]:
     """Yield the log's most recent committed events in chunks.
 
     With `follow`, keep yielding new events as they are committed. None is yielded at every poll, so that the caller can
     check whether stdout is still open.
     """
     exporter = EventExporter()
-    with closing(LogTailer(data_dir, partial(click.echo, err=True))) as log:
-        first_seq = log.commit_seq() - lines + 1
-        yield tuple(deque(_events(exporter, log.news(), first_seq, convert), maxlen=lines))
-        while follow:
+    with opened(source.data_dir) as log:
+        commit_seq = end_of_reading(log, source.held)
+        batches = committed(log, commit_seq=commit_seq)
+        events = tuple(_events(exporter, batches, commit_seq - lines + 1, convert))
+        last_batch = log.batch_at(commit_seq)
+    if not follow:
+        yield events
+        return
+    head = EMPTY if last_batch is None else head_of(last_batch)
+    with ExitStack() as stack:
+        tailers = [
+            stack.enter_context(closing(LogTailer(data_dir, partial(click.echo, err=True), after=head)))
+            for data_dir in source.replicas or [source.data_dir]
+        ]
+        yield events
+        while True:
             time.sleep(FOLLOW_POLL_S)
             yield None
-            for batch in log.news():
-                yield tuple(convert(exporter, batch))
+            for batch in chain.from_iterable(tailer.news() for tailer in tailers):
+                if batch.last_seq > commit_seq:  # otherwise another replica had it first
+                    commit_seq = batch.last_seq
+                    yield tuple(convert(exporter, batch))
 
 
 def _while_stdout_open(chunks: Iterable[_Chunk | None]) -> Iterator[_Chunk]:
@@ -157,21 +207,22 @@ def _while_stdout_open(chunks: Iterable[_Chunk | None]) -> Iterator[_Chunk]:
 
 
 def _between(
-    data_dir: Path, first_seq: int, last_seq: int | None, convert: _Convert[_Event]
+    source: LogSource, first_seq: int, last_seq: int | None, convert: _Convert[_Event]
 ) -> Iterator[Sequence[_Event]]:
     """Yield the committed events from `first_seq` to `last_seq` (None for the end) in chunks.
 
     The log is read from the start, because room names come from earlier events. Raise CommandExit if `last_seq` is
     beyond the commit point.
     """
+    data_dir = source.data_dir
     with opened(data_dir) as log:
-        commit_seq = log.commit_seq()
+        commit_seq = end_of_reading(log, source.held)
         if last_seq is not None and last_seq > commit_seq:
             raise CommandExit(
                 f"there is no event {last_seq}: the log in {data_dir} is committed up to seq {commit_seq}", USAGE
             )
         number = None if last_seq is None else last_seq - first_seq + 1
-        events = islice(_events(EventExporter(), committed(log), first_seq, convert), number)
+        events = islice(_events(EventExporter(), committed(log, commit_seq=commit_seq), first_seq, convert), number)
         while chunk := tuple(islice(events, PORTION_EVENTS)):
             yield chunk
 

@@ -46,11 +46,8 @@ class TimePoint(NamedTuple):
     time: datetime
     length: timedelta
 
-    def resolve(self, log: EventLog, commit_seq: int, *, start: bool = False) -> int:
-        """Return the sequence number of the last committed event up to the end of this day, minute or second.
-
-        With `start`, return that of the last event before it begins.
-        """
+    def boundary_us(self, *, start: bool = False) -> int:
+        """Return the log timestamp at which this day, minute or second ends or, with `start`, begins."""
         time = with_zone(self.time)
         if self.length == _DAY:  # a day on which the clocks change does not have 24 hours
             limit = time if start else with_zone(self.time + _DAY)
@@ -62,8 +59,14 @@ class TimePoint(NamedTuple):
             )  # fmt: skip
         else:
             limit = time if start else time.astimezone(UTC) + self.length
+        return (limit - _UNIX_EPOCH) // _MICROSECOND
 
-        limit_us = (limit - _UNIX_EPOCH) // _MICROSECOND
+    def resolve(self, log: EventLog, commit_seq: int, *, start: bool = False) -> int:
+        """Return the sequence number of the last committed event up to the end of this day, minute or second.
+
+        With `start`, return that of the last event before it begins.
+        """
+        limit_us = self.boundary_us(start=start)
 
         def is_later(seq: int) -> bool:
             try:

@@ -15,7 +15,8 @@ from es.errors import LogError
 from es.log.snapshot import Projection
 from nodes.config.cluster import ClusterConfig, ConfigError
 from ops.config.directory import config_in_force
-from ops.log.log_point import LogPoint
+from ops.log.log_coverage import backup_note, coverage_warning, is_in_future
+from ops.log.log_point import LogPoint, TimePoint
 from ops.log.reader import (
     LOG_DIRECTORY,
     furthest,
@@ -41,12 +42,13 @@ class LogSource(NamedTuple):
     """The log to read.
 
     `note` warns that another log may be longer. Events up to `held` are on every server, so they count as committed
-    even if this log has not recorded that yet.
+    even if this log has not recorded that yet. `replicas` are the logs that it was chosen from, if it was not named.
     """
 
     data_dir: Path
     note: str = ""
     held: int = 0
+    replicas: Sequence[Path] = ()
 
     def describe(self, seq: int, ts_us: int | None) -> str:
         """Return the line that tells users which log was read, and up to which event."""
@@ -57,6 +59,13 @@ class LogSource(NamedTuple):
                 path = path.relative_to(Path.cwd())
         return f"from the log in {path}, {position}{'; ' if self.note else ''}{self.note}"
 
+    def warn_if_beyond_end(self, point: LogPoint | None, *, start: bool = False) -> None:
+        """Print a warning if `point` is a time for which the log may lack events. Call this in a child process."""
+        if not isinstance(point, TimePoint):
+            return
+        if warning := coverage_warning(self.data_dir, self.held, self.replicas, point, start=start):
+            echo(f"warning: {warning}", err=True)
+
 
 def position_text(seq: int, ts_us: int) -> str:
     return f"seq {seq}, {time_text(ts_us)} {zone_name()}"
@@ -64,6 +73,11 @@ def position_text(seq: int, ts_us: int) -> str:
 
 def log_options(command: Command) -> Command:
     """Add the argument DATA_DIR and the options `--dir` and `--config`, passed together as the parameter `cluster`."""
+    return click.argument("data_dir", type=LOG_DIRECTORY, required=False)(log_options_without_argument(command))
+
+
+def log_options_without_argument(command: Command) -> Command:
+    """Like `log_options`, for a command that parses DATA_DIR itself and passes it as `data_dir`."""
 
     def run(*arguments: Any, cluster: ClusterOptions, **options: Any) -> Any:
         source = click.get_current_context().get_parameter_source("directory")
@@ -78,7 +92,7 @@ def log_options(command: Command) -> Command:
         return command(*arguments, cluster=cluster, **options)
 
     wrapper: Any = cluster_options(update_wrapper(run, command))
-    return click.argument("data_dir", type=LOG_DIRECTORY, required=False)(wrapper)  # type: ignore[no-any-return]
+    return wrapper  # type: ignore[no-any-return]
 
 
 def _cluster_directory(data_dir: Path, default: Path) -> Path:
@@ -104,8 +118,9 @@ def choose_log(config: ClusterConfig, local_logs: Sequence[Path]) -> LogSource:
     """
     logs = logs_that_ran(config, local_logs)
     if remote_servers := ", ".join(server.name for server in config.servers if server.data not in logs):
-        return LogSource(furthest(logs), f"the log of server {remote_servers}, which is not here, may go further")
-    return LogSource(furthest(logs), held=held_by_all(logs))
+        note = f"the log of server {remote_servers}, which is not here, may go further"
+        return LogSource(furthest(logs), note, replicas=logs)
+    return LogSource(furthest(logs), held=held_by_all(logs), replicas=logs)
 
 
 @contextmanager
@@ -116,7 +131,8 @@ def longest_log(cluster: ClusterOptions) -> Iterator[LogSource]:
     is no log.
     """
     if cluster.data_dir is not None:
-        yield LogSource(cluster.data_dir, "a server's log on another machine may go further")
+        note = backup_note(cluster.data_dir) or "a server's log on another machine may go further"
+        yield LogSource(cluster.data_dir, note)
         return
     config = cluster.configuration()
     local_logs = logs_here(config)
@@ -140,11 +156,12 @@ def from_longest_log(
     *,
     quiet: bool = False,
     at: LogPoint | None = None,
+    meeting_day: TimePoint | None = None,
 ) -> _Result:
     """Replay the log chosen by `longest_log` into an empty read model (projection), and return `read(projection)`.
 
     With `at`, stop at that point. Both steps run in a child process. Unless `quiet`, report the log and the last event
-    read on stderr.
+    read on stderr, and warn if the log ends before `at`, or before the end of a `meeting_day` that has begun.
     """
 
     def read_log() -> _Result:
@@ -154,6 +171,10 @@ def from_longest_log(
             with opened(source.data_dir) as log:
                 last_batch = log.batch_at(projection.seq)
             echo(source.describe(projection.seq, None if last_batch is None else last_batch.ts_us), err=True)
+            if at is not None:
+                source.warn_if_beyond_end(at)
+            elif meeting_day is not None and not is_in_future(meeting_day):
+                source.warn_if_beyond_end(meeting_day)
         return result
 
     with longest_log(cluster) as source:

@@ -8,16 +8,18 @@ from typing import Any
 
 import click
 
+from nodes.config.cluster import ClusterConfig
 from nodes.keys.public_keys import PublicKeys
 from ops.log.backup_directory import backup_containing
 from ops.log.checkpoint_evidence import evidence
 from ops.log.checkpoint_text import to_plain
-from ops.log.reader import LOG_DIRECTORY, config_beside, opened
+from ops.log.most_recent_log import log_options, longest_log
+from ops.log.reader import config_beside, opened
 from ops.log.subprocess_reader import from_child
 from ops.log.verify import VerificationResult, verified
 from ops.terminal.abbreviations import short_hash
 from ops.terminal.exit_codes import INTEGRITY, OK, REFUSED, CommandExit
-from ops.terminal.options import FILE_THERE
+from ops.terminal.options import FILE_THERE, ClusterOptions
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json, print_rows
 from ops.terminal.public_key_argument import PUBLIC_KEY_FILE
 from ops.terminal.streams import telling
@@ -25,11 +27,11 @@ from ops.terminal.wrapping import echo
 
 
 @click.command()
-@click.argument("data_dir", type=LOG_DIRECTORY)
+@log_options
 @click.option("--against", type=FILE_THERE, multiple=True, help="A checkpoint saved with aulario log checkpoint.")
 @click.option("--key", "keys", type=PUBLIC_KEY_FILE, multiple=True, help="An additional public key file to trust.")
 @output_option(TABLE, JSON)
-def verify(data_dir: Path, against: tuple[Path, ...], keys: tuple[PublicKeys, ...], output: str) -> None:
+def verify(cluster: ClusterOptions, against: tuple[Path, ...], keys: tuple[PublicKeys, ...], output: str) -> None:
     """Verify a whole log (storage pages, hash chain, encoding and order) and compare it with signed checkpoints.
 
     Checkpoints are read from the log's directory and, if they are on this host, from the directories of the other
@@ -45,10 +47,10 @@ def verify(data_dir: Path, against: tuple[Path, ...], keys: tuple[PublicKeys, ..
 
     \b
     Examples:
-      aulario log verify cluster/server-a
+      aulario log verify --dir cluster
       aulario log verify cluster/server-a --against saved.json --key server-a.toml
     """
-    config = config_beside(data_dir)
+    data_dir, config = _log_and_config(cluster)
     collected_evidence = evidence(data_dir, config, against, keys)
     verification = verified(data_dir, config, collected_evidence)
     outcome, exit_code = _outcome(data_dir, verification)
@@ -62,17 +64,18 @@ def verify(data_dir: Path, against: tuple[Path, ...], keys: tuple[PublicKeys, ..
 
 
 @click.command()
-@click.argument("data_dir", type=LOG_DIRECTORY)
+@log_options
 @output_option(JSON, TABLE)
-def checkpoint(data_dir: Path, output: str) -> None:
+def checkpoint(cluster: ClusterOptions, output: str) -> None:
     """Print a server's newest signed checkpoint. Store it out of reach of anyone who could alter the logs.
 
     \b
     Example:
       aulario log checkpoint cluster/server-a > saved.json
     """
+    data_dir, config = _log_and_config(cluster)
     node = from_child(data_dir, partial(_node_of, data_dir))
-    collected_evidence = evidence(data_dir, config_beside(data_dir))
+    collected_evidence = evidence(data_dir, config)
     is_backup = backup_containing(data_dir) is not None  # a backup has the servers' checkpoints, and none of its own
     signed_checkpoints = [
         candidate
@@ -89,6 +92,15 @@ def checkpoint(data_dir: Path, output: str) -> None:
             name: short_hash(json_object[name]) for name in ("hash", "signature", "key") if json_object[name]
         }
     print_rows([json_object], tuple(json_object), output)
+
+
+def _log_and_config(cluster: ClusterOptions) -> tuple[Path, ClusterConfig | None]:
+    """Return the directory of the named or longest log, and the configuration whose keys and checkpoints verify it."""
+    if cluster.data_dir is not None:
+        return cluster.data_dir, config_beside(cluster.data_dir)
+    with longest_log(cluster) as source:
+        echo(f"from the log in {source.data_dir}; for another server's log, name its directory", err=True)
+    return source.data_dir, cluster.configuration()
 
 
 def _node_of(data_dir: Path) -> str:

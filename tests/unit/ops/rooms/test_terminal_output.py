@@ -106,6 +106,15 @@ def test_following_the_log_prints_one_header_and_one_line_per_event(cluster):
     assert any(re.search("Confirmed +74978b80 Ingeniería de Sistemas$", row) for row in rows)
 
 
+def test_following_the_log_widens_the_columns_for_a_longer_event_number(cluster):
+    event = {"epoch": 1, "ts": 0, "actor": "server:a", "type": "EpochStarted", "body": {}}
+    with terminal(100) as lines:
+        follow_events(cluster / "server-a", [[event | {"seq": seq}] for seq in (99_999, 100_000)])
+    for header, row in (lines[0:3:2], lines[3:6:2]):
+        assert row.index("EpochStarted") == header.index("type")
+    assert lines[-1].startswith("100000  ")
+
+
 def test_log_tail_names_the_course_of_a_request_that_precedes_the_printed_events(tmp_path):
     assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
     driver = Driver(RoomsMachine(default_catalog()))
@@ -128,4 +137,25 @@ def test_log_tail_names_the_course_of_a_request_that_precedes_the_printed_events
 def test_a_long_usage_error_is_wrapped(cluster):
     lines = aulario_in_terminal("log", "tail", "no such directory " * 8, cwd=cluster.parent, exit_status=2)
     assert "does not exist" in " ".join(lines)
+    assert max(map(len, lines)) <= 100
+
+
+@pytest.mark.parametrize(("command", "column", "cells"), [
+    ("replay", "hours", ["all week"]),
+    ("log tail -n 20", "type", ["Reserved", "Confirmed"]),
+    ("log tail -n 20", "what", ["362546fd", "74978b80"]),
+])
+def test_row_with_many_rooms_stays_in_its_columns(tmp_path, command, column, cells):
+    assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
+    driver = Driver(RoomsMachine(default_catalog()))
+    driver.begin_epoch()
+    driver.allocate(ALGEBRA, 10, 70, program="Medicina", program_id=1)
+    driver.allocate(SYSTEMS, 1, 0, program="Ingeniería de Sistemas", program_id=2)
+    with closing(LmdbLog.open(tmp_path / "server-a")) as log:
+        log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
+
+    lines = aulario_in_terminal(*command.split(), "--dir", tmp_path)
+    header = lines[next(index for index, line in enumerate(lines) if line.startswith("─")) - 1]
+    starts = [line.index(cell) for line in lines for cell in cells if cell in line]
+    assert len(starts) >= 2 and set(starts) == {header.index(column)}
     assert max(map(len, lines)) <= 100

@@ -1,0 +1,49 @@
+"""Warn when a command is asked about a time that its log does not cover."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from pathlib import Path
+
+from es.log.directory_lock import holder_of
+from ops.log.backup_directory import backup_containing, read_backup_time
+from ops.log.log_point import TimePoint
+from ops.log.reader import end_of_reading, opened
+from ops.terminal.output import time_text
+from ops.terminal.time_zone import zone_name
+
+
+def backup_note(data_dir: Path) -> str | None:
+    """Return the phrase that states when a backup was made, or None if `data_dir` has no recorded backup time."""
+    backup_us = read_backup_time(data_dir)
+    return None if backup_us is None else f"the backup was made at {time_text(backup_us)} {zone_name()}"
+
+
+def is_in_future(point: TimePoint) -> bool:
+    """Return whether a day, minute or second has yet to begin, by the real clock that stamps events."""
+    return point.boundary_us(start=True) > time.time_ns() // 1_000
+
+
+def coverage_warning(
+    data_dir: Path, held: int, replicas: Sequence[Path], point: TimePoint, *, start: bool = False
+) -> str | None:
+    """Return a warning if the log may lack events up to the end of `point` (with `start`, its beginning), else None.
+
+    `replicas` are the logs that are known to be no longer than this one. If a server is running on any of them, the
+    absence of later events means that the cluster has been idle.
+    """
+    with opened(data_dir) as log:
+        commit_seq = end_of_reading(log, held)
+        if point.resolve(log, commit_seq, start=start) < commit_seq:
+            return None
+    if is_in_future(point):
+        return "that time is in the future, so later changes are missing"
+    if any(holder_of(path) is not None for path in (data_dir, *replicas)):
+        return None
+    if backup_containing(data_dir) is None:
+        return "the log ends before that time and no server is running on it; if it is a copy, it lacks later changes"
+    backup_us = read_backup_time(data_dir)
+    if backup_us is not None and point.boundary_us(start=start) <= backup_us:
+        return None
+    return "the backup ends before that time, so it lacks later changes; read a newer backup or the cluster's log"
