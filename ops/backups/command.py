@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import secrets
 import shutil
+import time
 from collections.abc import Iterator, Sequence
 from contextlib import closing
 from dataclasses import replace
@@ -37,9 +38,9 @@ from ops.config.application_lookup import kinds_of, principals_of
 from ops.config.directory import config_in_force, config_path, is_cluster, write_whole
 from ops.config.sample_faculties import faculty_names
 from ops.log.audit import broken_rules
-from ops.log.backup_directory import COMPLETE, LOG, PROGRAMS, ROOMS, SIGNERS, BackupCompletionMarker, read_marker
+from ops.log.backup_directory import COMPLETE, LOG, PROGRAMS, ROOMS, SIGNERS, TIME, BackupCompletionMarker, read_marker
 from ops.log.checkpoint_evidence import CheckpointEvidence, evidence
-from ops.log.most_recent_log import LogSource, choose_log
+from ops.log.most_recent_log import choose_log
 from ops.log.reader import committed, end_of_reading, logs_here, opened
 from ops.log.subprocess_reader import from_child
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, CommandExit
@@ -70,6 +71,7 @@ def backup(target: Path, directory: Path) -> None:
     directory = directory.absolute()
     config = config_in_force(directory)
     local_logs = logs_here(config)
+    started_us = time.time_ns() // 1_000
     servers = observe(config)["servers"]  # before copying, so that later events do not count as missing
     for data in local_logs:
         verify_in_child(data)
@@ -81,9 +83,14 @@ def backup(target: Path, directory: Path) -> None:
     complete = _verify_copy(target / LOG, config.cluster_id)
     _copy_checkpoints(checkpoint_evidence, config, target, complete.seq)
     write_web_backup(directory, target)
+    local = next(server for server in servers if server["data"] == str(source.data_dir))
+    is_current = local["ready"] or len(source.replicas) == len(config.servers)
+    if is_current:  # otherwise the time of the previous backup still applies
+        write_whole(target / TIME, f"{started_us}\n")
     write_whole(target / COMPLETE, json.dumps(complete._asdict()))
     flush_directory(target)
-    _check_is_current(source, servers, target, complete.seq)
+    if not is_current:
+        _check_remote_servers(local, servers, target, complete.seq)
     click.echo(f"{target}: {count(complete.seq, 'event')}, complete")
     if is_cluster(directory / CHAT):
         echo(f"note: the backup does not include the chat in {directory / CHAT}", err=True)
@@ -159,11 +166,8 @@ def _copy_log(source: Path, held: int, target: Path, cluster_id: str) -> None:
         _append(copy, committed(log, head.seq + 1, end_of_reading(log, held)))
 
 
-def _check_is_current(source: LogSource, servers: Sequence[Plain], target: Path, seq: int) -> None:
+def _check_remote_servers(local: Plain, servers: Sequence[Plain], target: Path, seq: int) -> None:
     """Raise CommandExit if a server on another machine has events after `seq`, or warn if that cannot be ruled out."""
-    local = next(server for server in servers if server["data"] == str(source.data_dir))
-    if local["ready"] or not source.note:
-        return
     cause = f"server {local['name']} is {'out of sync' if local['alive'] else 'not responding'}"
     furthest = max(servers, key=lambda server: server["commit"] or 0)
     if (furthest["commit"] or 0) > seq:

@@ -8,6 +8,7 @@ from functools import lru_cache
 from operator import attrgetter, or_
 from typing import Any, Final
 
+from ops.rooms.closed_term_note import print_closed_term_note
 from ops.rooms.options.allocation_filter import AllocationFilter
 from ops.rooms.services.placement_fields import filled, placement_fields, spread_details, used_columns
 from ops.terminal.abbreviations import short_ids
@@ -22,7 +23,7 @@ from projections.rooms.domain.dated_times import RoomPlacement
 from projections.rooms.domain.meeting_times import hours_in_short, hours_of
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.queries.allocations import ADDED, Allocation, AllocationChange
+from projections.rooms.queries.allocations import ADDED, CLOSED, Allocation, AllocationChange
 from projections.rooms.queries.request_schedules import Schedule, past_placements_of, revisions_of, schedule_of
 
 _NOT_PRINTED_AS_IS: Final = ("also", "placements", "request", "requirements")
@@ -83,6 +84,14 @@ def print_allocations(
     else:
         fields = [name for name in FIELDS if history.moves or history.versions or name not in CORRECTION_FIELDS]
         _print(map(_fields, allocations), extra_fields, fields, output)
+    if not allocations:
+        print_notes_on_closed_terms(history, allocation_filter._replace(include_ended=True).allocations(history, today))
+
+
+def print_notes_on_closed_terms(history: RequestHistory, omitted: Iterable[Allocation]) -> None:
+    """Explain an empty result if any of the allocations that `--all` would show ended with its term."""
+    for term in dict.fromkeys(allocation.term for allocation in omitted if allocation.state == CLOSED):
+        print_closed_term_note(history, term, "add --all to see its allocations")
 
 
 def print_changes(history: RequestHistory, changes: Sequence[AllocationChange], output: str) -> None:

@@ -43,7 +43,7 @@ def allocations(
     machine is read, whether or not its server is running. The log and the last event read are reported on stderr.
 
     A running term is described from today on (with --at, from that day on): a section that was moved has only its new
-    room. --whole-term adds the rooms of past meetings.
+    room. --whole-term adds the rooms of past meetings. The allocations of a closed term have ended; --all shows them.
 
     With --all and --room, show the room's history: one row for each period in which a program had it. "confirmed" and
     its event are then the start of that period, which may be a move.
@@ -51,7 +51,7 @@ def allocations(
     With --into, print a copy of a file that was imported with `request --file`, with the columns "Aulario room" and
     "Aulario note" added. --term defaults to the configured term, and --faculty is that of rows that name none.
 
-    The table shows consecutive rooms as a range. In a terminal it has one line per allocation, with an abbreviated
+    The table shows consecutive rooms as a range. In a terminal it has one row per allocation, with an abbreviated
     transaction id; piped output has every column in full.
 
     JSON, CSV and XLSX list every room, the faculty and program

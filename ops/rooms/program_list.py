@@ -11,11 +11,12 @@ import click
 
 from ops.log.most_recent_log import from_longest_log, log_options
 from ops.rooms.allocation_output import ALL_WEEK
+from ops.rooms.closed_term_note import print_closed_term_note
 from ops.rooms.options.default_term import default_term, require_term, term_option
 from ops.rooms.options.viewed_day import viewed_day
 from ops.rooms.services.placement_fields import filled, used_columns
 from ops.terminal.listing import print_listing
-from ops.terminal.options import ClusterOptions
+from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option
 from ops.terminal.output import CSV, JSON, TABLE, XLSX, natural_sort_key, output_option, print_rows
 from ops.terminal.wrapping import terminal_width
 from ops.text.dates import meetings_in_words
@@ -79,6 +80,8 @@ def list_programs(cluster: ClusterOptions, term: str | None, output: str) -> Non
         if term is not None:
             require_term(term, history.terms)
         term_name = default_term(cluster, history.terms) if term is None else term
+        list_command = pasteable_command("allocations", [], "--all", pasteable_option("--term", term_name))
+        print_closed_term_note(history, term_name, f"for the rooms that its programs had, use `{list_command}`")
         today = viewed_day(history)
         sections = PlacementQuery(history, term_name).sections if term_name in history.terms else ()
         sections = [section.from_day(today) for section in sections]

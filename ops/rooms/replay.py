@@ -21,7 +21,7 @@ from ops.log.log_point import LOG_POINT, LogPoint, at_option
 from ops.log.most_recent_log import LogSource, log_options, longest_log, position_text
 from ops.log.reader import batches_until, end_of_reading, opened
 from ops.log.subprocess_reader import SubprocessIterator, all_from_child
-from ops.rooms.allocation_output import print_allocations, print_changes
+from ops.rooms.allocation_output import print_allocations, print_changes, print_notes_on_closed_terms
 from ops.rooms.options.allocation_filter import AllocationFilter, filter_options
 from ops.terminal.abbreviations import short_hash
 from ops.terminal.exit_codes import INTEGRITY, USAGE, CommandExit
@@ -64,7 +64,8 @@ def replay(
     With --since, show the allocations that were added, moved, amended, renamed, released or closed between the two
     points, with their rooms and dates before and after. With --all, show every step instead of the net change.
 
-    Times are in the configured time zone, or this machine's, unless they end in Z or a UTC offset.
+    Times are in the configured time zone, or this machine's, unless they end in Z or a UTC offset. A time after the end
+    of a backup or a copy gets a warning.
 
     Exit status 4 if the log is damaged or an event breaks a rule; the message names the event.
 
@@ -80,6 +81,10 @@ def replay(
         history, digest, since_seq, uncommitted = yield from _replay(source, at, since)
         selected.check(history)
         echo(source.describe(history.seq, history.ts_us(history.seq) if history.seq else None), err=True)
+        if at is not None:
+            source.warn_if_beyond_end(at)
+        else:
+            source.warn_if_beyond_end(since, start=True)
         if uncommitted:
             click.echo(f"{count(uncommitted, 'later event')} left out: stored, but not known to be committed", err=True)
         click.echo(f"hash chain and rules verified; state digest {short_hash(digest.hex(), err=True)}", err=True)
@@ -89,7 +94,11 @@ def replay(
         else:
             start = f"after {position_text(since_seq, history.ts_us(since_seq))}" if since_seq else "from the start"
             click.echo(f"changes {start}", err=True)
-            print_changes(history, list(selected.changes(history, since_seq, first_day)), output)
+            changes = list(selected.changes(history, since_seq, first_day))
+            print_changes(history, changes, output)
+            if not changes:  # an allocation that began and was closed in the period is no net change
+                steps = selected._replace(include_ended=True).changes(history, since_seq, first_day)
+                print_notes_on_closed_terms(history, (step.allocation for step in steps))
         sys.stdout.flush()
 
     with longest_log(cluster) as source:

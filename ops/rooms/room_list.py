@@ -12,6 +12,7 @@ import click
 from nodes.rooms.catalog_file import configured_catalog
 from ops.log.log_point import LogPoint, at_option
 from ops.log.most_recent_log import from_longest_log, log_options
+from ops.rooms.closed_term_note import print_closed_term_note
 from ops.rooms.options.booking_times import times_typed
 from ops.rooms.options.default_term import config_of_log, default_term, require_term, term_option
 from ops.rooms.options.viewed_day import viewed_day, whole_term_option
@@ -94,6 +95,8 @@ def list_rooms(
         if config is not None and term_name in (config.term, *(config.terms or ())):
             return [_row(RoomState(room, FREE)) for room in configured_catalog(config).rooms]
         require_term(term_name, history.terms)
+        last_open_seq = history.terms[term_name].last_seq
+        print_closed_term_note(history, term_name, f"use --at {last_open_seq} --whole-term to see who had its rooms")
         is_about_dates = whole_term or weeks_in(hours)
         return _term_rows(history, term_name, hours, None if is_about_dates else viewed_day(history, at))
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from datetime import date, datetime
+from datetime import date, datetime, timedelta
 from functools import update_wrapper
 from operator import itemgetter
 from pathlib import Path
@@ -11,7 +11,7 @@ from typing import Any
 
 import click
 
-from ops.log.log_point import LogPoint, at_option
+from ops.log.log_point import LogPoint, TimePoint, at_option
 from ops.log.most_recent_log import from_longest_log, log_options
 from ops.log.reader import LOG_DIRECTORY, is_standalone_log
 from ops.rooms.options.default_term import config_of_log, default_term, require_term, term_option
@@ -119,7 +119,8 @@ def week(
         term_name = default_term(cluster, history.terms) if term is None else term
         return _week(history, term_name, filters, None if whole_term else viewed_day(history, at))
 
-    rows, notes = from_longest_log(cluster, RequestHistory(), read, at=at)
+    meeting_day = None if on is None else TimePoint(on, timedelta(days=1))
+    rows, notes = from_longest_log(cluster, RequestHistory(), read, at=at, meeting_day=meeting_day)
     _print_week(rows, notes, output, COLUMNS if on is None else ("date", "term", *COLUMNS))
 
 

@@ -51,10 +51,14 @@ class RoomRow(Struct):
     state: Annotated[State, Meta(description="For the whole week or, in a search for free rooms, at those times.")]
 
 
-class RoomList(Struct):
+class RoomList(Struct, omit_defaults=True):
     term: str
     seq: int
     rooms: list[RoomRow]
+    last_open_seq: Annotated[
+        int | None,
+        Meta(description="Only for a closed term, whose rooms are all closed. As `as_of`, it gives their last state."),
+    ] = None
 
 
 class _RoomStateCache:
@@ -81,7 +85,9 @@ async def list_rooms(call: Call, parameters: RoomQuery) -> RoomList:
         and room.seats >= (parameters.seats or 0)
         and (parameters.has is None or has_feature(parameters.has, room.id, room.building, room.labels))
     ]  # fmt: skip
-    return RoomList(term.name, term.seq, rooms)
+    last_open_seq = call.api.history.terms[term.name].last_seq if term.is_opened else None
+    is_closed = last_open_seq is not None and last_open_seq < term.seq
+    return RoomList(term.name, term.seq, rooms, last_open_seq if is_closed else None)
 
 
 def _default_term(api: ApiContext, parameters: RoomQuery) -> str:

@@ -1,0 +1,15 @@
+"""Explain an empty result that is due to a closed term."""
+
+from __future__ import annotations
+
+from ops.terminal.output import printable, time_text
+from ops.terminal.wrapping import echo
+from projections.rooms.history.store import RequestHistory
+
+
+def print_closed_term_note(history: RequestHistory, term_name: str, remedy: str) -> None:
+    """If the term is closed, print to stderr when that happened, and `remedy`."""
+    term = history.terms.get(term_name)
+    if term is not None and term.closed_seq is not None:
+        closed_at = time_text(history.ts_us(term.closed_seq))
+        echo(f"note: term {printable(term_name)} was closed at {closed_at}; {remedy}", err=True)
