@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
-import shutil
 import socket
-import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -20,8 +18,8 @@ from ops.cluster.prometheus.command import INTERVAL_S, grafana_command, listen_p
 from ops.config.directory import prepare
 from ops.lab.scratch_directory import free_base_port
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
+from tests.observability.promtool import check_rule_tests
 from tests.observability.queries import BOARDS, GRAFANA, REPOSITORY
-from tests.waiting import WITHIN_S
 
 INTERVAL_S_MAX = 60
 RULE_TEST = """
@@ -39,7 +37,7 @@ tests:
         values: "{once}"
     promql_expr_test:
       - expr: 'count by (alertname, instance) (last_over_time(ALERTS{{alertstate="firing"}}[1h]))'
-        eval_time: 30m
+        eval_time: {duration}s
         exp_samples:
           - {{labels: '{{alertname="Overloaded"}}', value: 1}}
           - {{labels: '{{alertname="StaleEpochWrites", instance="again-and-again"}}', value: 1}}
@@ -111,26 +109,22 @@ def scraped(values: Iterable[int]) -> str:
     return " ".join(f"_ {value} _ _ _" for value in values)
 
 
-@pytest.mark.skipif(shutil.which("promtool") is None, reason="promtool is not installed: apt-get install prometheus")
 @pytest.mark.parametrize("interval_s", [INTERVAL_S, 16, 35, INTERVAL_S_MAX])
 def test_rate_alerts_fire_at_every_scrape_interval(tmp_path: Path, interval_s: int) -> None:
     prepare(tmp_path, base_port=30_000, faculties=1, overrides={})
     arguments = ["prometheus", "--dir", str(tmp_path), "--interval-s", str(interval_s), "--write-only"]
     written = Path(CliRunner().invoke(cli, arguments).output.strip())
-    scrapes = range(1_800 // interval_s)
+    duration_s = max(360, 30 * interval_s)  # long enough for a false alert after the single event, too
+    scrapes = range(duration_s // interval_s)
     test = RULE_TEST.format(
         interval=interval_s,
+        duration=duration_s,
         fifth=interval_s * 200,
         refused=scraped(20 * interval_s * i for i in scrapes),
         rising=scraped(10 * i for i in scrapes),
         once=scraped(12 * (i > 10) for i in scrapes),
     )
-    written.with_name("test.yml").write_text(test)
-    process = subprocess.run(
-        ["promtool", "test", "rules", "test.yml"],
-        cwd=written.parent, capture_output=True, text=True, timeout=WITHIN_S, check=False,
-    )  # fmt: skip
-    assert process.returncode == 0, process.stdout + process.stderr
+    check_rule_tests(tmp_path, test, source=written.parent)
 
 
 def test_printed_grafana_command_has_the_settings_of_the_compose_file_and_listens_on_loopback(monkeypatch) -> None:

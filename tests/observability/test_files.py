@@ -12,7 +12,9 @@ from typing import Any
 import pytest
 
 from grafana.source.__main__ import generated
+from ops.cluster.prometheus.rules import RULE_FILES
 from tests.observability.dashboard import color
+from tests.observability.promtool import check_rule_tests
 from tests.observability.queries import BOARDS, GRAFANA, REPOSITORY, panels, rules
 from tests.waiting import WITHIN_S
 
@@ -35,29 +37,29 @@ def run(tool: str, *arguments: str) -> subprocess.CompletedProcess[str]:
     )
 
 
-@pytest.mark.parametrize(("path", "text"), generated().items(), ids=str)
-def test_generated_files_are_up_to_date(path: Path, text: str) -> None:
-    assert (GRAFANA / path).read_text(encoding="utf-8") == text, "run `python -m grafana.source`"
+def test_generated_files_are_up_to_date() -> None:
+    outdated = [path for path, text in generated().items() if (GRAFANA / path).read_text(encoding="utf-8") != text]
+    assert not outdated, "run `python -m grafana.source`"
 
 
-@pytest.mark.parametrize("name", ["prometheus.yml", "recording.yml", "alerts.yml"])
-def test_promtool_accepts_the_file(name: str) -> None:
-    process = run("promtool", "check", "config" if name == "prometheus.yml" else "rules", name)
+def test_promtool_accepts_the_configuration_and_its_rule_files() -> None:
+    process = run("promtool", "check", "config", "prometheus.yml")
     assert process.returncode == 0, process.stdout + process.stderr
-    assert "SUCCESS" in process.stdout
-
-
-def test_alert_rule_tests_pass() -> None:
-    process = run("promtool", "test", "rules", "alerts_test.yml")
-    assert process.returncode == 0, process.stdout + process.stderr
+    assert process.stdout.count("SUCCESS") == 2 + len(RULE_FILES), "the rule files' list, the configuration, each file"
 
 
 @pytest.mark.parametrize("alert", ALERT_NAMES)
-def test_each_alert_has_a_firing_and_a_non_firing_test(alert: str) -> None:
+def test_each_alert_passes_a_firing_and_a_non_firing_test(alert: str, tmp_path: Path) -> None:
     text = (PROMETHEUS / "alerts_test.yml").read_text(encoding="utf-8")
     expected = re.findall(rf"- alertname: {alert}\n +eval_time: \w+\n +exp_alerts:(.*)\n", text)
     assert "" in expected, "firing"
     assert " []" in expected, "not firing"
+    header, *cases = re.split(r"^(?=  - name: )", text, flags=re.MULTILINE)
+    # A case that checks several alerts runs with the first of them.
+    cases_by_alert = {name: [] for name in ALERT_NAMES}
+    for case in cases:
+        cases_by_alert[re.findall(r"- alertname: (\w+)", case)[0]].append(case)
+    check_rule_tests(tmp_path, header + "".join(cases_by_alert[alert]))
 
 
 @pytest.mark.parametrize(

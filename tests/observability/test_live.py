@@ -1,35 +1,36 @@
-"""A real Prometheus scrapes a real cluster through load and a failover.
+"""A real Prometheus scrapes a real cluster through load, a failover, a switchover and a total outage.
 
-Every query has a result, and servers, faculties, the log and Prometheus agree about the failover. Skipped if
-`prometheus` is not installed.
+Every query has a result, and the panels agree with the clients, the processes and the log at every time range. The
+steps share one test, because Prometheus needs several seconds to find its targets.
 """
 
 from __future__ import annotations
 
 import json
+import math
 import shutil
 import subprocess
-from collections.abc import Iterator
+import time
+from bisect import bisect_left
+from collections import Counter
 from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple
 from urllib.request import urlopen
 
 import pytest
 
-from nodes.config.cluster import ClusterConfig
+from nodes.process.histogram import LEG_BOUNDS_US
 from nodes.rooms import principals
-from nodes.rooms.clients.concurrent_requests import run_crowd
+from nodes.rooms.clients.concurrent_requests import RequestToSend, run_crowd
+from nodes.rooms.wire.schema import ProgramRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import context
+from ops.cluster.prometheus.command import is_ready
 from ops.config.directory import read_processes
-from ops.lab.reference_load import draw_load
-from tests.observability.dashboard import RANGES_S, query
+from tests.observability.dashboard import DAY_S, RANGES_S, color, find_panel, query, stat
 from tests.observability.queries import (
     BOARDS,
     MESSAGES_BOARD,
-    alert_expressions,
-    ask,
     documented_metrics,
     empty,
     exposed_metrics,
@@ -39,8 +40,8 @@ from tests.observability.queries import (
     the_value,
     unexplained_label_values,
 )
-from tests.process.running_cluster import RunningCluster, aulario, cluster, metrics, wait_for
-from tests.process.verdict import wait_at_rest
+from tests.process.running_cluster import aulario, cluster, metrics, wait_for
+from tests.process.verdict import export, wait_at_rest
 from tests.waiting import WITHIN_S
 
 pytestmark = pytest.mark.skipif(shutil.which("prometheus") is None, reason="not installed: apt-get install prometheus")
@@ -52,148 +53,215 @@ OF_ENGINE = "rsm_engine_up"
 """Servers have this metric if NATS holds their log."""
 
 PHASES = ("detect", "promote", "first_reply")
+CLASSROOMS, CLASSROOMS_PER_REQUEST = 380, 10
+REQUESTS_PER_FACULTY = 10
+"""Before the failover, and again after it: more in total than there are classrooms."""
 
 
-class Observed(NamedTuple):
-    """A cluster that went through load, a killed primary and more load, while the Prometheus at `url` scraped it."""
-
-    running: RunningCluster
-    url: str
-    survivor: dict[str, Any]
-
-
-@pytest.fixture(scope="module")
-def observed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Observed]:
-    with cluster(tmp_path_factory.mktemp("o") / "c", *OPTIONS) as running:
+def test_dashboards_and_alerts_agree_with_the_cluster(tmp_path):
+    with cluster(tmp_path / "c", *OPTIONS) as running:
         url = running.ready["prometheus"]["url"]
-        wait_for(lambda: numbers(url, "sum(up)") == [5], "a first scrape of every process")
-        result_count = load(running.config, 1)
-        await_results(url, result_count)
-        wait_at_rest(running)  # `log export` ends at the stored commit point, which is written later
-        await_log_end(url, running.active())
-        running.kill(running.active()["pid"])
+        replies = send_requests(running)  # at once after the ready line
+        wait_at_rest(running)  # the export ends at the stored commit point, which is written later
+        killed = running.active()
+        await_scrapes_and_rules(url)
+        check_allocation_panels(url, replies)
+
+        running.kill(killed["pid"])
+        replies += send_requests(running)
         survivor = running.active()
-        result_count += load(running.config, 2)
-        await_results(url, result_count)
-        await_log_end(url, running.active())
-        wait_for(lambda: numbers(url, 'ALERTS{alertname="BackupMissing"}'), "alerts that have seen it")
-        phases_expr = "cluster_phase:rsm_failover_seconds:mean10m > 0"
-        wait_for(lambda: len(numbers(url, phases_expr)) == len(PHASES), "rules that have seen every phase of it")
-        prometheus = read_processes(running.directory)["prometheus"]
-        yield Observed(running, url, survivor)
-    assert not Path(f"/proc/{prometheus}").exists(), "it ends with the cluster"
+        await_scrapes_and_rules(url)
+        check_allocation_panels(url, replies)
+        check_latency_panels(url, running, replies)
+        check_failover_panels(url, running, survivor)
+        check_lag_panel(url, killed, survivor)
+        check_every_query_has_numbers(url)
+        check_alerts(url)
+        check_exposed_metrics([survivor["http"], running.ready["witness"]["http"], running.faculty("async")["http"]])
+
+        running.start_process("server", killed["name"])
+        running.wait_ready()
+        assert aulario("switchover", "--dir", running.directory).returncode == 0
+        check_switchover_panels(url)
+
+        failovers_s = failover_table(url, DAY_S)
+        restart_prometheus_without_servers(running)
+        check_panels_without_servers(url, running, failovers_s)
 
 
-def load(config: ClusterConfig, seed: int) -> int:
-    """Run the reference load of two faculties, and return the number of results."""
+def send_requests(running):
+    config = running.config
     security = {faculty.id: security_of(config, principals.program(faculty.id)) for faculty in config.faculties}
+    request = ProgramRequest("Algebra", CLASSROOMS_PER_REQUEST, 0)
+    requests = [RequestToSend(faculty, request) for faculty in config.faculties] * REQUESTS_PER_FACULTY
     with context() as sockets:
-        return len(run_crowd(config, draw_load(config, seed), 2, sockets, security.__getitem__, lambda _: None))
+        return run_crowd(config, requests, 2, sockets, security.__getitem__, lambda _: None)
 
 
-def await_results(url: str, result_count: int) -> None:
-    expr = 'sum(aulario_results_total{job="aulario-faculty"})'
-    wait_for(
-        lambda: numbers(url, expr) == [result_count], f"{result_count} results in Prometheus: {numbers(url, expr)}"
-    )
+def await_scrapes_and_rules(url):
+    """Wait until every running process has been scraped again, and the rules have been evaluated after that."""
+    scraped_s = time.time()
+    wait_for(lambda: not numbers(url, f"timestamp(up) < {scraped_s}"), "another scrape of every process")
+    # Rules are stored one after the other, and the rooms come last. Until then, panels show an earlier evaluation.
+    evaluated_s = time.time()
+    wait_for(lambda: numbers(url, f"timestamp(cluster:aulario_rooms:primary) > {evaluated_s}"), "newer rule results")
 
 
-def await_log_end(url: str, server: dict[str, Any]) -> None:
-    """Wait until the rules have seen a server's last event. It is scraped at other moments than the faculties."""
-    expr = f'cluster_instance:rsm_head_seq:last{{instance="server-{server["name"]}"}} >= {server["commit"]}'
-    wait_for(lambda: numbers(url, expr), f"event {server['commit']} of server {server['name']} in Prometheus")
+def check_allocation_panels(url, replies):
+    statuses = Counter(reply.status for reply in replies)
+    allocated = CLASSROOMS_PER_REQUEST * statuses["ACCEPTED"]
+    assert allocated == min(CLASSROOMS, CLASSROOMS_PER_REQUEST * len(replies))
+    assert numbers(url, 'cluster:aulario_rooms:primary{kind="classroom", state="confirmed"}') == [allocated]
+    for range_s in RANGES_S:
+        assert stat(url, "cluster", "Primaries", range_s) == 1
+        assert stat(url, "allocation", "Free classrooms", range_s) == CLASSROOMS - allocated
+        assert stat(url, "allocation", "Granted", range_s) == pytest.approx(statuses["ACCEPTED"] / len(replies))
+        # A graph ends at the last full step, so look at it once the current step is complete.
+        bars = query(url, "allocation", "Results by status", range_s, steps_later=1)
+        assert {labels["status"]: sum(values) for labels, values in bars if any(values)} == statuses
+        assert query(url, "allocation", "Whole request", range_s, steps_later=1)
 
 
-def test_every_query_of_every_panel_and_rule_is_answered_with_numbers(observed: Observed) -> None:
-    boards = [board for board in BOARDS if board != MESSAGES_BOARD]
-    expressions = [
-        expression
-        for expression in (*panel_expressions(boards), *recording_expressions())
-        if OF_ENGINE not in expression.expr and "chat_messages" not in expression.expr
-    ]
-    assert len(expressions) > 80
-    wait_for(lambda: not empty(observed.url, expressions), f"numbers: {empty(observed.url, expressions)}")
+def check_latency_panels(url, running, replies):
+    def patterns(title):
+        return {labels["pattern"] for labels, _ in query(url, "allocation", title, RANGES_S[0], steps_later=1)}
+
+    for title in ("Request to result", "Request to result, at the server"):
+        assert "async" in patterns(title)
+    for title in ("Request to proposal", "Answer to result, at the server"):
+        assert patterns(title) == {"lbb"}, "the async faculty of a new cluster needs no proposal"
+
+    # The faculty does not see the client connect, and a histogram resolves only to its buckets.
+    client_us = sorted(reply.us for reply in replies)
+    statuses = [running.wait_alive(faculty["http"]) for faculty in running.ready["faculties"]]
+    slowest_us = max(latency_us for status in statuses for latency_us, _ in status["recent_latencies_us"])
+    for range_s in RANGES_S:
+        median_s, p99_s = (stat(url, "cluster", title, range_s) for title in ("Latency, median", "Latency, p99"))
+        assert 0 < median_s <= bucket_s(client_us[math.ceil(len(client_us) / 2) - 1])[1]
+        assert bucket_s(0.95 * slowest_us)[0] <= p99_s <= bucket_s(client_us[-1])[1]
 
 
-def test_lag_of_the_killed_server_matches_the_difference_between_the_logs(observed: Observed) -> None:
-    (killed,) = (server for server in observed.running.ready["servers"] if server["name"] != observed.survivor["name"])
-    killed_log = observed.running.directory / f"server-{killed['name']}"
-    survivor_events, killed_events = (
-        len(aulario("log", "export", log).stdout.splitlines()) for log in (observed.survivor["data"], killed_log)
-    )
-    lag = survivor_events - killed_events
+def bucket_s(latency_us):
+    """Return the bounds of the bucket that holds a latency."""
+    bounds_us = [0, *LEG_BOUNDS_US]
+    index = max(1, bisect_left(bounds_us, latency_us))
+    return bounds_us[index - 1] / 1e6, bounds_us[index] / 1e6
+
+
+def check_failover_panels(url, running, survivor):
+    server = metrics(survivor["http"])
+    assert [server[f'rsm_failover_seconds_count{{phase="{phase}"}}'] for phase in PHASES] == [1, 1, 1]
+    took_s = {phase: server[f'rsm_failover_seconds_sum{{phase="{phase}"}}'] for phase in PHASES}
+    for phase in PHASES:
+        scraped = f'rsm_failover_seconds_sum{{phase="{phase}"}} and on (instance) rsm_role{{role="primary"}} == 1'
+        # A scrape that times out hides the server's series until the next one.
+        assert wait_for(partial(numbers, url, scraped), f"a scrape of phase {phase}") == [took_s[phase]]
+        recorded = the_value(url, f'cluster_phase:rsm_failover_seconds:mean10m{{phase="{phase}"}}')
+        assert recorded == pytest.approx(took_s[phase])
+
+    epoch_starts = [event["body"] for event in export(Path(survivor["data"])) if event["type"] == "EpochStarted"]
+    (logged,) = (body for body in epoch_starts if body["cause"] == "failover")
+    assert logged["silence_ms"] == int(took_s["detect"] * 1_000)
+    assert logged["promote_ms"] <= took_s["promote"] * 1_000, "the logged time ends before the first commit"
+
+    total_s = sum(value for name, value in server.items() if name.startswith("rsm_recent_failover_seconds"))
+    for range_s in RANGES_S:
+        assert failover_table(url, range_s) == [pytest.approx(total_s)]
+        assert stat(url, "cluster", "Last failover took", range_s) == pytest.approx(total_s)
+        assert stat(url, "cluster", "Failovers, 24 h", range_s) == 1
+
+    outages_s = []
+    for faculty in running.ready["faculties"]:
+        faculty_metrics = metrics(faculty["http"])
+        assert faculty_metrics['aulario_outage_seconds_count{phase="without_server"}'] == 1
+        assert faculty_metrics['aulario_outage_seconds_count{phase="first_result"}'] == 1
+        assert faculty_metrics["aulario_server_changes_total"] == 1
+        outages_s.append(faculty_metrics['aulario_outage_seconds_sum{phase="without_server"}'])
+    series = query(url, "cluster", "Faculties without a primary", RANGES_S[0], steps_later=1)
+    assert max(series[0][1]) == pytest.approx(max(outages_s))
+
+
+def failover_table(url, range_s):
+    """Return the "Total" column of the table of failovers."""
+    return [values[0] for _, values in query(url, "cluster", "Failovers", range_s, ref="B")]
+
+
+def check_lag_panel(url, killed, survivor):
+    lag = len(export(Path(survivor["data"]))) - len(export(Path(killed["data"])))
     assert lag > 0
 
-    def shown_lags() -> list[float]:
-        series = query(observed.url, "cluster", "Lag in events", RANGES_S[0], steps_later=1)
-        return [values[-1] for labels, values in series if labels["instance"] == killed_log.name]
+    def shown_lags():
+        series = query(url, "cluster", "Lag in events", RANGES_S[0], steps_later=1)
+        return [values[-1] for labels, values in series if labels["instance"] == f"server-{killed['name']}"]
 
     wait_for(lambda: shown_lags() == [lag], f"a lag of {lag} events on the panel, which showed {shown_lags()}")
 
 
-def test_every_alert_evaluates_and_its_annotations_render(observed: Observed) -> None:
-    for _, expr in alert_expressions():
-        ask(observed.url, expr)
-    with urlopen(f"{observed.url}/api/v1/rules", timeout=WITHIN_S) as answer:
+def check_every_query_has_numbers(url):
+    boards = [board for board in BOARDS if board != MESSAGES_BOARD]
+    expressions = []
+    for expression in (*panel_expressions(boards), *recording_expressions()):
+        needs_other_cluster = OF_ENGINE in expression.expr or "chat_messages" in expression.expr
+        # BackupMissing would take a minute to fire. test_panel_values.py checks this annotation in simulated time.
+        if not needs_other_cluster and not expression.where.endswith("annotation Critical alerts"):
+            expressions.append(expression)
+    assert len(expressions) > 80
+    missing = [expression for expression in expressions if not numbers(url, expression.expr)]
+    wait_for(lambda: not empty(url, missing), f"numbers: {empty(url, missing)}")
+
+
+def check_alerts(url):
+    for name in ("BackupMissing", "NotEnoughRooms"):
+        wait_for(partial(numbers, url, f'ALERTS{{alertname="{name}"}}'), name)
+    with urlopen(f"{url}/api/v1/rules", timeout=WITHIN_S) as answer:
         rules = [rule for group in json.load(answer)["data"]["groups"] for rule in group["rules"]]
     assert {rule["health"] for rule in rules} == {"ok"}, [rule.get("lastError") for rule in rules]
     firing = {rule["name"] for rule in rules for alert in rule.get("alerts", ()) if alert["state"] == "firing"}
     assert not firing & {"NoPrimary", "TwoPrimaries", "DigestMismatch", "WitnessMissing", "AuthRefusals"}
+    assert "LabsExhausted" not in firing, "no lab was requested"
     annotations = [text for rule in rules for alert in rule.get("alerts", ()) for text in alert["annotations"].values()]
     assert any(text.startswith("Copies left in cluster") for text in annotations)
     assert not [text for text in annotations if "error expanding template" in text or "<no value>" in text]
 
 
-def test_exposed_metrics_pass_promtool(observed: Observed) -> None:
-    for http in endpoints(observed):
+def check_exposed_metrics(endpoints):
+    assert exposed_metrics(endpoints, "rsm_", "aulario_") == documented_metrics("rsm|aulario") - {OF_ENGINE}
+    assert unexplained_label_values(endpoints) == set()
+    for http in endpoints:
         with urlopen(f"{http}/metrics", timeout=WITHIN_S) as answer:
             text = answer.read()
-        checked = subprocess.run(
-            ["promtool", "check", "metrics"], input=text, capture_output=True, timeout=WITHIN_S, check=False
-        )
+        command = ["promtool", "check", "metrics"]
+        checked = subprocess.run(command, input=text, capture_output=True, timeout=WITHIN_S, check=False)
         assert checked.returncode == 0, checked.stderr.decode()
 
 
-def test_every_metric_is_documented_and_every_documented_one_exists(observed: Observed) -> None:
-    assert exposed_metrics(endpoints(observed), "rsm_", "aulario_") == documented_metrics("rsm|aulario") - {OF_ENGINE}
-    assert unexplained_label_values(endpoints(observed)) == set()
+def check_switchover_panels(url):
+    def switchovers(range_s):
+        return sum(query(url, "cluster", "Planned switchovers", range_s, steps_later=1)[0][1])
+
+    wait_for(partial(switchovers, RANGES_S[0]), "the switchover")
+    wait_for(lambda: stat(url, "cluster", "Up-to-date backups", DAY_S) == 1, "the backup")
+    for range_s in RANGES_S:
+        assert switchovers(range_s) == 1
+        assert stat(url, "cluster", "Failovers, 24 h", range_s) == 1
 
 
-def endpoints(observed: Observed) -> list[str]:
-    """Return the HTTP endpoints of a server, the witness and a faculty."""
-    ready = observed.running.ready
-    return [observed.survivor["http"], ready["witness"]["http"], ready["faculties"][0]["http"]]
+def restart_prometheus_without_servers(running):
+    servers = running.complete_status()["servers"]
+    running.kill(read_processes(running.directory)["prometheus"])
+    for server in servers:
+        running.kill(server["pid"])
+    running.start_process("prometheus")
+    wait_for(lambda: is_ready(running.config), "a restarted Prometheus")
 
 
-def test_servers_faculties_log_and_prometheus_agree_on_how_long_the_failover_took(observed: Observed) -> None:
-    server = metrics(observed.survivor["http"])
-    assert [server[f'rsm_failover_seconds_count{{phase="{phase}"}}'] for phase in PHASES] == [1, 1, 1]
-    took_s = {phase: server[f'rsm_failover_seconds_sum{{phase="{phase}"}}'] for phase in PHASES}
-
-    for phase in PHASES:  # Prometheus: what was scraped, and what is recorded of it
-        scraped = f'rsm_failover_seconds_sum{{phase="{phase}"}} and on (instance) rsm_role{{role="primary"}} == 1'
-        # A scrape that times out hides the server's series until the next one.
-        assert wait_for(partial(numbers, observed.url, scraped), f"a scrape of phase {phase}") == [took_s[phase]]
-        recorded = the_value(observed.url, f'cluster_phase:rsm_failover_seconds:mean10m{{phase="{phase}"}}')
-        assert recorded == pytest.approx(took_s[phase])
-
-    exported = aulario("log", "export", observed.survivor["data"]).stdout.splitlines()
-    epoch_starts = [event["body"] for event in map(json.loads, exported) if event["type"] == "EpochStarted"]
-    (log,) = (body for body in epoch_starts if body["cause"] == "failover")
-    assert log["silence_ms"] == int(took_s["detect"] * 1_000)
-    assert log["promote_ms"] <= took_s["promote"] * 1_000, "the logged time ends at the first batch, before its commit"
-
-    # The resolution is one heartbeat interval, one beacon interval, and the longest pause that is not a fault.
-    timing = observed.running.config.timing
-    resolution_s = (timing.hb_interval_ms + timing.beacon_ms + timing.stall_ms) / 1_000
-    outages_s = []
-    for faculty in observed.running.ready["faculties"]:
-        faculty_metrics = metrics(faculty["http"])
-        assert faculty_metrics['aulario_outage_seconds_count{phase="without_server"}'] == 1
-        without_s = faculty_metrics['aulario_outage_seconds_sum{phase="without_server"}']
-        assert abs(without_s - (took_s["detect"] + took_s["promote"])) <= resolution_s
-        assert faculty_metrics['aulario_outage_seconds_count{phase="first_result"}'] == 1
-        assert faculty_metrics["aulario_server_changes_total"] == 1
-        outages_s.append(without_s)
-    series = query(observed.url, "cluster", "Faculties without a primary", RANGES_S[0], steps_later=1)
-    assert max(series[0][1]) == pytest.approx(max(outages_s))
+def check_panels_without_servers(url, running, failovers_s):
+    wait_for(lambda: stat(url, "cluster", "Primaries", DAY_S) == 0, "no primary, long before five minutes have passed")
+    wait_for(lambda: stat(url, "cluster", "Up-to-date backups", DAY_S) == 0, "rules that have seen the first scrapes")
+    assert numbers(url, 'rsm_role{role="primary"} == 1'), "Prometheus still repeats the old samples"
+    for range_s in (*RANGES_S, 15 * DAY_S):
+        for title in ("Primaries", "Up-to-date backups"):
+            assert color(find_panel("cluster", title), stat(url, "cluster", title, range_s)) == "red"
+        assert stat(url, "cluster", "Processes down", range_s) >= len(running.ready["servers"])
+        assert stat(url, "allocation", "Free classrooms", range_s) is None
+        assert failover_table(url, range_s) == failovers_s

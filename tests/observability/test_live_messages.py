@@ -8,10 +8,12 @@ from __future__ import annotations
 import asyncio
 import shutil
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
 from nodes.chat.quorum_client import COPIES
+from ops.config.directory import read_processes
 from tests.observability.dashboard import RANGES_S, stat
 from tests.observability.queries import (
     MESSAGES_BOARD,
@@ -43,7 +45,9 @@ def chat(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningChat]:
         url = running.ready["prometheus"]["url"]
         wait_for(lambda: numbers(url, "sum(up)") == [3 + 1 + COPIES + 1], "a first scrape of every process")
         asyncio.run(write(running))
+        prometheus = read_processes(running.directory)["prometheus"]
         yield running
+    assert not Path(f"/proc/{prometheus}").exists(), "Prometheus ends with the cluster"
 
 
 async def write(chat: RunningChat) -> None:

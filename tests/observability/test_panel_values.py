@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 import json
-import shutil
-import subprocess
 
 import pytest
 
+from ops.cluster.prometheus.rules import RULE_FILES
 from tests.observability.dashboard import DAY_S, color, find_panel
-from tests.observability.queries import GRAFANA, interpolate
-from tests.waiting import WITHIN_S
-
-pytestmark = pytest.mark.skipif(shutil.which("promtool") is None, reason="not installed: apt-get install prometheus")
+from tests.observability.promtool import check_rule_tests
+from tests.observability.queries import BOARDS, interpolate
 
 
 def series(metric, instance, values, **labels):
@@ -39,14 +36,12 @@ def shows(panel, at_s, *samples, ref=0, range_s=1_800, step_s=60):
 def check(tmp_path):
     def run(interval, inputs, expectations, *, rules=False):
         document = {
-            "rule_files": [str(GRAFANA / "prometheus/recording.yml")] if rules else [],
+            "rule_files": RULE_FILES if rules else [],
             "evaluation_interval": interval,
+            "group_eval_order": ["aulario-recording", "aulario-alerts"] if rules else [],
             "tests": [{"interval": interval, "input_series": inputs, "promql_expr_test": expectations}],
         }
-        (tmp_path / "test.yml").write_text(json.dumps(document))
-        command = ["promtool", "test", "rules", "test.yml"]
-        process = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=WITHIN_S, check=False)
-        assert process.returncode == 0, process.stdout + process.stderr
+        check_rule_tests(tmp_path, json.dumps(document))
 
     return run
 
@@ -280,6 +275,17 @@ def test_firing_alerts_are_named_and_colored_by_severity(check, board):
     legends = [target["legendFormat"] for target in panel["targets"]]
     assert legends == ["{{alertname}}", "{{alertname}}", "None", "Appears when Prometheus has loaded Aulario's rules"]
     assert [color(panel, value) for value in (2, 1, 0, -1)] == ["red", "yellow", "green", "#808080"]
+
+
+def test_annotation_marks_a_critical_alert_while_its_rule_fires(check):
+    expectations = []
+    for board in BOARDS:
+        annotations = json.loads(board.read_text(encoding="utf-8"))["annotations"]["list"]
+        (expr,) = (interpolate(entry["expr"], step_s=10) for entry in annotations if entry["name"] == "Critical alerts")
+        firing = {"labels": selector({"cluster": "c", "alertname": "BackupMissing"}), "value": 1}
+        expectations.append({"expr": expr, "eval_time": "50s", "exp_samples": []})
+        expectations.append({"expr": expr, "eval_time": "80s", "exp_samples": [firing]})
+    check("10s", [series("up", "server-a", "1x9"), series("up", "server-b", "0x9")], expectations, rules=True)
 
 
 def test_failed_requests_count_refusals_and_timeouts_but_not_denials(check):
