@@ -13,7 +13,7 @@ STATUS_COLORS: Final = {
     "ACCEPTED": GOOD, "DENIED": FAIR, "CANCELED": NEUTRAL, "INVALID": "purple", "UNAVAILABLE": "orange", "UNKNOWN": BAD,
 }  # fmt: skip
 
-NO_REQUESTS: Final = "Appears with the first request: try aulario request"
+NO_REQUESTS: Final = "Appears when rooms are requested, as with aulario request"
 NO_REQUESTS_TILE: Final = "Appears after a request"
 
 _RULES_RUN: Final = f"cluster:rsm_primaries:sum{{{CLUSTER}}}"
