@@ -1,18 +1,18 @@
-"""Parse dates such as `2026-09-07`, `7.9.2026` or `7 de septiembre de 2026`."""
+"""Parse dates such as `2026-09-07`, `7.9.2026`, `7 de septiembre de 2026` or `Friday, Nov. 06`."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
-from datetime import date
+from datetime import date, timedelta
+from functools import lru_cache
 from typing import Final
 
 from nodes.imports.calendar_names import all_languages, fold, split_words
 from nodes.imports.weekdays import TimeParseError
 
 _NUMERIC: Final = re.compile(r"(?:\D+ )?(\d{4}|\d{1,2})(?:[-/.年년] ?)(\d{1,2})(?:[-/.月월] ?)(\d{4}|\d{1,2})[.日일]?")
-_WITH_TIME: Final = re.compile(r"(.*\d{4}.*?|\d\d?[-/.]\d\d?[-/.]\d\d),?[T ](\d\d?(?::\d\d| ?[aApP]\.?[mM]).*)")
 _MILITARY_RANGE: Final = re.compile(r"\d{3} ?- ?\d{3}")
 """Times such as `1000-1150`, which would otherwise pass for a date with a year."""
 
@@ -29,17 +29,60 @@ _DAY: Final = r"\d\d?(?:st|nd|rd|th)?"
 _WITHOUT_YEAR: Final = re.compile(
     rf"(?:[^\W\d]+[.,]* )?(?:{_DAY}[ -]{_MONTH}\.?|{_MONTH}\.? {_DAY}|\d\d? de (?:{_SPANISH_MONTHS}))", re.IGNORECASE
 )
+_WITH_TIME: Final = re.compile(
+    rf"(.*\d{{4}}.*?|\d\d?[-/.]\d\d?[-/.]\d\d|(?i:{_WITHOUT_YEAR.pattern})),?[T ]"
+    r"((?:\d\d?(?::\d\d| ?[aApP]\.?[mM])|(?i:noon)).*)"
+)
 _NAMED: Final = re.compile(r"(\D*)(\d{4}|\d\d?)(\D+)(\d{4}|\d\d?)\D*")
 _SERIAL: Final = re.compile(r"[4-6]\d{4}(?:[.,]\d+)?|0[.,]\d{3,}")
 _FILLERS: Final = frozenset(["-", "de", "del", "d", "of", "st", "nd", "rd", "th", "er", "o"])
+_NUMERIC_WITHOUT_YEAR: Final = re.compile(r"((?:\D+ )?\d\d?[/.]\d\d?)\.?")
+_NAMED_WITHOUT_YEAR: Final = re.compile(r"(?:\D*[^\d-])?\d\d?\D*")
+"""A day and the name of a month. `Nov-26` is not one: spreadsheets write a month and its year that way."""
+
+_DAY_OR_YEAR: Final = re.compile(r"\D+ \d\d? ?- ?\d\d")
+"""`Oct 12-26`, which is more likely a range of days than October 12, 2026."""
+
+_RANGE_SEPARATOR: Final = re.compile(r"\.\.+|[-\u2010-\u2015\u2212]|\b(?:to|through|until|al?|hasta|bis|au)\b", re.I)
+_RANGE_CHARS_MAX: Final = 100
+_SOME_YEAR: Final = 2000
 
 
 def split_time(cell: str) -> tuple[str, str]:
     """Split `2026-09-07 10:00` into its date and its time. The time is empty if the cell does not have both."""
     match = _WITH_TIME.fullmatch(cell) if " " in cell or "T" in cell else None
-    if match is None or ":" in match[1] or not re.search(r"\d\D+\d", match[1]) or _MILITARY_RANGE.search(match[1]):
+    if match is None or ":" in match[1] or _MILITARY_RANGE.search(match[1]):
         return cell, ""
-    return match[1], match[2]
+    is_date = re.search(r"\d\D+\d", match[1]) or _WITHOUT_YEAR.fullmatch(match[1])
+    return (match[1], match[2]) if is_date else (cell, "")
+
+
+@lru_cache(maxsize=4_096)
+def split_range(cell: str) -> Sequence[str]:
+    """Split `13/10/2026 - 05/11/2026` into its first and last day. Any other cell is returned alone."""
+    if len(cell) <= _RANGE_CHARS_MAX:
+        for separator in _RANGE_SEPARATOR.finditer(cell):
+            days = cell[: separator.start()].strip(), cell[separator.end() :].strip()
+            if all(map(_looks_like_date, days)):
+                return days
+    return (cell,)
+
+
+def _looks_like_date(cell: str) -> bool:
+    text = _with_some_year(fold(cell))
+    if _NUMERIC.fullmatch(text):
+        return True
+    word = _month_word(text)
+    return bool(word) and any(language.months.find(word) for language in all_languages())
+
+
+def _with_some_year(text: str) -> str:
+    """Add a year to a date that has none, so that the patterns of complete dates match it."""
+    if match := _NUMERIC_WITHOUT_YEAR.fullmatch(text):
+        return f"{match[1]}/{_SOME_YEAR}"
+    if _NAMED_WITHOUT_YEAR.fullmatch(text) and any(map(str.isalpha, text)):
+        return f"{text} {_SOME_YEAR}"
+    return text
 
 
 def is_serial(cell: str) -> bool:
@@ -63,10 +106,14 @@ def cells_with_dates(cells: Collection[str], *, needs_year: bool = False) -> set
 
 
 class DateParser:
-    """Parse the dates of a table, using all of them to find the order of day and month and the language."""
+    """Parse the dates of a table, using all of them to find the order of day and month and the language.
 
-    def __init__(self, cells: Iterable[str]) -> None:
-        texts = {fold(split_time(cell)[0]) for cell in set(cells)}
+    A date without a year gets the year that puts it closest to `midterm`, a day in the middle of the term.
+    """
+
+    def __init__(self, cells: Iterable[str], midterm: date | None = None) -> None:
+        self._midterm = midterm
+        texts = {_with_some_year(fold(split_time(cell)[0])) for cell in set(cells)}
         numeric_dates = [match for match in map(_NUMERIC.fullmatch, texts) if match and len(match[1]) < 4]
         self._is_day_first = any(int(match[1]) > 12 for match in numeric_dates)
         self._is_month_first = any(int(match[2]) > 12 for match in numeric_dates)
@@ -76,12 +123,33 @@ class DateParser:
     def read(self, cell: str) -> date:
         """Return the date in a cell, or raise `TimeParseError`."""
         if cell not in self._cache:
-            year, month, day = self._parts(cell)
+            text = fold(split_time(cell)[0])
+            complete_text = _with_some_year(text)
+            year, month, day = self._parts(complete_text, cell)
             try:
-                self._cache[cell] = date(year if year > 99 else 2000 + year, month, day)
+                result = date(year if year > 99 else 2000 + year, month, day)
             except ValueError:
                 raise TimeParseError("no_date", cell) from None
+            self._cache[cell] = result if complete_text == text else self._in_term(result, complete_text, cell)
         return self._cache[cell]
+
+    def _in_term(self, day: date, text: str, cell: str) -> date:
+        """Move a date that had no year into the term's year, or raise `TimeParseError`."""
+        if (midterm := self._midterm) is None:
+            raise TimeParseError("no_year", cell)
+        days_into_month = timedelta(day.day - 1)
+        years = range(midterm.year - 1, midterm.year + 2)
+        year = min(years, key=lambda year: abs(date(year, day.month, 1) + days_into_month - midterm))
+        try:
+            day = day.replace(year=year)
+        except ValueError:  # February 29
+            raise TimeParseError("no_date", cell) from None
+        # Only the weekday can reveal that the list was written for another year.
+        words = set(split_words(text)) - _FILLERS - {_month_word(text)}
+        weekdays = {number for word in words for language in all_languages() for number in language.days.find(word)}
+        if weekdays and day.weekday() not in weekdays:
+            raise TimeParseError("other_year", cell, str(year))
+        return day
 
     def readings(self, cell: str) -> set[date]:
         """Return the dates that a cell may mean: two if its day and month are ambiguous, and none if it is invalid."""
@@ -93,8 +161,7 @@ class DateParser:
                 dates.add(DateParser([example, cell]).read(cell))
         return dates
 
-    def _parts(self, cell: str) -> tuple[int, int, int]:
-        text = fold(split_time(cell)[0])
+    def _parts(self, text: str, cell: str) -> tuple[int, int, int]:
         if match := _NUMERIC.fullmatch(text):
             first, second, last = map(int, match.groups())
             if len(match[1]) == 4:
@@ -105,9 +172,7 @@ class DateParser:
         match, months = _NAMED.fullmatch(text), self._months.get(_month_word(text))
         if is_serial(cell):
             raise TimeParseError("serial", cell)
-        if _WITHOUT_YEAR.fullmatch(split_time(cell)[0]):
-            raise TimeParseError("no_year", cell)
-        if match is None or not months:
+        if match is None or not months or _DAY_OR_YEAR.fullmatch(text):
             raise TimeParseError("no_date", cell)
         if len(months) > 1:
             raise TimeParseError("unclear_date", cell)

@@ -10,7 +10,7 @@ from es.name_validation import TEXT_CHARS_MAX, composed, is_name
 from nodes.imports.cells import detect_conversion, is_placeholder
 from nodes.imports.columns import cell_at
 from nodes.imports.extra_columns import extra_field_for_title
-from nodes.imports.files.diagnostics import Diagnostics
+from nodes.imports.files.diagnostics import Diagnostics, RowLocation
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import DETAIL, DETAIL_FIELDS, DETAIL_PREFIX, PROGRAM, TITLE
 from nodes.imports.table_detection import DetectedTable
@@ -41,28 +41,34 @@ class DetailsReader:
         texts = {}
         for name, indexes in self._columns:
             # Sorted, so that reordering a section's rows is not a change.
-            cells = sorted({_clean(cell_at(row, index)) for row in rows for index in indexes})
+            cells = sorted({clean_text(cell_at(row, index)) for row in rows for index in indexes})
             if text := "; ".join(filter(None, cells)):
                 texts[name] = text
-        for name in list(texts)[DETAILS_MAX:]:
-            self._notes.add("many_details", str(DETAILS_MAX), name, rows=rows[:1])
-            del texts[name]
-        fitted_texts = _within_limits(texts)
-        for name, text in texts.items():
-            if fitted_texts.get(name) != text:
-                self._notes.add("long_detail", name, rows=rows[:1])
-        return tuple(fitted_texts.items())
+        return fitted_details(texts, self._notes, rows[0])
+
+
+def fitted_details(texts: Mapping[str, str], notes: Diagnostics, row: RowLocation) -> NamedTexts:
+    """Return clean texts as a request's details, shortening or dropping those that exceed a limit, with a note."""
+    names = sorted(texts)
+    for name in names[DETAILS_MAX:]:
+        notes.add("many_details", str(DETAILS_MAX), name, rows=[row])
+    kept_texts = {name: texts[name] for name in names[:DETAILS_MAX]}
+    fitted_texts = _within_limits(kept_texts)
+    for name, text in kept_texts.items():
+        if fitted_texts.get(name) != text:
+            notes.add("long_detail", name, rows=[row])
+    return tuple(fitted_texts.items())
 
 
 def _name_of(table: DetectedTable, index: int) -> str:
     if table.extra_fields[index] != DETAIL:
         return table.extra_fields[index]
     title = table.columns[index].title.removeprefix(DETAIL_PREFIX)
-    return _clean(title)[:TEXT_CHARS_MAX].strip() or str(index + 1)
+    return clean_text(title)[:TEXT_CHARS_MAX].strip() or str(index + 1)
 
 
 @lru_cache(maxsize=4_096)
-def _clean(cell: str) -> str:
+def clean_text(cell: str) -> str:
     """Return a cell's text without characters that the log refuses, or an empty string if it has no value."""
     if is_placeholder(cell) or detect_conversion(cell) == "error":
         return ""

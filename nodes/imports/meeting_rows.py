@@ -28,12 +28,14 @@ from nodes.imports.request_rows import (
     WEEKDAYS,
     WEEKS,
 )
+from nodes.imports.roomless_rows import means_no_time
 from nodes.imports.row_dates import RowDates
 from nodes.imports.table_detection import DetectedTable
 from nodes.imports.time_parser import (
     EARLIEST,
     LONGEST,
     MeetingTimeParser,
+    mentions_time,
     mostly_starts,
     start_in,
     starts_with_time,
@@ -53,13 +55,13 @@ from projections.rooms.domain.meeting_times import (
 )
 from projections.rooms.domain.term_calendar import TermCalendar
 
-_DIGIT: Final = re.compile(r"\d")
 _DASHES: Final = re.compile("[\u2010-\u2015\u2212]")
 _WORDS: Final = re.compile(r"\b(?:weeks?|semanas?|wochen?|kw|semaines?|settiman[ae]|setman(?:a|es))\b\.?")
 _RANGE: Final = re.compile(r"(\d{1,2})(?: ?(?:-|a|to|bis|au) ?(\d{1,2}))?")
 _SEPARATORS: Final = re.compile(r"[,;/+&]|\b(?:y|e|and|und|et|i)\b|(?<=\d) (?=\d)")
 
 _DAYS_A_WEEK: Final = 7
+_MARK_CHARS_MAX: Final = 3
 
 _Position = tuple[str | None, int]
 
@@ -72,7 +74,13 @@ class RowTimesParser:
     `duration` minutes; `lacks_ends` is true if there is such a start.
     """
 
-    def __init__(self, table: DetectedTable, first_day: date | None = None, duration: int | None = None) -> None:
+    def __init__(
+        self,
+        table: DetectedTable,
+        first_day: date | None = None,
+        duration: int | None = None,
+        calendar: TermCalendar | None = None,
+    ) -> None:
         columns = table.columns
         self._table, self._duration, self._has_first_day = table, duration, first_day is not None
         self._days, self._times = table.column_indexes(DAYS), _time_columns(table)
@@ -80,7 +88,7 @@ class RowTimesParser:
         self._weekdays = _weekday_names({index: columns[index] for index in table.column_indexes(*WEEKDAYS)})
         self._titles = {index: columns[index].title or word for index, word in self._weekdays.items()}
         self._names = [column.title or column.field for column in columns]
-        self._dates = RowDates(table)
+        self._dates = RowDates(table, first_day, calendar)
         self._needs_first_day = first_day is None and self._dates.lists_single_meetings()
         self.lacks_ends = False
 
@@ -88,10 +96,12 @@ class RowTimesParser:
         self._text = by_cells(self.indexes, lambda row: self._meeting_text(row, self._weekdays))
         self._result = by_cells(self.indexes, self._hours_or_error)
         self.typed = by_cells(self.indexes, self._typed)
+        self.has_only_noon = by_cells(self.indexes, self._has_only_noon)
+        self.unreadable_time = by_cells(self.indexes, self._unreadable_time)
         texts = dict.fromkeys(map(self._text, table.rows))
         self._time_parser = MeetingTimeParser(texts, self._names)
         self._read = cache(self._time_parser.read)
-        self.has_hours = any(map(_DIGIT.search, texts))
+        self.has_hours = any(map(mentions_time, texts))
 
     @property
     def has_dates(self) -> bool:
@@ -186,12 +196,44 @@ class RowTimesParser:
             if any(start_in(time) is not None for time in self._times_in(row, self._weekdays)):
                 self._minutes(row)  # reports an invalid duration
                 raise TimeParseError("no_end")
-            hours = self._read(text, self._weekday_of_date(row) if starts_with_time(text) else ())
+            if starts_with_time(text):
+                hours = self._read(text, self._weekday_of_date(row))
+            else:
+                hours = self._hours_on_named_days(row)
             if self._needs_first_day and self._dates.is_single(row):
                 raise TimeParseError("needs_first_day")
         except TimeParseError as error:
             return error
         return hours
+
+    def _hours_on_named_days(self, row: Row) -> Hours:
+        """Return the meeting times of a row that names its days, perhaps twice: as in `Martes` and `Ma 19-20`."""
+        days = [cell for index in self._days if not is_placeholder(cell := cell_at(row, index))]
+        days += [day for index, day in self._weekdays.items() if not means_no(cell_at(row, index))]
+        times = ", ".join(filter(None, self._times_in(row, dict.fromkeys(self._weekdays, "")))).strip()
+        if not days or not self._time_parser.starts_with_days(times):
+            return self._read(self._text(row))
+        hours = self._read(times)
+        named_days = {day for text in days for day in self._time_parser.days_in(text)}
+        if named_days != weekdays_of(hours):
+            raise TimeParseError("other_days", " ".join(days), times)
+        return hours
+
+    def _has_only_noon(self, row: Row) -> bool:
+        """Return whether a row's only time is the word `noon`."""
+        cells = " ".join(cell_at(row, index) for index in (*chain(*self._times), *self._weekdays))
+        return mentions_time(cells) and not any(map(str.isdigit, cells))
+
+    def _unreadable_time(self, row: Row) -> str:
+        """Return the text of a cell that should hold a time, but has neither one nor a remark such as `TBA`."""
+        # Beside a column of times, the columns of weekdays hold marks.
+        for index in chain(*self._times) if self._times else self._weekdays:
+            cell = cell_at(row, index)
+            is_mark = not self._times and len(cell) <= _MARK_CHARS_MAX
+            is_repeated_header = cell == self._names[index]
+            if not (mentions_time(cell) or means_no_time(cell) or is_mark or is_repeated_header):
+                return cell
+        return ""
 
     def _weekday_of_date(self, row: Row) -> tuple[int, ...]:
         """Return the weekday of a row's date, or () if the table has no dates."""
@@ -209,14 +251,14 @@ class RowTimesParser:
     def _typed(self, row: Row) -> str:
         """Return the original text of a row's meeting times, or an empty string if it has none."""
         text = self._meeting_text(row, self._titles)
-        return text if _DIGIT.search(text) else ""
+        return text if mentions_time(text) else ""
 
     def _meeting_text(self, row: Row, weekdays: Mapping[int, str]) -> str:
         days = [cell_at(row, index) for index in self._days]
         marked_days = [
             day
             for index, day in weekdays.items()
-            if not means_no(cell := cell_at(row, index)) and not _DIGIT.search(cell)
+            if not means_no(cell := cell_at(row, index)) and not mentions_time(cell)
         ]
         if marked_days:
             days.append(" ".join(marked_days))
@@ -229,11 +271,11 @@ class RowTimesParser:
         for indexes in self._times:
             cells = [_time_in(row, index) for index in indexes]
             if len(cells) > 1 and cells[1]:
-                times.append(f"{cells[0]}-{cells[1]}" if cells[0] or _DIGIT.search(cells[1]) else cells[1])
+                times.append(f"{cells[0]}-{cells[1]}" if cells[0] or mentions_time(cells[1]) else cells[1])
             else:
                 times.append(self._with_end(cells[0], row))
         for index, day in weekdays.items():
-            if _DIGIT.search(cell := cell_at(row, index)) and not means_no(cell):
+            if mentions_time(cell := cell_at(row, index)) and not means_no(cell):
                 times.append(f"{day} {self._with_end(cell, row)}")
         return times
 
@@ -304,7 +346,7 @@ class RowWeeksParser:
     def __init__(self, table: DetectedTable, first_day: date | None, calendar: TermCalendar | None = None) -> None:
         self._columns, self._calendar = table.column_indexes(WEEKS), calendar
         self._class_weeks = reduce(or_, calendar.class_days) if calendar else 0
-        self._dates = RowDates(table) if first_day else None
+        self._dates = RowDates(table, first_day, calendar) if first_day else None
         self.weeks = by_cells([*self._columns, *(self._dates.indexes if self._dates else ())], self._weeks)
         self._start = first_day.toordinal() - first_day.weekday() % SUNDAY if first_day else 0
 

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import date
 from typing import Final
 
-from nodes.imports.cells import is_placeholder, whole_number
+from nodes.imports.cells import is_placeholder, whole_number, words_in
 from nodes.imports.columns import (
     DAYS,
     FACULTY,
@@ -28,9 +28,9 @@ from nodes.imports.files.diagnostics import DURATION_OPTION, Diagnostic, Invalid
 from nodes.imports.files.tables import DecodedFile, Row
 from nodes.imports.list_options import ListOptions
 from nodes.imports.request_import import RequestImport
-from nodes.imports.request_rows import DATES, DURATION, PROGRAM, SECTIONS, WEEKDAYS
+from nodes.imports.request_rows import DATES, DURATION, GROUP, PROGRAM, ROW_ID, SECTIONS, TITLE, WEEKDAYS
 from nodes.imports.row_dates import RowDates
-from nodes.imports.table_detection import find_table, first_full_row, select_tables
+from nodes.imports.table_detection import find_table, first_full_row, has_values, select_tables
 from nodes.imports.time_parser import are_days, is_time, mostly_starts, mostly_times
 
 _SAMPLE_ROWS: Final = 200
@@ -56,7 +56,12 @@ def diagnosed(error: InvalidImportFile, source: DecodedFile, options: ListOption
     if _is_grid(titles, columns):
         error.diagnostic, error.columns = Diagnostic("grid", sheet=error.diagnostic.sheet), None
         return error
-    fields = _completed(error.columns.split(","), titles, columns)
+    fields = error.columns.split(",")
+    has_titles = header is not None or not has_values(titles)
+    meanings = [_meanings_of(title) if has_titles else set() for title in titles]
+    if error.diagnostic.code == "no_header":
+        fields = list(map(_unless_contradicted, fields, meanings))
+    fields = _completed(fields, titles, columns, meanings)
     if error.diagnostic.code == "no_end" and ",".join(fields) == error.columns:
         return error  # no other column has the end
     error.columns = ",".join(fields)
@@ -99,7 +104,31 @@ def _is_grid(titles: Sequence[str], columns: Sequence[Sequence[str]]) -> bool:
     return any(len(kind) >= _GRID_COLUMNS_MIN and 2 * len(kind) > len(headings) for kind in (days, times, rooms))
 
 
-def _completed(fields: Sequence[str], titles: Sequence[str], columns: Sequence[Sequence[str]]) -> list[str]:
+def _meanings_of(title: str) -> set[str]:
+    """Return the fields that a title or one of its words names. The set is empty if no word is known."""
+    texts = [title, *words_in(title)]
+    meanings = {field_for_title(text, SECTIONS) or IGNORED for text in texts} - {IGNORED}
+    if extra_field := extra_field_for_title(title):
+        meanings, extra_fields = set(), {extra_field}
+    else:
+        extra_fields = set(filter(None, map(extra_field_for_title, texts))) - {ROW_ID}
+    if extra_fields - {TITLE}:
+        meanings.discard(PROGRAM)  # as in `Course Instructor`
+    elif extra_fields:
+        meanings.add(PROGRAM)
+    if not meanings.isdisjoint(_TIME_FIELDS):
+        meanings.update((*_TIME_FIELDS, DURATION))  # `Day` may hold dates, and `Hours` durations
+    return meanings | extra_fields
+
+
+def _unless_contradicted(field: str, meanings: Collection[str]) -> str:
+    """Return a field that was guessed from a column's cells, or `IGNORED` if its title means something else."""
+    return field if not meanings or field in meanings else IGNORED
+
+
+def _completed(
+    fields: Sequence[str], titles: Sequence[str], columns: Sequence[Sequence[str]], meanings: Sequence[set[str]]
+) -> list[str]:
     """Return the fields with the dates, times and course names that the cells of other columns appear to hold."""
     fields = [*fields, *[IGNORED] * (len(columns) - len(fields))]
     for index, (title, cells) in enumerate(zip(titles, columns, strict=True)):
@@ -107,13 +136,20 @@ def _completed(fields: Sequence[str], titles: Sequence[str], columns: Sequence[S
             continue
         titled_field = field_for_title(title, SECTIONS)
         if holds_dates(set(cells)) and (titled_field == DATES or holds_dates_with_times(cells) or DATES not in fields):
-            fields[index] = DATES
+            guess: str | None = DATES
         elif fields[index] == IGNORED or not (titled_field or extra_field_for_title(title)):
-            fields[index] = _time_field(title, cells, fields) or fields[index]
+            guess = _time_field(title, cells, fields)
+        else:
+            continue
+        if guess is not None and _unless_contradicted(guess, meanings[index]) == guess:
+            fields[index] = guess
     if PROGRAM not in fields:
-        names = [index for index, cells in enumerate(columns) if fields[index] == IGNORED and _are_names(cells)]
-        if names:
-            fields[max(names, key=lambda index: len(set(columns[index])))] = PROGRAM
+        names = [index for index, cells in enumerate(columns) if _are_names(cells)]
+        # A title such as `Course Name/Group Name` was taken for the section.
+        titled = [index for index in names if PROGRAM in meanings[index] and fields[index] in (IGNORED, GROUP)]
+        untitled = [index for index in names if not meanings[index] and fields[index] == IGNORED]
+        if candidates := titled or untitled:
+            fields[max(candidates, key=lambda index: len(set(columns[index])))] = PROGRAM
     return fields
 
 

@@ -31,6 +31,7 @@ class RequestBuilder:
         self._table, self._rooms = table, rooms
         self.ids = TransactionIds(term)
         self.enrollments = Enrollments(table, notes)
+        self._unreported_enrollments = Enrollments(table, Diagnostics())
         self._details = DetailsReader(table, notes)
         self._id_columns = [*table.column_indexes(CRN), *table.extra_indexes(ROW_ID)]
         self._room_columns = table.extra_indexes(ROOM)
@@ -47,14 +48,21 @@ class RequestBuilder:
         self._stated = frozenset(stated | {"dates"} if has_dates else stated)
         self._stated_with_seats = self._stated | {"seats"}
 
-    def build(self, rows: Sequence[Row], parsed_row: ParsedRequestRow) -> ImportedRequest:
+    def next_id(self, rows: Sequence[Row], parsed_row: ParsedRequestRow) -> str:
+        """Return the transaction id for some rows. Each call for equal rows returns another id."""
+        requirements = parsed_row.fit or ANY
+        # A row without meeting times is recognized only by its id, so a further enrollment must not change that.
+        if requirements.hours:
+            seats = self._unreported_enrollments.largest(rows, requirements.seats)
+            if seats != requirements.seats:
+                parsed_row = parsed_row._replace(fit=requirements._replace(seats=seats))
+        return self.ids.id_of(parsed_row)
+
+    def build(self, rows: Sequence[Row], parsed_row: ParsedRequestRow, transaction_id: str) -> ImportedRequest:
         requirements = parsed_row.fit or ANY
         seats = self.enrollments.largest(rows, requirements.seats)
         if seats != requirements.seats:
             requirements = requirements._replace(seats=seats)
-        # A row without meeting times is recognized only by its id, so a further enrollment must not change that.
-        content = ParsedRequestRow(*parsed_row[:-1], requirements) if requirements.hours else parsed_row
-        transaction_id = self.ids.id_of(content)
         if details := self._details.read(rows):
             requirements = requirements._replace(details=details)
         row_id = next(filter(None, (cell_at(rows[0], index) for index in self._id_columns)), "")

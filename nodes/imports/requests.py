@@ -24,7 +24,9 @@ from nodes.imports.list_options import ListOptions
 from nodes.imports.list_options import TermDetails as TermDetails
 from nodes.imports.meeting_rows import RowTimesParser, RowWeeksParser
 from nodes.imports.named_rooms import RoomFinder
+from nodes.imports.overlapping_rows import merge_overlaps
 from nodes.imports.refusals import diagnosed
+from nodes.imports.released_ids import rows_as_released, with_released_ids
 from nodes.imports.request_builder import RequestBuilder
 from nodes.imports.request_import import CrossListing as CrossListing
 from nodes.imports.request_import import RequestImport as RequestImport
@@ -33,18 +35,20 @@ from nodes.imports.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
 from nodes.imports.request_rows import WEEKDAYS, WEEKS, ParsedRequestRow, RequestRowParser
 from nodes.imports.request_table import find_request_table
 from nodes.imports.result_columns import TITLES, split_result_columns, with_preferred_rooms
+from nodes.imports.roomless_rows import rows_that_need_rooms
 from nodes.imports.row_dates import RowDates
 from nodes.imports.schedule_columns import find_ignored_times
 from nodes.imports.section_dates import RowSchedule, with_exact_dates
 from nodes.imports.sections import ImportedSection, SkippedRow, read_sections
 from nodes.imports.table_detection import DetectedTable
+from nodes.imports.term_parts import warn_of_term_parts
 from projections.rooms.domain.requested_dates import counting_calendar
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.planning.changed_rows import names_of
 from projections.rooms.planning.import_ids import TransactionIds as TransactionIds
 from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
 
-_ONLY_TIMES: Final = re.compile(r"(?:[\d\W]|[ap]\.? ?m|h|uhr|\b(?:a|to|bis)\b)+", re.IGNORECASE)
+_ONLY_TIMES: Final = re.compile(r"(?:[\d\W]|[ap]\.? ?m|h|uhr|noon|\b(?:a|to|bis)\b)+", re.IGNORECASE)
 
 
 def read_requests(
@@ -97,26 +101,28 @@ def _read(
     problems = Diagnostics()
     sections: Sequence[ImportedSection] = ()
     left_out: Sequence[SkippedRow] = ()
-    times_parser = RowTimesParser(table, options.first_day, options.duration)
+    times_parser = RowTimesParser(table, options.first_day, options.duration, options.details.calendar)
     has_dates = has_hours and (times_parser.has_dates or bool(table.column_indexes(WEEKS)))
     room_finder = RoomFinder(options.details.catalog)
     builder = RequestBuilder(table, options.term, room_finder, row_parser.notes, has_dates=has_dates)
+    rows = rows_that_need_rooms(table, room_finder, row_parser.notes)
+    if table.rows and not rows:
+        raise InvalidImportFile(Diagnostic("all_roomless"))
     if has_hours:
-        sections, left_out = _parse_sections(table, row_parser, times_parser, builder, options)
+        sections, left_out = _parse_sections(table, rows, row_parser, times_parser, builder, options)
         if any(previous_rooms.values()):
             row_parser.notes.add("previous_rooms", TITLES[0])
-        records = [_Record(section.rows, section.parsed, section.typed) for section in sections]
+        records = [_Record(section.rows, section.parsed, section.typed, section.transaction_id) for section in sections]
     else:
-        records = [
-            _Record([row], parsed_row, "") for row in table.rows if (parsed_row := row_parser.parse(row, problems))
-        ]
+        records = [_Record([row], parsed_row) for row in rows if (parsed_row := row_parser.parse(row, problems))]
     if not records and not left_out and not problems.all():
         raise InvalidImportFile(Diagnostic("nothing", ("request",)))
     _note_repeated(records, row_parser.notes)
 
     requests, typed_times, source_rows, room_choices = [], {}, {}, {}
     for record in records:
-        request = builder.build(record.rows, record.parsed)
+        transaction_id = record.transaction_id or builder.next_id(record.rows, record.parsed)
+        request = builder.build(record.rows, record.parsed, transaction_id)
         positions = sorted(chain.from_iterable(map(table.source_rows, record.rows)))
         source_rows[request.transaction_id] = positions
         if has_hours:
@@ -151,32 +157,45 @@ def _read(
 
 
 class _Record(NamedTuple):
-    """The rows that make one request, and the original text of its meeting times."""
+    """The rows that make one request, the original text of its meeting times, and its id if that is known already."""
 
     rows: Sequence[Row]
     parsed: ParsedRequestRow
-    typed: str
+    typed: str = ""
+    transaction_id: str = ""
 
 
 def _parse_sections(
     table: DetectedTable,
+    rows: Sequence[Row],
     row_parser: RequestRowParser,
     times_parser: RowTimesParser,
     builder: RequestBuilder,
     options: ListOptions,
 ) -> tuple[Sequence[ImportedSection], Sequence[SkippedRow]]:
-    """Return the sections of a table with meeting times, and its excluded rows."""
+    """Return the sections that the `rows` of a table with meeting times make, and the excluded rows."""
     first_day, calendar = options.first_day, options.details.calendar
     weeks_parser = RowWeeksParser(table, first_day, calendar)
     row_parser.notes.extend(times_parser.remarks())
     if times_parser.lacks_ends and (ignored_times := find_ignored_times(table)):
         row_parser.notes.add("unused_times", *ignored_times)
     rooms_of = builder.named_rooms if options.by_room else None
-    sections, left_out = read_sections(
-        table, times_parser, weeks_parser, row_parser, apart=options.apart, rooms_of=rooms_of
-    )
+
+    def read(rows: Sequence[Row], parser: RequestRowParser) -> tuple[Sequence[ImportedSection], Sequence[SkippedRow]]:
+        return read_sections(table, rows, times_parser, weeks_parser, parser, apart=options.apart, rooms_of=rooms_of)
+
+    sections, left_out = read(rows, row_parser)
     if not sections:
         _refuse_missing_column(table, left_out)
+    merged_rows: Sequence[Row] = ()
+    if not options.apart:
+        sections, merged_rows = merge_overlaps(table, sections, times_parser, row_parser.notes)
+    if released_rows := rows_as_released(table, rows, merged_rows, times_parser, row_parser):
+        # A second parser keeps the notes on these rows out of the result.
+        released_sections, _ = read(released_rows, RequestRowParser(table, options.faculties, options.faculty_id))
+        sections = with_released_ids(sections, released_sections, builder)
+    weekly_rows = [section.row for section in sections if not (section.parsed.fit or ANY).weeks]
+    warn_of_term_parts(table, [row for row in weekly_rows if not times_parser.dates(row)], row_parser.notes)
     term_start = str(first_day or "") if calendar is None else ""
     calendar = counting_calendar(Requirements(term_start=term_start), calendar)
     exact_dates = cache(partial(with_exact_dates, calendar=calendar))  # many sections have the same times
@@ -249,6 +268,7 @@ def _with_cross_listings(
 
 def _refuse_missing_column(table: DetectedTable, left_out: Sequence[SkippedRow]) -> None:
     """Raise `InvalidImportFile` if the rows were excluded because the table has no ends or no days."""
+    left_out = [row for row in left_out if row.why[0].code != "unreadable_time"]
     if 2 * sum(any(reason.code == "no_end" for reason in row.why) for row in left_out) > len(left_out):
         raise InvalidImportFile(Diagnostic("no_end"), column_list(table.all_columns))
     if RowDates(table).indexes or table.column_indexes(DAYS, *WEEKDAYS):

@@ -4,21 +4,31 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from datetime import date
+from datetime import date, timedelta
+from typing import Final
 
 from nodes.imports.cells import is_placeholder
 from nodes.imports.columns import FROM, HOURS, UNTIL, by_cells, cell_at, field_for_title
-from nodes.imports.date_parser import DateParser, split_time
+from nodes.imports.date_parser import DateParser, split_range, split_time
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import DATES, GROUP, PROGRAM, SECTIONS
 from nodes.imports.table_detection import DetectedTable
 from nodes.imports.weekdays import TimeParseError
+from projections.rooms.domain.term_calendar import TermCalendar
+
+_HALF_A_TERM: Final = timedelta(weeks=13)
+"""The distance from the first day to the middle of a term whose last day is unknown."""
 
 
 class RowDates:
-    """The dates of a table's rows. `indexes` are the columns that have any."""
+    """The dates of a table's rows. `indexes` are the columns that have any.
 
-    def __init__(self, table: DetectedTable) -> None:
+    Dates without a year need the term's `calendar` or `first_day`.
+    """
+
+    def __init__(
+        self, table: DetectedTable, first_day: date | None = None, calendar: TermCalendar | None = None
+    ) -> None:
         self._table = table
         self._dates = sorted((*table.column_indexes(DATES), *table.extra_indexes(DATES)))
         self._times = [
@@ -28,9 +38,12 @@ class RowDates:
         self.indexes = [*self._dates, *self._times]
         self.cells = by_cells(self.indexes, self._cells)
         self.dates = by_cells(self.indexes, self._parse)
-        cells = [cell for index in self._dates for cell in table.distinct_cells(index)]
+        cells = [day for index in self._dates for cell in table.distinct_cells(index) for day in split_range(cell)]
         cells += [cell for index in self._times for cell in table.distinct_cells(index) if split_time(cell)[1]]
-        self._parser = DateParser(cells)
+        if calendar is not None:
+            self._parser = DateParser(cells, calendar.first + (calendar.last - calendar.first) / 2)
+        else:
+            self._parser = DateParser(cells, first_day and first_day + _HALF_A_TERM)
 
     @property
     def has_one_per_row(self) -> bool:
@@ -67,8 +80,13 @@ class RowDates:
 
     def _cells(self, row: Row) -> Sequence[str]:
         cells = [cell for index in self._dates if not is_placeholder(cell := cell_at(row, index))]
-        return cells + [cell for index in self._times if split_time(cell := cell_at(row, index))[1]]
+        days = [day for cell in cells for day in split_range(cell)]
+        return days + [cell for index in self._times if split_time(cell := cell_at(row, index))[1]]
 
     def _parse(self, row: Row) -> Mapping[date, str]:
         """Return a row's dates, each with its cell, or raise `TimeParseError`."""
+        for index in self._dates:
+            days = split_range(cell := cell_at(row, index))
+            if days[1:] and self._parser.read(days[1]) < self._parser.read(days[0]):
+                raise TimeParseError("reversed_dates", cell)
         return {self._parser.read(cell): cell for cell in self.cells(row)}

@@ -33,7 +33,9 @@ from nodes.imports.table_detection import DetectedTable
 from nodes.imports.time_parser import (
     are_weekday_initials,
     is_time,
+    mentions_time,
     mostly_times,
+    starts_with_time,
 )
 from nodes.imports.weekdays import TimeParseError, weekdays_of_titles
 from projections.rooms.domain.meeting_times import (
@@ -41,6 +43,7 @@ from projections.rooms.domain.meeting_times import (
 )
 
 _DIGIT: Final = re.compile(r"\d")
+_LEGEND: Final = re.compile(r"\([^()]*\)|\[[^][]*\]")
 _ROOM_COUNT_MAX: Final = 10
 """Rows rarely request more rooms than this, so larger numbers are taken as room names."""
 
@@ -55,6 +58,7 @@ def with_checked_columns(table: DetectedTable) -> DetectedTable:
     """Return the table with ambiguous column titles resolved by inspecting the cells."""
     table = replace(table, columns=_map_weekday_letters(table.columns))
     table = _map_exam_columns(replace(table, columns=_map_weekday_names(table)))
+    table = _map_titles_with_legends(table)
     group, shift = table.column_index(GROUP), table.column_index(SHIFT)
     if group is None or (shift is not None and _shift_names_sections(table, shift, group)):
         group = shift
@@ -75,7 +79,8 @@ def with_checked_columns(table: DetectedTable) -> DetectedTable:
         if column.field in (HOURS, FROM, UNTIL) and cells and all(map(is_serial, cells)):
             return column.field  # each row then names the mistake
         if column.field == HOURS:
-            return HOURS if any(map(_DIGIT.search, cells)) and not all(map(_is_number, cells)) else IGNORED
+            has_times = any(map(_DIGIT.search, cells)) or all(map(mentions_time, cells))
+            return HOURS if has_times and not all(map(_is_number, cells)) else IGNORED
         if column.field in (FROM, UNTIL):
             return column.field if any(split_time(cell)[1] or is_time(cell) for cell in cells) else IGNORED
         if column.field == WEEKS and cells and all(map(_WEEK_COUNT.fullmatch, cells)):
@@ -87,6 +92,28 @@ def with_checked_columns(table: DetectedTable) -> DetectedTable:
 
     columns = [column._replace(field=resolve(index, column)) for index, column in enumerate(table.columns)]
     return replace(table, columns=columns, notes=notes)
+
+
+def _map_titles_with_legends(table: DetectedTable) -> DetectedTable:
+    """Use columns such as `Meeting Days (MTWRFSU)` or `Start (24h)` if no other column has the times or the days.
+
+    The words in parentheses may also change the meaning, as in `Date (exam)`, so such a column is the last resort.
+    """
+    fields = {
+        index: field_for_title(_LEGEND.sub(" ", table.columns[index].title), SECTIONS)
+        for index in table.column_indexes(IGNORED)
+    }
+    if not table.column_indexes(HOURS, FROM, UNTIL, *WEEKDAYS):
+        for index, field in fields.items():
+            if field in (HOURS, FROM, UNTIL) and mostly_times(_sample(table, index)):
+                table = table.with_field(index, field)
+    times = [cell for index in table.column_indexes(HOURS, FROM) for cell in _sample(table, index)]
+    lacks_days = 2 * sum(is_time(cell) or starts_with_time(cell) for cell in times) > len(times)
+    if lacks_days and not table.column_indexes(DAYS, DATES, *WEEKDAYS):
+        for index, field in fields.items():
+            if field in (DAYS, DATES):
+                table = table.with_field(index, field)
+    return table
 
 
 def _names_date_and_time(title: str) -> bool:

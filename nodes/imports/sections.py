@@ -35,6 +35,7 @@ class ImportedSection(NamedTuple):
     typed: The original text of its meeting times.
     crn: Its registration number, if the file has a column for those.
     rooms: The rooms that its rows name, if rows in different rooms are kept apart.
+    transaction_id: The id that earlier releases derived from its rows, or "" if they read them in the same way.
     """
 
     rows: tuple[Row, ...]
@@ -42,6 +43,7 @@ class ImportedSection(NamedTuple):
     typed: str
     crn: str = ""
     rooms: Sequence[str] = ()
+    transaction_id: str = ""
 
     @property
     def row(self) -> Row:
@@ -82,6 +84,7 @@ def find_section_table(source: DecodedFile, options: ListOptions) -> DetectedTab
 
 def read_sections(
     table: DetectedTable,
+    table_rows: Sequence[Row],
     times_parser: RowTimesParser,
     weeks: RowWeeksParser,
     row_parser: RequestRowParser,
@@ -89,20 +92,24 @@ def read_sections(
     apart: bool,
     rooms_of: Callable[[Sequence[Row]], Sequence[str]] | None = None,
 ) -> tuple[Sequence[ImportedSection], Sequence[SkippedRow]]:
-    """Return a table's section requests and its excluded rows.
+    """Return the section requests that some rows of a table make, and the excluded rows.
 
     If one row of a section is invalid or ambiguous, the whole section is excluded. With `apart`, the meetings of a
     section are neither merged nor excluded together. With `rooms_of`, only meetings in the same rooms are merged.
     """
     sections, left_out = list[ImportedSection](), list[SkippedRow]()
-    for rows in [(row,) for row in table.rows] if apart else _group_duplicates(table, times_parser):
+    for rows in [(row,) for row in table_rows] if apart else _group_duplicates(table, table_rows, times_parser):
         row = rows[0]
         times_text, group, problems = times_parser.typed(row), composed(table.cell(row, GROUP)), Diagnostics()
-        if not times_text and not _has_failed_times(table, row):
+        has_failed_times = not times_text and _has_failed_times(table, row)
+        unreadable_time = "" if has_failed_times else _unreadable_time(table, times_parser, row)
+        if not (times_text or has_failed_times or unreadable_time):
             row_parser.notes.add("no_hours", rows=rows)
             continue
         cell_errors = table.damaged_cells(row) and not table.is_blank(row, PROGRAM)
         schedule = ((), 0) if cell_errors or not times_text else _parse_schedule(times_parser, weeks, row, problems)
+        if unreadable_time and not cell_errors and not problems.all():
+            problems.add("unreadable_time", shortened(unreadable_time), rows=[row])
         parsed_row = row_parser.parse(row, problems)
         if errors := problems.all():
             for duplicate in rows:
@@ -113,7 +120,7 @@ def read_sections(
                         row_parser.program(duplicate),
                         group,
                         table.cell(duplicate, SEATS),
-                        times_text,
+                        times_text or unreadable_time,
                         reasons,
                         row_parser.faculty_id(duplicate),
                     )
@@ -135,7 +142,9 @@ def read_sections(
     return sections, left_out
 
 
-def _group_duplicates(table: DetectedTable, times_parser: RowTimesParser) -> Iterable[tuple[Row, ...]]:
+def _group_duplicates(
+    table: DetectedTable, rows: Sequence[Row], times_parser: RowTimesParser
+) -> Iterable[tuple[Row, ...]]:
     """Group the rows that describe the same meeting.
 
     Rows without a section may be parallel classes, so they must also name the same room, or agree in all cells.
@@ -144,7 +153,7 @@ def _group_duplicates(table: DetectedTable, times_parser: RowTimesParser) -> Ite
     used = [index for index, column in enumerate(table.columns) if column.field != IGNORED and index not in times]
     rooms, buildings, other_columns = room_columns(table), building_columns(table), descriptive_columns(table)
     groups: dict[tuple[object, ...], list[Row]] = {}
-    for row in table.rows:
+    for row in rows:
         key: list[object] = [cell_at(row, index) for index in used]
         try:  # the same times may be spelled differently
             key += [times_parser.hours(row), *times_parser.dates(row)]
@@ -159,6 +168,13 @@ def _group_duplicates(table: DetectedTable, times_parser: RowTimesParser) -> Ite
 
 def names_room(cell: str) -> bool:
     return not means_no(cell) and spelling(cell) not in _NO_ROOM
+
+
+def _unreadable_time(table: DetectedTable, times_parser: RowTimesParser, row: Row) -> str:
+    """Return a course's text that is no time. A caption has no course, or the same text in all its merged cells."""
+    text = times_parser.unreadable_time(row)
+    is_course = text and not table.is_blank(row, PROGRAM) and text != table.cell(row, PROGRAM)
+    return text if is_course else ""
 
 
 def _has_failed_times(table: DetectedTable, row: Row) -> bool:
@@ -216,7 +232,7 @@ def _parse_schedule(
         return (), 0
 
 
-def _without_times(section: ImportedSection) -> tuple[object, ...]:
+def values_without_times(section: ImportedSection) -> tuple[object, ...]:
     """Return the values in which the rows of one section agree."""
     fit = section.parsed.fit or ANY
     return section.parsed[:-1], fit.seats, fit.needs, fit.wishes, fit.group, section.crn, section.rooms
@@ -231,7 +247,7 @@ def _merge_weeks(sections: Iterable[ImportedSection]) -> list[ImportedSection]:
             merged_sections[id(section)] = section
             continue
         for variant in count():
-            key = _without_times(section), requirements.hours, variant
+            key = values_without_times(section), requirements.hours, variant
             first = merged_sections.setdefault(key, section)
             previous_weeks = (first.parsed.fit or ANY).weeks
             if first is section:
@@ -248,7 +264,8 @@ def _merge_weeks(sections: Iterable[ImportedSection]) -> list[ImportedSection]:
 def _merge_meetings(sections: Iterable[ImportedSection], notes: Diagnostics) -> list[ImportedSection]:
     """Merge a section's rows that differ only in their meeting times into the first such row.
 
-    Duplicate times count once. Rows with overlapping times or substantially different weeks remain separate requests.
+    Duplicate times count once. Rows with overlapping times or substantially different weeks remain separate requests;
+    `merge_overlaps` handles the former afterwards.
     """
     merged_sections: dict[object, ImportedSection] = {}
     for section in sections:
@@ -257,7 +274,7 @@ def _merge_meetings(sections: Iterable[ImportedSection], notes: Diagnostics) -> 
             merged_sections[id(section)] = section
             continue
         for variant in count():
-            key = _without_times(section), variant
+            key = values_without_times(section), variant
             first = merged_sections.get(key)
             if first is None:
                 merged_sections[key] = section
@@ -268,7 +285,7 @@ def _merge_meetings(sections: Iterable[ImportedSection], notes: Diagnostics) -> 
                 notes.add("equal", rows=[section.row])
                 merged_sections[key] = first._replace(rows=first.rows + section.rows)
                 break
-            if are_hours(hours) and _are_similar(previous_requirements.weeks, requirements.weeks):
+            if are_hours(hours) and are_similar_weeks(previous_requirements.weeks, requirements.weeks):
                 parsed_row = first.parsed._replace(
                     fit=requirements._replace(hours=hours, weeks=previous_requirements.weeks | requirements.weeks)
                 )
@@ -280,7 +297,7 @@ def _merge_meetings(sections: Iterable[ImportedSection], notes: Diagnostics) -> 
     return list(merged_sections.values())
 
 
-def _are_similar(weeks: Weeks, other: Weeks) -> bool:
+def are_similar_weeks(weeks: Weeks, other: Weeks) -> bool:
     """Return whether two sets of weeks are nearly equal.
 
     They may differ because holidays fall on different weekdays.

@@ -49,6 +49,8 @@ from projections.rooms.domain.name_matching import spelling
 _ROOM_COUNT_MAX: Final = 10
 """Requests rarely ask for more rooms than this, so larger numbers are taken as seat counts."""
 
+_WORD_CHARS_MIN: Final = 3
+
 _REPEATING_FIELDS: Final = (BUILDING, FACULTY)
 """The fields whose values repeat across many rows."""
 
@@ -116,16 +118,47 @@ def proposed_columns(rows: Sequence[Row], vocabulary: ColumnVocabulary) -> Seque
         return has_times, 10 * len(set(cells)) < 9 * len(rows_below), is_number, lacks_digits
 
     columns = [_filled_cells(rows_below, index) for index in range(width)]
-    key = min(range(width), key=lambda index: key_penalties(columns[index]))
-    for index, cells in enumerate(columns):
-        if index == key:
-            fields[index] = vocabulary.key
-        elif (field := _guess_field(cells, unassigned)) is not None and not has_row_numbers(
-            rows_below, index, instead=(key,)
-        ):
+    titled = _titled_fields(rows[0], vocabulary)
+    for index, title_field in titled.items():
+        fields[index] = title_field
+        if title_field in unassigned:
+            unassigned.remove(title_field)
+    untitled = [index for index in range(width) if index not in titled]
+    if untitled and vocabulary.key not in fields:
+        fields[min(untitled, key=lambda index: key_penalties(columns[index]))] = vocabulary.key
+    keys = [index for index, field in enumerate(fields) if field == vocabulary.key]
+    for index in untitled:
+        field = None if index in keys else _guess_field(columns[index], unassigned)
+        if field is not None and not has_row_numbers(rows_below, index, instead=keys):
             fields[index] = field
             unassigned.remove(field)
     return fields
+
+
+def has_values(cells: Sequence[str]) -> bool:
+    """Return whether a row has numbers or times. It is then data, in which `Hall` or `Time Series` is no title."""
+    return any(cell[:1].isdigit() or mostly_times([cell]) for cell in cells)
+
+
+def _titled_fields(row: Row, vocabulary: ColumnVocabulary) -> Mapping[int, str]:
+    """Return the fields of the known titles in a row, by index."""
+    titles = [cell_at(row, index) for index in range(len(row.cells))]
+    if has_values(titles):
+        return {}
+    fields = {}
+    for index, title in enumerate(titles):
+        if field := field_for_title(_with_separate_words(title, vocabulary), vocabulary):
+            fields[index] = field
+    return fields
+
+
+def _with_separate_words(title: str, vocabulary: ColumnVocabulary) -> str:
+    """Split a title that consists of two known words, such as `coursenumber`."""
+    text = title.lower()
+    for position in range(_WORD_CHARS_MIN, len(text) - _WORD_CHARS_MIN + 1):
+        if {text[:position], text[position:]} <= vocabulary.all_words:
+            return f"{text[:position]} {text[position:]}"
+    return title
 
 
 def _guess_field(cells: Sequence[str], unassigned: Sequence[str]) -> str | None:

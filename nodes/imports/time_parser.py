@@ -35,6 +35,7 @@ _WEEKS: Final = ("lmxjvsd", "lmmjvsd", "mtwtfss", "mtwrfsu", "mdmdfss", "stqqssd
 _NUMBERED_DAY: Final = re.compile(r"(?<![\d:.])([2-6])\.?ª|\bthứ ?([2-7])(?![\d:])", re.IGNORECASE)
 _PORTUGUESE_DAYS: Final = ("segunda", "terça", "quarta", "quinta", "sexta")
 _VIETNAMESE_DAYS: Final = ("hai", "ba", "tư", "năm", "sáu", "bảy")
+_DIGIT: Final = re.compile(r"\d")
 _TWO_LETTERS: Final = re.compile(r"\b[A-Za-z][a-z]\b")
 
 _EXPORTED_MEETING: Final = rf"(?:(?:{'|'.join(DAYS)}) )+\d\d:\d\d-\d\d:\d\d"
@@ -42,6 +43,7 @@ _AS_EXPORTED: Final = re.compile(f"{_EXPORTED_MEETING}(?:, {_EXPORTED_MEETING})*
 """The format of meeting times in Aulario's own exports and tables, which always uses the 24-hour clock."""
 
 _DASHES: Final = re.compile("[\u2010-\u2015\u2212]")
+_NOON_WORD: Final = re.compile(r"(?:\b12(?::00)? ?|\b)noon\b", re.IGNORECASE)
 _AM_PM: Final = re.compile(r"(?<=\d) ?([ap])\.? ?m\b\.?")
 _UNITS: Final = re.compile(r"(?<=\d) ?(?:uhr|hrs?|hs|horas|hours)\b\.?")
 _CLOCK: Final = r"(\d{1,2}?)(?:[:.h]?([0-5]\d)(?::\d\d)?)?(?: ?h)?([ap]m)?"
@@ -135,6 +137,18 @@ class MeetingTimeParser:
             raise TimeParseError("same_time")
         return hours
 
+    def starts_with_days(self, cell: str) -> bool:
+        """Return whether a cell names days before its first time range."""
+        first_range = _RANGE.search(text := _normalize(cell))
+        try:
+            return first_range is not None and bool(self._weekdays.read(text[: first_range.start()]))
+        except TimeParseError:
+            return False
+
+    def days_in(self, cell: str) -> Sequence[int]:
+        """Return the days in a cell without times, or raise `TimeParseError`."""
+        return self._weekdays.read(_normalize(cell))
+
     def _check_plausible(self, match: re.Match[str]) -> None:
         """Raise `TimeParseError` if `am` or `pm` is probably missing or wrong."""
         start, end = _start_and_end(match)
@@ -162,7 +176,7 @@ def _format_minutes(start: int, end: int) -> str:
 
 
 def _normalize(cell: str) -> str:
-    text = _DASHES.sub("-", fold(_NUMBERED_DAY.sub(_day_name, cell)))
+    text = _DASHES.sub("-", fold(_NUMBERED_DAY.sub(_day_name, _NOON_WORD.sub("12:00pm", cell))))
     return _UNITS.sub("", _AM_PM.sub(r"\1m", text))
 
 
@@ -207,7 +221,12 @@ def _format_range(match: re.Match[str], hours_later: int) -> str:
 
 def starts_with_time(cell: str) -> bool:
     """Return whether a cell begins with a time range rather than with a day."""
-    return cell[:1].isdigit() and _RANGE.match(_normalize(cell)) is not None
+    return mentions_time(cell[:4]) and _RANGE.match(_normalize(cell)) is not None
+
+
+def mentions_time(text: str) -> bool:
+    """Return whether a text has a digit or the word `noon`."""
+    return _DIGIT.search(text) is not None or _NOON_WORD.search(text) is not None
 
 
 @lru_cache(maxsize=4_096)
@@ -226,7 +245,7 @@ def mostly_starts(cells: Collection[str]) -> bool:
 
 def is_time(cell: str) -> bool:
     """Return whether a cell contains a single time of day."""
-    return re.fullmatch(_TIME, cell, re.IGNORECASE) is not None
+    return re.fullmatch(_TIME, _NOON_WORD.sub("12:00pm", cell), re.IGNORECASE) is not None
 
 
 def mostly_times(cells: Sequence[str]) -> bool:

@@ -23,6 +23,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     "no_column": "no column for {0}s: found {1}",
     "no_sheet": "no sheet named {0}; available sheets: {1}",
     "nothing": "no {0}s below the header",
+    "all_roomless": "every row is cancelled or online, so there is nothing to book",
     "no_faculty": "no column for faculties",
     "no_days": "no column for days: the meeting times, such as {0}, name no day of the week",
     "no_start_and_end": "no meeting times found: each row needs a start and an end, such as 8:00 and 10:00",
@@ -45,6 +46,9 @@ SENTENCES: Final[Mapping[str, str]] = {
     "unused_dates": "column {0} has dates that are not used: they do not limit when rooms are booked",
     "unused_times": "column {0} has times ({1}) that are not used, although the end is missing",
     "weekly_row": "no date, unlike other rows: booked for every week",
+    "parallel_rows": "overlaps another row of its section, which therefore gets two rooms at once",
+    "term_part": "column {0} seems to name a part of the term ({1}), but every week is booked: add a column with "
+                 "weeks or dates",
     "many_dates": "more than two dates: booked for every week from the first to the last",
     "offset_ignored": "UTC offsets are ignored and times are read as written, because no time_zone is configured",
     # Notes
@@ -59,6 +63,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     "larger_enrollment": "the enrollment is taken from column {0}, which has the larger number",
     "long_detail": "the detail {0} is too long and was shortened",
     "many_details": "a request has at most {0} details: dropped {1}",
+    "unnamed_detail": "a detail has no name and was dropped",
     "encoding": "not UTF-8: read as Windows-1252",
     "sheets": "only the sheet {0} is read, not {1}",
     "titles": "skipped: this row looks like a header, not a {0}",
@@ -70,6 +75,8 @@ SENTENCES: Final[Mapping[str, str]] = {
     "no_program": "skipped: no program name",
     "no_rooms": "skipped: no rooms requested",
     "no_hours": "skipped: no meeting times",
+    "cancelled": "skipped: cancelled, according to column {0}",
+    "online": "skipped: needs no room, because column {0} says {1}",
     "dates": "column {0} is ignored unless the first day of the term is given (--from)",
     "week_counts": "column {0} is ignored: single numbers are taken as numbers of weeks; write 3-3 for week 3 alone",
     "offset_converted": "times with a UTC offset are converted to {0}",
@@ -80,6 +87,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     "near_type": "type {0} looks like a misspelling of {1}",
     "labels": "a room has at most {0} labels of up to {1} characters: dropped {2}",
     "equal": "duplicate of an earlier row: counted once",
+    "merged_overlap": "overlaps another row of its section: booked as one meeting",
     "no_seats": "capacity unknown: used only for requests that do not specify seats",
     "kept": "kept for {0}",
     "kept_for_none": "open to all faculties, because there is no faculty named {0}; known faculties: {1}",
@@ -88,6 +96,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     # Errors in rows
     "no_building": "the building is missing",
     "bad_name": "{0} {1}",
+    "invalid_field": "{0}: {1}",
     "date": "{0} is a date, {1}: format the column as text, and type it again",
     "short": "{0} is in scientific notation, {1}: format the column as text, and type it again",
     "time": "{0} is a time, {1}: format the column as text, and type it again",
@@ -99,6 +108,8 @@ SENTENCES: Final[Mapping[str, str]] = {
     "many_weeks": "more than {0} separate ranges of weeks",
     "no_date": "{0} is not a valid date",
     "no_year": "{0} has no year: write the date as in 2026-08-03",
+    "other_year": "{0} falls on another day of the week in {1}: correct the date, or write its year",
+    "reversed_dates": "the last day in {0} is before the first day",
     "serial": "{0} is a spreadsheet's number for a date or time: format the column as dates or times, and save it "
               "again",
     "missing_date": "the date is missing: write it in every row, and import weekly classes from another file",
@@ -110,12 +121,14 @@ SENTENCES: Final[Mapping[str, str]] = {
     "dates_without_day": "the first and last date differ: add a column with the days of the week",
     # Invalid or ambiguous meeting times
     "no_hours_there": "expected a day and times, such as Mo 10:00-12:00",
+    "unreadable_time": "{0} is not a time: write a form such as 10:00-12:00, or TBA if there is none",
     "no_day": "{0} is not a day of the week",
     "unclear_m": "M may be Monday, martes or miércoles: write Mo, Ma or Mi",
     "unclear_day": "{0} may mean different days ({1}): write the full name of the day",
     "mixed_codes": "{0} is not read as day letters because the column also contains {1}: correct that first",
     "unclear_dash": "{0} may mean two days or a range of days: list the days without a dash",
     "day_twice": "{0} names a day twice",
+    "other_days": "the days {0} differ from those in the meeting times {1}: correct one of the two",
     "at_night": "the meeting starts before 06:00: write {0} or {1}",
     "half_day": "the meeting may be in the morning or in the evening: write {0} or {1}",
     "too_early": "the meeting starts before 06:00: write {0} or, if it is at night, a form such as MO {1}",
@@ -136,6 +149,7 @@ WARNINGS: Final = frozenset((
     "similar_sheets", "merged_courses", "hidden", "hidden_rooms", "no_known_faculty", "no_times", "early_meeting",
     "long_meeting", "dates", "other_weekday", "widened_dates", "unused_enrollment", "larger_unused",
     "unread_enrollment", "unused_dates", "weekly_row", "many_dates", "offset_ignored", "unused_times",
+    "parallel_rows", "term_part",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
 

@@ -28,7 +28,7 @@ from projections.rooms.planning.preview import ImportedRequest
 from projections.rooms.policies.best_fit import suited
 from projections.rooms.queries.placements import PlacedSection
 
-_SKIPPED: Final = ("hidden", "total", "no_program", "no_rooms", "no_hours")
+_SKIPPED: Final = ("hidden", "total", "no_program", "no_rooms", "no_hours", "cancelled", "online")
 """The import notes that explain why a row requests nothing."""
 
 

@@ -160,7 +160,6 @@ def test_timestamps_and_codes_are_not_reported_as_dates(cell):
 @pytest.mark.parametrize(
     ("titles", "row", "code"),
     [
-        ("Date;Time", "Monday, December 16;9-11", "no_year"),
         ("Day;Exam Date;Time", "Mon;09/12/2030;9-11", "unclear_date"),
         ("Date;Time", "47833;9-11", "serial"),
         ("Start;End", "47833.375;47833.4583", "serial"),

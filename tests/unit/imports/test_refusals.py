@@ -90,3 +90,20 @@ def test_words_for_times_are_never_taken_for_room_features():
     assert "no meeting times" in refusal("Algebra;35;3\n", faculty_id=1, columns="program,seats,from")
     imported = read("Algebra;35;Mon\n", faculty_id=1, columns="program,seats,days")
     assert (imported.requests[0].fit.needs, [note.code for note in imported.notes]) == ((), ["no_times"])
+
+
+@pytest.mark.parametrize(
+    ("text", "columns"),
+    [
+        ("Br;Course Name/Group Name;Instructor;Time\nCE;Art;T1;Mo 9-10\nCE;Law;T2;Mo 9-10\n", "-,program,-,hours"),
+        ("Paper;Course Instructor;Venue;Hours\nArt;T1;Hall A;Mo 9-10\nArt;T2;Hall B;Tu 9-10\n", "program,-,-,hours"),
+        ("Paper;Slot;minutes\nArt;Mo 9:00;90\nLaw;Tu 9:00;120\n", "program,hours,duration"),
+        ("Lecturer;Paper;Slot\nT1;Art;Mo 9-10\nT2;Art;Tu 9-10\nT3;Law;Tu 9-10\n", "-,program,hours"),
+        ("deptname;coursenumber;coursesection;meetingtimes\nART;252;A;Mo 9-10\n", "program,program,group,hours"),
+        ("Instructor;Students;Hours\nT1;30;Mo 9-10\n", "-,seats,hours"),
+    ],
+)
+def test_suggestion_never_contradicts_a_known_title(text, columns):
+    with pytest.raises(InvalidImportFile) as raised:
+        read(text, faculty_id=1)
+    assert raised.value.columns == columns

@@ -12,21 +12,23 @@ from typing import Annotated, Final, NamedTuple
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
-from es.name_validation import without_invisible
+from es.name_validation import TEXT_CHARS_MAX, composed, is_name, without_invisible
+from nodes.imports.columns import one_line
+from nodes.imports.details import clean_text, fitted_details
 from nodes.imports.faculty_lookup import FacultyResolver
-from nodes.imports.files.diagnostics import WARNINGS, Diagnostic, InvalidImportFile
+from nodes.imports.files.diagnostics import WARNINGS, Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row, Table
 from nodes.imports.files.workbook import ROWS_MAX
 from nodes.imports.request_rows import DATES
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.imports.sections import SkippedRow
-from ops.rooms.services.new_requests import valid_details
+from nodes.imports.time_parser import mentions_time
 from ops.web.api.endpoints import INTEGER_MAX, Input
-from ops.web.api.problems import bad_field
+from ops.web.api.problems import ApiError
 from ops.web.api.writing.fields import parse_dates
 from projections.rooms.domain.limits import DATES_MAX
 from projections.rooms.domain.requested_dates import resolve_dates
-from projections.rooms.domain.requirements import ANY, Requirements, dated_span_text
+from projections.rooms.domain.requirements import ANY, DatedSpan, Requirements, dated_span_text
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 from projections.rooms.planning.imported_request import ImportedRequest
 
@@ -34,6 +36,7 @@ CELL_CHARS_MAX: Final = 1_000
 
 _FIELDS: Final = ("faculty", "program", "group", "seats", "hours", "weeks", "needs", "wishes", "classrooms", "labs")
 _SKIPPED: Final = ("no_hours", "no_program", "no_rooms")
+_INVALID_HOURS: Final = "0"
 
 _Cell = Annotated[str, Meta(max_length=CELL_CHARS_MAX)]
 _Meetings = Annotated[list[_Cell], Meta(max_length=DATES_MAX)]
@@ -67,7 +70,8 @@ class Section(Input):
         _Meetings | None, Meta(description="Meetings such as `2026-10-16 10:00-12:00`, instead of `hours`.")
     ] = None
     details: Annotated[
-        dict[str, str] | None, Meta(description="Texts such as `title` and `instructor`. An empty text removes one.")
+        dict[str, str | int | float | None] | None,
+        Meta(description="Texts such as `title` and `instructor`. An empty text or null removes one."),
     ] = None
 
 
@@ -87,6 +91,14 @@ class ParsedList(NamedTuple):
     notes: Mapping[int, Sequence[str]]
 
 
+class _InvalidField(ValueError):
+    """A field of one row is invalid. `diagnostic` is the reason to report for that row."""
+
+    def __init__(self, field: str, reason: str) -> None:
+        self.diagnostic = Diagnostic("invalid_field", (field, reason))
+        super().__init__(str(self.diagnostic))
+
+
 def cell_text(value: object) -> str:
     if isinstance(value, float) and value.is_integer():
         value = int(value)
@@ -94,10 +106,11 @@ def cell_text(value: object) -> str:
 
 
 def parse_list(rows: Sequence[Section], term: str, faculties: Mapping[int, str], details: TermDetails) -> ParsedList:
-    """Read the rows like `request --file --columns … --cross-listed`. Raises ApiError."""
+    """Read the rows like `request --file --columns … --cross-listed`. A faulty row costs only its own section."""
     problems: dict[int, Sequence[Diagnostic]] = {}
+    field_errors: dict[int, Sequence[Diagnostic]] = {}
     try:
-        parsed_file = _read(rows, term, faculties, details)
+        parsed_file = _read(rows, term, faculties, details, field_errors)
     except InvalidImportFile as error:
         # No row is usable, and the reader's message is about a file's columns.
         code = "no_program" if error.diagnostic.code == "nothing" else "no_hours_there"
@@ -109,14 +122,25 @@ def parse_list(rows: Sequence[Section], term: str, faculties: Mapping[int, str],
         for line in note.lines:
             if note.code in _SKIPPED:
                 problems[line - 1] = [note]
-            elif note.code in WARNINGS:
+            elif note.code in WARNINGS or note.code == "merged_overlap":
                 notes[line - 1].append(str(note._replace(lines=())))
     request_of, requests = dict[int, int](), []
     list_fields = frozenset(_list_fields(rows))
-    for index, request in enumerate(parsed_file.requests):
-        indexes = [source.line - 1 for source in parsed_file.source_rows[request.transaction_id]]
-        request_of |= dict.fromkeys(indexes, index)
-        requests.append(_completed(request, {index: rows[index] for index in indexes}, list_fields, details.calendar))
+    detail_notes = Diagnostics()
+    for request in parsed_file.requests:
+        own_rows = {
+            source.line - 1: rows[source.line - 1] for source in parsed_file.source_rows[request.transaction_id]
+        }
+        try:
+            requests.append(_completed(request, own_rows, list_fields, details.calendar, detail_notes))
+        except _InvalidField as error:
+            field_errors |= dict.fromkeys(own_rows, (error.diagnostic,))
+        else:
+            request_of |= dict.fromkeys(own_rows, len(requests) - 1)
+    for note in detail_notes.all():
+        for line in note.lines:
+            notes[line - 1].append(str(note._replace(lines=())))
+    problems |= field_errors
     # The reader lists only the first row of a section that it excludes as a whole.
     resolver, other_row = FacultyResolver(faculties), [Diagnostic("unclear_group")]
     left_out = [
@@ -138,9 +162,13 @@ def _list_fields(rows: Sequence[Section]) -> Iterator[str]:
 
 
 def _completed(
-    request: ImportedRequest, rows: Mapping[int, Section], list_fields: frozenset[str], calendar: TermCalendar | None
+    request: ImportedRequest,
+    rows: Mapping[int, Section],
+    list_fields: frozenset[str],
+    calendar: TermCalendar | None,
+    notes: Diagnostics,
 ) -> ImportedRequest:
-    """Add the id, dates and details of a request's rows, and which of their fields were given."""
+    """Add the id, dates and details of a request's rows, and which of their fields were given. Raises _InvalidField."""
     stated = {*list_fields, *(request.stated or frozenset()) & {"seats"}}
     own_rows = rows
     if (requirements := request.fit or ANY).also:  # a class has the id and details of the section that names it
@@ -152,21 +180,36 @@ def _completed(
         }
     details: dict[str, str] = {}
     for index, row in own_rows.items():
-        try:
-            details = dict(valid_details((row.details or {}).items())) | details
-        except ValueError as error:
-            raise bad_field(f"sections[{index}].details", str(error)) from None
+        details = _clean_details(index, row, notes) | details
     for row in rows.values():
         stated |= {"rooms"} if row.classrooms is not None or row.labs is not None else set()
         stated |= {"needs"} if row.needs is not UNSET else set()
         stated |= {"wishes"} if row.wishes is not None else set()
     if details:
         stated.update(f"details.{name}" for name in details)
-        requirements = requirements._replace(details=tuple(sorted(pair for pair in details.items() if pair[1])))
+        texts = {name: text for name, text in details.items() if text}
+        requirements = requirements._replace(details=fitted_details(texts, notes, Row(min(own_rows) + 1, [])))
     if any(row.dates for row in rows.values()):
         requirements = _with_dates(requirements, rows, calendar)
     row_id = next((cell_text(row.id) for row in own_rows.values()), "")
     return ImportedRequest(*request[:6], requirements, row_id, _shared(frozenset(stated)), request.members)
+
+
+def _clean_details(index: int, row: Section, notes: Diagnostics) -> dict[str, str]:
+    """Return a row's details without the characters that the log refuses."""
+    details = {}
+    for typed_name, value in (row.details or {}).items():
+        if name := _storable(typed_name)[:TEXT_CHARS_MAX].strip():
+            details[name] = _storable(value if isinstance(value, str) else cell_text(value))
+        else:
+            notes.add("unnamed_detail", rows=[Row(index + 1, [])])
+    return details
+
+
+def _storable(text: str) -> str:
+    """Clean a text like a file's cell, unless it is valid: a program that sends `N/A` means it."""
+    text = composed(text).strip()
+    return text if is_name(text) else clean_text(one_line(text))
 
 
 @lru_cache(maxsize=256)
@@ -175,7 +218,14 @@ def _shared(fields: frozenset[str]) -> frozenset[str]:
     return fields
 
 
-def _read(rows: Sequence[Section], term: str, faculties: Mapping[int, str], details: TermDetails) -> RequestImport:
+def _read(
+    rows: Sequence[Section],
+    term: str,
+    faculties: Mapping[int, str],
+    details: TermDetails,
+    field_errors: dict[int, Sequence[Diagnostic]],
+) -> RequestImport:
+    """Read the rows as a table. Those with invalid dates are left out and added to `field_errors`, by index."""
     if not any(map(_has_times, rows)):
         raise InvalidImportFile(Diagnostic("no_hours"))  # a file without times would request rooms for the whole week
     titles, columns = [*_FIELDS, "cross list"], [*_FIELDS, "-"]
@@ -184,51 +234,62 @@ def _read(rows: Sequence[Section], term: str, faculties: Mapping[int, str], deta
         titles, columns = [*titles, "first date", "last date"], [*columns, DATES, DATES]
     table = [Row(0, titles)]
     for index, row in enumerate(rows):
-        part = _first_meeting(index, row) if row.dates else row
+        try:
+            part = _first_meeting(row) if row.dates else row
+            days = _days(part, details.calendar)
+        except _InvalidField as error:
+            # With invalid times, the reader also leaves out the section's other rows, so that it keeps its meetings.
+            field_errors[index] = [error.diagnostic]
+            part, days = msgspec.structs.replace(row, hours=_INVALID_HOURS), ("", "")
         cells = [cell_text(getattr(part, field)) for field in (*_FIELDS, "cross_list")]
-        table.append(Row(index + 1, [*cells, *_days(index, part, details.calendar)] if has_dates else cells))
+        table.append(Row(index + 1, [*cells, *days] if has_dates else cells))
     source = DecodedFile([Table(table, len(table))])
     parsed_file = read_requests(source, term, faculties, columns=",".join(columns), details=details)
     return parsed_file.with_combined(parsed_file.combinable)
 
 
-def _first_meeting(index: int, row: Section) -> Section:
-    """Return a row with only the first of its `dates`, which `_completed` replaces with all. Raises ApiError."""
-    field = f"sections[{index}].dates"
+def _first_meeting(row: Section) -> Section:
+    """Return a row with only the first of its `dates`, which `_completed` replaces with all. Raises _InvalidField."""
     if row.hours or row.weeks or row.first or row.until or row.on:
-        raise bad_field(field, "cannot be combined with hours, weeks, from, until or on")
-    day, hours = dated_span_text(parse_dates(field, row.dates or ())[0]).split()
+        raise _InvalidField("dates", "cannot be combined with hours, weeks, from, until or on")
+    day, hours = dated_span_text(_parse_dates(row.dates or ())[0]).split()
     return msgspec.structs.replace(row, on=date.fromisoformat(day), hours=hours, dates=None)
 
 
 def _with_dates(requirements: Requirements, rows: Mapping[int, Section], calendar: TermCalendar | None) -> Requirements:
-    """Return requirements with all the meetings that their rows list by date. Raises ApiError."""
-    field = f"sections[{min(rows)}].dates"
+    """Return requirements with all the meetings that their rows list by date. Raises _InvalidField."""
     if not all(row.dates for row in rows.values()):
-        raise bad_field(field, "another row of this section has the same times; list its meeting in dates too")
-    dates = parse_dates(field, [text for row in rows.values() for text in row.dates or ()])
+        raise _InvalidField("dates", "another row of this section has the same times; list its meeting in dates too")
+    dates = _parse_dates([text for row in rows.values() for text in row.dates or ()])
     try:
         return resolve_dates(requirements._replace(dates=dates, first="", last="", skips_breaks=False), calendar)
     except InvalidDates as error:
-        raise bad_field(field, str(error)) from None
+        raise _InvalidField("dates", str(error)) from None
 
 
-def _days(index: int, row: Section, calendar: TermCalendar | None) -> tuple[str, str]:
-    """Return the cells for a row's first and last day. An open end is the term's. Raises ApiError."""
+def _parse_dates(texts: Sequence[str]) -> tuple[DatedSpan, ...]:
+    try:
+        return parse_dates("dates", texts)
+    except ApiError as error:
+        raise _InvalidField("dates", error.problem.detail.removeprefix("dates: ")) from None
+
+
+def _days(row: Section, calendar: TermCalendar | None) -> tuple[str, str]:
+    """Return the cells for a row's first and last day. An open end is the term's. Raises _InvalidField."""
     if not (row.first or row.until or row.on):
         return "", ""
-    field = f"sections[{index}].{'on' if row.on else 'from' if row.first else 'until'}"
+    field = "on" if row.on else "from" if row.first else "until"
     if calendar is None:
-        raise bad_field(field, "the term has no dates yet; set them first, or send weeks instead")
+        raise _InvalidField(field, "the term has no dates yet; set them first, or send weeks instead")
     if row.on and (row.first or row.until):
-        raise bad_field(field, "cannot be combined with from or until")
+        raise _InvalidField(field, "cannot be combined with from or until")
     if row.weeks:
-        raise bad_field(field, "cannot be combined with weeks")
+        raise _InvalidField(field, "cannot be combined with weeks")
     if row.first and row.until and row.until < row.first:
-        raise bad_field(field, f"the last day, {row.until}, is before the first day, {row.first}")
+        raise _InvalidField(field, f"the last day, {row.until}, is before the first day, {row.first}")
     last = row.on or row.until or max(calendar.last, row.first or calendar.last)
     return str(row.on or row.first or min(calendar.first, last)), str(last)
 
 
 def _has_times(row: Section) -> bool:
-    return bool(row.dates) or any(map(str.isdecimal, row.hours or ""))
+    return bool(row.dates) or mentions_time(row.hours or "")

@@ -21,7 +21,7 @@ def send():
     driver.begin_epoch()
 
     def send(*rows):
-        data = "\n".join(("Course;Group;Hours", *rows)).encode()
+        data = "\n".join(("Course;Group;Hours;Room", *rows)).encode()
         inventory, machine = driver.machine.inventory, driver.machine.fresh()
         machine.restore(driver.machine.to_plain())
         preview = ImportPreview(machine, driver.batches[-1].last_seq, driver.now_us, {1: "Artes"})
@@ -43,9 +43,9 @@ def send():
     [("Art;01", "Art;1"), ("Art;1", "Art;001"), ("Art;A", "Art;a"), ("Art;T01", "Art;t1"), ("0457;1", "457;1.00")],
 )
 def test_reimporting_a_section_with_another_spelling_creates_no_new_request(send, first, second):
-    first_import = send(f"{first};Mo 8-10", f"{first};Mo 9-11")
+    first_import = send(f"{first};Mo 8-10;R1", f"{first};Mo 9-11;R2")
     assert first_import[1] == 2
-    assert send(f"{second};Mo 8-10", f"{second};Mo 9-11") == first_import
+    assert send(f"{second};Mo 8-10;R1", f"{second};Mo 9-11;R2") == first_import
 
 
 def test_two_spellings_of_a_section_name_in_one_file_are_separate_sections(send):

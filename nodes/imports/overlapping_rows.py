@@ -1,0 +1,117 @@
+"""Merge the rows of a section whose times overlap, unless they may be parallel classes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import chain
+
+from nodes.imports.ambiguous_columns import building_columns, descriptive_columns, room_columns
+from nodes.imports.cells import words_in
+from nodes.imports.columns import BUILDING, ROOM, cell_at
+from nodes.imports.files.diagnostics import Diagnostics
+from nodes.imports.files.tables import Row
+from nodes.imports.meeting_rows import RowTimesParser
+from nodes.imports.sections import ImportedSection, are_similar_weeks, names_room, values_without_times
+from nodes.imports.table_detection import DetectedTable
+from projections.rooms.domain.meeting_times import Hours, are_hours, do_meet, meetings, sorted_hours
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.planning.row_dates import is_event
+
+
+def merge_overlaps(
+    table: DetectedTable, sections: Sequence[ImportedSection], times_parser: RowTimesParser, notes: Diagnostics
+) -> tuple[Sequence[ImportedSection], Sequence[Row]]:
+    """Return the sections with their overlapping parts merged, and the first row of each part that was merged.
+
+    Parts that stay separate get a warning, unless their rows name different rooms.
+    """
+    places = _RowPlaces(table, times_parser)
+    result, merged_rows = list[ImportedSection](), list[Row]()
+    positions: dict[object, list[int]] = {}
+    for section in sections:
+        has_name = (section.parsed.fit or ANY).group or section.crn
+        earlier_positions = positions.setdefault(values_without_times(section), []) if has_name else []
+        overlapping = [position for position in earlier_positions if _overlap(result[position], section)]
+        for position in overlapping:
+            if places.are_same(result[position], section) and (merged := _merge(result[position], section)):
+                result[position] = merged
+                merged_rows.append(section.row)
+                notes.add("merged_overlap", rows=[section.row])
+                break
+        else:
+            if not all(places.are_different(result[position], section) for position in overlapping):
+                notes.add("parallel_rows", rows=[section.row])
+            earlier_positions.append(len(result))
+            result.append(section)
+    return result, merged_rows
+
+
+def _overlap(first: ImportedSection, second: ImportedSection) -> bool:
+    one, other = first.parsed.fit or ANY, second.parsed.fit or ANY
+    if one.weeks and other.weeks:
+        share_weeks = bool(one.weeks & other.weeks)
+    else:  # an exam may take place at the hours of its class, after the last week of classes
+        share_weeks = not is_event(one) and not is_event(other)
+    return share_weeks and do_meet(one.hours, other.hours)
+
+
+def _merge(first: ImportedSection, second: ImportedSection) -> ImportedSection | None:
+    """Return one section with the meetings of both, or None if one request cannot hold them."""
+    one, other = first.parsed.fit or ANY, second.parsed.fit or ANY
+    hours = _union(one.hours, other.hours)
+    if not are_hours(hours) or not are_similar_weeks(one.weeks, other.weeks):
+        return None
+    parsed_row = first.parsed._replace(fit=one._replace(hours=hours, weeks=one.weeks | other.weeks))
+    return first._replace(rows=first.rows + second.rows, parsed=parsed_row, typed=f"{first.typed}; {second.typed}")
+
+
+def _union(one: Hours, other: Hours) -> Hours:
+    """Return the meetings of both, with those that overlap joined. Consecutive meetings stay separate."""
+    joined: list[tuple[int, int]] = []
+    for start, end in sorted(chain(meetings(one), meetings(other))):
+        if joined and start < joined[-1][1]:
+            joined[-1] = joined[-1][0], max(end, joined[-1][1])
+        else:
+            joined.append((start, end))
+    return sorted_hours(joined)
+
+
+class _RowPlaces:
+    """Compare where the overlapping rows of two sections take place."""
+
+    def __init__(self, table: DetectedTable, times_parser: RowTimesParser) -> None:
+        self._times_parser = times_parser
+        self._rooms = sorted({*table.extra_indexes(ROOM), *room_columns(table)})
+        self._buildings = sorted({*table.extra_indexes(BUILDING), *building_columns(table)})
+        self._descriptions = descriptive_columns(table)
+
+    def are_same(self, first: ImportedSection, second: ImportedSection) -> bool:
+        """Return whether the rows name the same room or, if they name none, agree in all cells but their times."""
+        for one, other in self._overlapping_rows(first, second):
+            room = self._room(one)
+            if room != self._room(other):
+                return False
+            if not room and any(cell_at(one, index) != cell_at(other, index) for index in self._descriptions):
+                return False
+        return True
+
+    def are_different(self, first: ImportedSection, second: ImportedSection) -> bool:
+        """Return whether the rows name different rooms."""
+        pairs = ((self._room(one), self._room(other)) for one, other in self._overlapping_rows(first, second))
+        return all(one and other and one != other for one, other in pairs)
+
+    def _overlapping_rows(self, first: ImportedSection, second: ImportedSection) -> Iterator[tuple[Row, Row]]:
+        for one in self._distinct_rows(first):
+            for other in self._distinct_rows(second):
+                if do_meet(self._times_parser.hours(one), self._times_parser.hours(other)):
+                    yield one, other
+
+    def _distinct_rows(self, section: ImportedSection) -> list[Row]:
+        """Return one row for each combination of times and room, because a list may have a row for every date."""
+        return list({(self._times_parser.hours(row), self._room(row)): row for row in section.rows}.values())
+
+    def _room(self, row: Row) -> str:
+        names = [cell for index in self._rooms if names_room(cell := cell_at(row, index))]
+        if not names:
+            return ""
+        return "".join(words_in(" ".join((*names, *(cell_at(row, index) for index in self._buildings)))))

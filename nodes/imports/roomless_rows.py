@@ -1,0 +1,117 @@
+"""Recognize the rows that need no room: cancelled sections, online sections and sections without a time."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from functools import lru_cache
+from typing import Final
+
+from nodes.imports.ambiguous_columns import building_columns, is_place_title, room_columns
+from nodes.imports.cells import means_no, word_set, words_in
+from nodes.imports.columns import BUILDING, IGNORED, ROOM, by_cells, cell_at, shortened
+from nodes.imports.files.diagnostics import Diagnostic, Diagnostics
+from nodes.imports.files.tables import Row
+from nodes.imports.named_rooms import RoomFinder
+from nodes.imports.request_rows import NOTE
+from nodes.imports.table_detection import DetectedTable
+from projections.rooms.domain.name_matching import spelling
+
+# The patterns match words as `_words` returns them.
+_CANCELLED: Final = r"cancell?ed|cancelad[oa]|anulad[oa]|abgesagt|entfallt|annulee?|annullat[oa]|(?:cancel|anul) ?lada"
+_ONLINE: Final = (
+    r"on ?line|virtual|virtuell|remote|remot[oa]|distance|a distanc(?:e|ia)|en (?:linea|ligne)|ead|web|internet|zoom|"
+    r"async(?:hronous)?|asincron[oa]|no room (?:needed|required)"
+)
+_QUALIFIERS: Final = (
+    r"fully|100|only|live|sync(?:hronous)?|sincron[oa]|based|via|learning|education|instruction|"
+    r"course|class|section|campus|room|curso|clase|grupo|aula|sala|salon"
+)
+_UNDECIDED: Final = (
+    r"t ?b ?[acd]|arr|arranged|arrangement|appointment|to be \w+|unscheduled|none|no (?:\w+ )?(?:time|meeting|exam)s?|"
+    r"take home|independent study|self paced|(?:por|a|sin) (?:asignar|definir|confirmar|convenir|combinar|determinar)|"
+    r"pendiente|(?:sin|sem) horario|vereinbarung|n v|da definire"
+)
+_IS_CANCELLED: Final = re.compile(rf"(?:(?:{_QUALIFIERS}) )?(?:{_CANCELLED})(?: (?:{_QUALIFIERS}))?")
+_IS_ONLINE: Final = re.compile(rf"(?:(?:{_QUALIFIERS}) )*(?:{_ONLINE})(?: (?:{_QUALIFIERS}|{_ONLINE}))*")
+_HAS_NO_TIME: Final = re.compile(rf"\b(?:{_UNDECIDED}|{_ONLINE}|{_CANCELLED})\b")
+_IS_UNDECIDED: Final = re.compile(_UNDECIDED)
+
+_STATUS_WORDS: Final = word_set("status state estado estatus situacion situacao statut stato estat")
+_MODE_WORDS: Final = word_set("modality mode method delivery format modalidad modalidade modalite modalita modalitat")
+_TITLE_QUALIFIERS: Final = word_set(
+    "course class section meeting event instruction instructional teaching of de del la da do curso grupo seccion "
+    "turma description desc"
+)
+_YES: Final = word_set("yes y x true 1 si sim ja oui")
+
+
+def means_no_time(cell: str) -> bool:
+    """Return whether a cell without a time says that there is none, as `TBA`, `by arrangement` and `Online` do."""
+    words = _words(cell)
+    return not words or means_no(cell) or _HAS_NO_TIME.search(words) is not None
+
+
+def rows_that_need_rooms(table: DetectedTable, rooms: RoomFinder, notes: Diagnostics) -> Sequence[Row]:
+    """Return a table's rows without the cancelled and online ones, for which notes are added."""
+    clues = _RoomlessClues(table, rooms)
+    if not clues.indexes:
+        return table.rows
+    reason_of, rows = by_cells(clues.indexes, clues.reason), []
+    for row in table.rows:
+        if reason := reason_of(row):
+            notes.add(reason.code, *reason.about, rows=[row])
+        else:
+            rows.append(row)
+    return rows
+
+
+class _RoomlessClues:
+    """The columns (`indexes`) in which a table may say that a row needs no room."""
+
+    def __init__(self, table: DetectedTable, rooms: RoomFinder) -> None:
+        self._table, self._room_finder = table, rooms
+        self._rooms = sorted({*table.extra_indexes(ROOM), *room_columns(table)})
+        self._places = sorted({*self._rooms, *table.extra_indexes(BUILDING), *building_columns(table)})
+        self._descriptions = [*self._places, *table.extra_indexes(NOTE)]
+        self._flags = []
+        for index in table.column_indexes(IGNORED):
+            words = set(words_in(table.columns[index].title)) - _TITLE_QUALIFIERS
+            if words and words <= _STATUS_WORDS | _MODE_WORDS:
+                self._descriptions.append(index)
+            elif _IS_CANCELLED.fullmatch(_words(table.columns[index].title)) or words == {"online"}:
+                self._flags.append(index)
+        self.indexes = [*self._descriptions, *self._flags]
+
+    def reason(self, row: Row) -> Diagnostic | None:
+        """Return why a row needs no room, or None if it needs one."""
+        texts = {index: _words(cell_at(row, index)) for index in self._descriptions}
+        for index in self._flags:  # a column titled `Cancelled` or `Online`
+            if _words(cell_at(row, index)) in _YES:
+                texts[index] = _words(self._table.columns[index].title)
+        for index, text in texts.items():
+            if _IS_CANCELLED.fullmatch(text):
+                return Diagnostic("cancelled", (self._table.title(index),))
+        # An online class may still be taught from a room, and a real room may be called `Aula Virtual`.
+        if any(self._names_real_room(row, index) for index in self._rooms):
+            return None
+        for index, text in texts.items():
+            if _IS_ONLINE.fullmatch(text):
+                return Diagnostic("online", (self._table.title(index), shortened(cell_at(row, index))))
+        return None
+
+    def _names_real_room(self, row: Row, index: int) -> bool:
+        cell = cell_at(row, index)
+        if self._room_finder.rooms_in(cell):
+            return True
+        words = _words(cell)
+        if means_no(cell) or _IS_ONLINE.fullmatch(words) or _IS_UNDECIDED.fullmatch(words):
+            return False
+        # A location such as `Main Campus` holds many rooms.
+        return any(map(str.isdigit, cell)) or not is_place_title(self._table.columns[index].title)
+
+
+@lru_cache(maxsize=4_096)
+def _words(cell: str) -> str:
+    """Return a cell's words without case, accents and punctuation."""
+    return " ".join(words_in(spelling(cell)))

@@ -1,0 +1,76 @@
+"""A faulty row of a list that is sent to the API costs at most its own section."""
+
+from __future__ import annotations
+
+from datetime import date
+
+import msgspec
+import pytest
+
+from es.name_validation import is_name
+from nodes.imports.requests import TermDetails
+from ops.rooms.services.new_requests import valid_details
+from ops.web.api.writing.section_list_parser import SectionList, parse_list
+from projections.rooms.domain.term_calendar import TermCalendar
+
+FALL = TermDetails(TermCalendar(date(2030, 9, 2), date(2030, 12, 20)))
+ROW = {"faculty": 1, "program": "Art", "group": "A", "hours": "Mo 8-10"}
+
+
+def parse(*rows):
+    return parse_list(msgspec.convert({"sections": rows}, SectionList).sections, "2030-2", {1: "Science"}, FALL)
+
+
+@pytest.mark.parametrize(
+    ("value", "text"),
+    [
+        ("one\ntwo", "one two"),
+        ("Dr.\N{NO-BREAK SPACE}X", "Dr. X"),
+        ("a\0b", "ab"),
+        ("N/A", "N/A"),
+        (7, "7"),
+        (None, None),
+    ],
+)
+def test_detail_is_cleaned(value, text):
+    [request] = parse(ROW | {"details": {"note": value}}).parsed_file.requests
+    assert (dict(request.fit.details).get("note"), "details.note" in request.stated) == (text, True)
+
+
+@pytest.mark.parametrize(
+    ("details", "note"),
+    [
+        ({"note": "word " * 500}, "shortened"),
+        (dict.fromkeys("abcdef", "é" * 150), "shortened"),
+        (dict.fromkeys("abcdefghi", "x"), "dropped i"),
+        ({" ": "x", "n" * 300: "y"}, "no name"),
+    ],
+)
+def test_details_over_a_limit_are_made_to_fit_with_a_note(details, note):
+    parsed = parse(ROW | {"details": details})
+    stored = parsed.parsed_file.requests[0].fit.details
+    assert stored and valid_details(stored) == stored and all(is_name(text) for _, text in stored)
+    assert note in parsed.notes[0][0]
+
+
+@pytest.mark.parametrize(
+    ("fields", "reason"),
+    [
+        ({"from": "2030-10-07", "until": "2030-10-01"}, "from: the last day"),
+        ({"on": "2030-10-07", "weeks": "1-7"}, "on: cannot be combined with weeks"),
+        ({"hours": None, "dates": ["2030-10-07 11:00-09:00"]}, "dates: 2030-10-07 11:00-09:00 must end after"),
+        ({"dates": ["2030-10-07 09:00-11:00"]}, "dates: cannot be combined"),
+    ],
+)
+def test_invalid_dates_cost_only_their_section(fields, reason):
+    parsed = parse(ROW | fields, ROW | {"hours": "We 8-10"}, ROW | {"program": "Law"})
+    assert ([request.program for request in parsed.parsed_file.requests], parsed.request_of) == (["Law"], {2: 0})
+    assert [row.why[0].code for row in parsed.parsed_file.left_out] == ["invalid_field", "unclear_group"]
+    assert str(parsed.parsed_file.left_out[0].why[0]).startswith(reason)
+    assert str(parse(ROW | fields).parsed_file.left_out[0].why[0]).startswith(reason)
+
+
+def test_later_date_outside_the_term_costs_only_its_row():
+    dates = ["2030-10-07 09:00-11:00", "2031-10-07 09:00-11:00"]
+    parsed = parse(ROW | {"hours": None, "dates": dates}, ROW | {"program": "Law"})
+    assert (parsed.request_of, parsed.parsed_file.left_out[0].why[0].code) == ({1: 0}, "invalid_field")
