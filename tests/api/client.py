@@ -19,6 +19,7 @@ from ops.config.web_address import listen_port, page_url
 from ops.web.api.tokens import TokenStore
 from ops.web.authentication import UserSessions
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, cluster, wait_for
+from tests.web.in_process import InProcessCluster
 
 NOW = datetime(2026, 8, 24, 10, tzinfo=UTC)
 """The current time of the clusters and commands in these tests."""
@@ -35,8 +36,9 @@ class Reply(NamedTuple):
 
 
 class Api:
-    def __init__(self, running: RunningCluster) -> None:
+    def __init__(self, running: RunningCluster | InProcessCluster, *, repeats_after_503: bool = True) -> None:
         self.cluster, self.directory = running, running.directory
+        self._repeats_after_503 = repeats_after_503
         config = running.config
         self.port, self.url = listen_port(config), page_url(config)
         self.tokens = TokenStore(self.directory, UserSessions(config, self.directory))
@@ -64,11 +66,11 @@ class Api:
         self, method: str, path: str, body: object = None, *, token: str | None = None,
         headers: Mapping[str, str] | None = None,
     ) -> Reply:  # fmt: skip
-        """Call a route under /api, by default with a read-only token, and repeat the call after a 503."""
+        """Call a route under /api, by default with a read-only token."""
 
         def attempt() -> Reply | None:
             reply = self.send(method, f"/api{path}", body, token=token or self.reader, headers=headers)
-            return reply if reply.status != 503 else None
+            return None if reply.status == 503 and self._repeats_after_503 else reply
 
         return wait_for(attempt, f"a result of {method} {path}")
 
@@ -78,12 +80,16 @@ class Api:
         assert reply.status == 200, reply.content
         return reply.json
 
+    def wait_for_newest_event(self) -> None:
+        """Wait until the web server has read all events that the primary has committed."""
+        path = f"/events?after={self.cluster.active()['commit']}&limit=1"  # makes the web server read them at once
+        wait_for(lambda: self.call("GET", path).status == 200, "the newest event")
+
     def run(self, *arguments: object, code: int = 0) -> str:
         """Run a command and return its output, once the web process has read its events."""
         process = aulario(*arguments, "--dir", self.directory)
         assert process.returncode == code, process.stderr
-        seq = self.cluster.active()["commit"]
-        wait_for(lambda: (fetch_status(self.url) or {}).get("read", {}).get("rooms", 0) >= seq, "the newest event")
+        self.wait_for_newest_event()
         return process.stdout
 
     def rows(self, *arguments: object) -> list[Any]:
@@ -93,6 +99,7 @@ class Api:
 
 @contextmanager
 def running_api(directory: Path, *options: object) -> Iterator[Api]:
+    """Run the processes of `aulario up`, and yield a client that repeats a call after a 503."""
     with cluster(directory, *options, pages=True) as running:
         api = Api(running)
         wait_for(lambda: fetch_status(api.url), "a web process that answers")

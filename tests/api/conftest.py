@@ -1,42 +1,34 @@
-"""One cluster for all tests of the API. They use their own terms and kill none of its processes."""
+"""One cluster per module, in the test process. A module's `SETTINGS` has further environment variables for it."""
 
-from contextlib import ExitStack
 from uuid import uuid4
 
 import pytest
 
-from tests.api.client import NOW, running_api
-from tests.scheduling import API, group_of
+from ops.web.api import handler_context
+from ops.web.api.writing import section_import_endpoint
+from tests.api.client import NOW, Api
+from tests.process.running_cluster import WITHIN_S, wait_for
+from tests.web.in_process import in_process_cluster
 
-_open = ExitStack()
-_shared = []
+DEFAULT_SETTINGS = {
+    "AULARIO_NOW": NOW.isoformat(),
+    "AULARIO_TIMING_BEACON_MS": "25",  # the web server learns of a command's events with the next heartbeat
+}
 
 
 @pytest.fixture(scope="module")
-def api(tmp_path_factory):
-    if not _shared:
-        directory = tmp_path_factory.mktemp("c") / "c"
-        _shared.append(_open.enter_context(running_api(directory, "--faculties", 2, "--profile", "slow")))
-    return _shared[0]
-
-
-@pytest.fixture(scope="module", autouse=True)
-def current_date():
+def api(request, tmp_path_factory):
+    settings = DEFAULT_SETTINGS | getattr(request.module, "SETTINGS", {})
     with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("AULARIO_NOW", NOW.isoformat())
-        yield
+        # Calls are not repeated, so a busy machine must not cause a 503.
+        patch.setattr(handler_context, "WRITE_WAIT_S", WITHIN_S)
+        patch.setattr(section_import_endpoint, "WAIT_S", WITHIN_S)
+        with in_process_cluster(tmp_path_factory.mktemp("c") / "c", settings=settings) as cluster:
+            client = Api(cluster, repeats_after_503=False)
+            wait_for(lambda: client.call("GET", "/rooms").status == 200, "a web server that has read the logs")
+            yield client
 
 
 @pytest.fixture
 def term():
     return f"t-{uuid4().hex[:8]}"
-
-
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_teardown(nextitem):
-    try:
-        return (yield)
-    finally:
-        if nextitem is None or group_of(nextitem.nodeid) != API:
-            _shared.clear()
-            _open.close()

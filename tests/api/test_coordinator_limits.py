@@ -12,12 +12,11 @@ from uuid import uuid4
 import pytest
 
 from tests.api.browser import Browser
-from tests.api.client import NOW, running_api
 from tests.api.page_routes import page_routes, urls_of
-from tests.api.writing import wait_for_event
 from tests.api.writing import writer as writer
 from tests.process.running_cluster import wait_for
 
+SETTINGS = {"AULARIO_SECURITY": "none"}
 MONDAY = "2026-09-07"
 SECTIONS = "Faculty,Course,Students,Hours\n"
 PREVIEW_PATHS = ("/aulas/corregir/", "/pedir/lista/", "/periodos/lista/")
@@ -86,16 +85,8 @@ WITHOUT_BOOKINGS = {
 
 
 @pytest.fixture(scope="module")
-def api(tmp_path_factory):
-    options = "--faculties", 2, "--profile", "slow", "--security", "none"
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("AULARIO_NOW", NOW.isoformat())
-        with running_api(tmp_path_factory.mktemp("c") / "c", *options) as running:
-            yield running
-
-
-@pytest.fixture(scope="module")
 def operator(api):
+    assert api.cluster.config.security == "none"
     return Browser(api)
 
 
@@ -201,7 +192,7 @@ def carry_out(browser, attempt, scene):
 
 
 def events_after(writer, seq):
-    wait_for_event(writer.api, writer.last_seq())
+    writer.api.wait_for_newest_event()
     return [event for event in writer.events_after(seq) if event["type"] != "Expired"]
 
 

@@ -4,26 +4,17 @@ import json
 
 import pytest
 
-from tests.api.client import running_api
 from tests.api.writing import writer as writer
 from tests.process.running_cluster import aulario, wait_for
 
-TODAY = "2026-12-02"  # a Wednesday
-
-
-@pytest.fixture(scope="module")
-def api(tmp_path_factory):
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("AULARIO_NOW", TODAY)
-        with running_api(tmp_path_factory.mktemp("c") / "c", "--faculties", 2, "--profile", "slow") as running:
-            yield running
+SETTINGS = {"AULARIO_NOW": "2026-12-02"}  # a Wednesday
 
 
 @pytest.fixture
 def command(api, writer):
     def run(*words):
         options = "--faculty", 1, "--term", writer.term, "--dir", api.directory
-        return aulario("request", *options, *words, environ={"AULARIO_NOW": TODAY})
+        return aulario("request", *options, *words)
 
     return run
 

@@ -9,6 +9,7 @@ import sys
 
 import pytest
 
+from tests.api.client import NOW, running_api
 from tests.process.running_cluster import WITHIN_S, environ
 from tests.unit.ops.command import REPOSITORY
 
@@ -46,9 +47,18 @@ def comparable(output):
     return field_names, output
 
 
+@pytest.fixture
+def api(tmp_path_factory, monkeypatch):
+    """Run `aulario up`, so that reads, bookings, imports and corrections are also tested with real processes."""
+    monkeypatch.setenv("AULARIO_NOW", NOW.isoformat())
+    with running_api(tmp_path_factory.mktemp("c") / "c", "--faculties", 2, "--profile", "slow") as running:
+        yield running
+
+
+@pytest.mark.skipif(
+    not (shutil.which("curl") and shutil.which("jq")), reason="curl or jq is missing: apt-get install curl jq"
+)
 def test_every_example_runs_and_prints_what_the_manual_shows(api, tmp_path):
-    if not (shutil.which("curl") and shutil.which("jq")):
-        pytest.skip("curl or jq is missing: apt-get install curl jq")
     api.get("/rooms")  # waits until the log is read
     (tmp_path / "cluster").symlink_to(api.directory)
     commands, expected_outputs = zip(*examples(), strict=True)

@@ -116,32 +116,20 @@ def test_changed_rows_amend_their_requests_and_only_absent_sections_are_missing(
     assert added["status"] == "ACCEPTED" and added["transaction_id"] != first[2]["transaction_id"]
 
 
-def test_remaining_rows_are_replanned_if_a_planned_room_is_taken_during_the_import(api, writer):
-    class Overtaken(SectionImport):
-        async def _plan(self, job):
-            preview = await super()._plan(job)
-            if job.version == 1:
-                await asyncio.to_thread(writer.request, "first", wishes=["A-1"], hours=["MO 08:00-12:00"])
-            return preview
+def test_remaining_rows_are_replanned_if_a_planned_room_is_taken_during_the_import(writer, monkeypatch):
+    plan = SectionImport._plan
 
-    async def scenario():
-        follower, newest = LogFollower(api.cluster.config), writer.last_seq()
-        await follower.start(lambda _: None)
-        try:
-            while follower.history.seq < newest:
-                await asyncio.sleep(0.05)
-            call = Call(ApiContext(api.cluster.config, api.directory, follower), None, token)
-            return await Overtaken(call, writer.term, rows, {1}, keeps=False, is_preview=False).run()
-        finally:
-            await follower.stop()
+    async def plan_and_lose_a_room(section_import, job):
+        preview = await plan(section_import, job)
+        await asyncio.to_thread(writer.request, "first", wishes=["A-1"], hours=["MO 08:00-12:00"])
+        return preview
 
-    token = api.tokens.authenticate(writer.token)
+    monkeypatch.setattr(SectionImport, "_plan", plan_and_lose_a_room)
     rows = [
-        Section(1, "Algebra", "Mo 8-10", wishes="A-1"), Section(1, "Biology", "Mo 10-12", wishes="A-1, A-3"),
-        Section(1, "Chemistry", "Mo 10-12", seats=50),
+        row("Algebra", "Mo 8-10", wishes="A-1"), row("Biology", "Mo 10-12", wishes="A-1, A-3"),
+        row("Chemistry", "Mo 10-12", 50),
     ]  # fmt: skip
-    result = asyncio.run(asyncio.wait_for(scenario(), WITHIN_S))
-    assert [section.rooms for section in result.sections] == [["A-2"], ["A-2"], ["A-3"]]
+    assert results(writer.send_list(rows)) == [("ACCEPTED", "A-2"), ("ACCEPTED", "A-2"), ("ACCEPTED", "A-3")]
 
 
 @pytest.mark.parametrize("hours", [["soon"], [""], ["8-10"], ["TBA", "Mo 8"], ["²"], ["Mo 8-10", "Mo 99"]])

@@ -6,6 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
 
+from es.replication.data_node import DataNode
+from ops.log import subprocess_reader
 from ops.web.api.app import ENDPOINTS
 from tests.api.writing import EVERY_PRINCIPAL
 from tests.api.writing import writer as writer
@@ -75,6 +77,18 @@ def test_request_is_idempotent_and_its_event_is_readable_immediately(writer):
     assert writer.last_seq() == event["seq"]
     denied = writer.request("b", seats=50)
     assert (denied["status"], denied["code"], denied["rooms"]) == ("DENIED", "NOT_ENOUGH_ROOMS", [])
+
+
+def test_writes_need_neither_a_stored_commit_point_nor_a_new_interpreter(writer, monkeypatch):
+    monkeypatch.setattr(DataNode, "save_commit_if_idle", lambda _node, _now_us: None)
+    monkeypatch.delattr(subprocess_reader, "SpawnedChild")
+    assert writer.request("a")["rooms"] == ["A-1"]
+    assert writer.correct("c", closes=["A-1"], dry_run=True, status=409)["code"] == "NOT_FREE"
+    assert writer.correct("c", closes=["A-2"])["receipt"]["seq"] == writer.last_seq()
+    row = {"faculty": 1, "program": "Botany", "hours": "Mo 8-10"}
+    [section] = writer.send_list([row])["sections"]
+    assert section["rooms"] == ["A-3"]
+    assert [event["type"] for event in writer.events_after(section["receipt"]["seq"] - 1)] == ["Confirmed"]
 
 
 def test_a_body_may_start_with_a_byte_order_mark(writer):

@@ -11,7 +11,6 @@ from nodes.transport.sockets import context
 from ops.rooms.operator_requests import OPERATOR
 from ops.rooms.services.server_requests import ask_primary
 from projections.rooms.domain.catalog import CLASSROOM, Room
-from tests.process.running_cluster import wait_for
 
 ROOMS = (Room("A-1", CLASSROOM, "A", 30), Room("A-2", CLASSROOM, "A", 40), Room("A-3", CLASSROOM, "A", 60, ("pc",)))
 EVERY_PRINCIPAL = ("operator:local", "faculty:1", "program:1/*", "program:2/*")
@@ -49,15 +48,13 @@ class Writer:
         return self.api.get("/events", after=seq)["events"]
 
 
-def wait_for_event(api, seq):
-    wait_for(lambda: api.get("/events", limit=1)["last"] >= seq, f"event {seq} in the web process")
-
-
 def open_term(api, term):
     opening = OpenRequest(str(uuid4()), term, ROOMS), DatesRequest(str(uuid4()), term, "2026-08-31", "2026-12-18")
     with context() as sockets:
-        replies = [ask_primary(api.cluster.config, request, OPERATOR, sockets)[0] for request in opening]
-    wait_for_event(api, replies[-1].receipt.seq)
+        for request in opening:
+            reply, _ = ask_primary(api.cluster.config, request, OPERATOR, sockets)
+            assert reply.receipt is not None, reply
+    api.wait_for_newest_event()
 
 
 @pytest.fixture
@@ -66,4 +63,3 @@ def writer(api, term):
     yield Writer(api, term)
     with context() as sockets:  # the next test's term has the same dates, and would share these rooms
         ask_primary(api.cluster.config, CloseRequest(str(uuid4()), term), OPERATOR, sockets)
-    wait_for_event(api, api.cluster.active()["commit"])  # or the next test could take the closure for a new event
