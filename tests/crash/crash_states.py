@@ -30,7 +30,7 @@ from ops.lab.check_results import CheckFailure, RunSeriesSummary
 from tests.crash.crash_model import CrashPoint, crash_points, image
 from tests.crash.disks import scratch
 from tests.crash.history import History, LogFault, fault_at
-from tests.crash.recording import compile_recorder, record_calls
+from tests.crash.recording import STOP_SIGNALS, compile_recorder, record_calls, stop_signals_deferred
 from tests.prove.command import command, replay, start
 
 NAME = "crash.crash_states"
@@ -45,8 +45,6 @@ Otherwise the marker is empty, and the log must be valid without it."""
 
 CONTROL_STATES = 1_000
 """The proof fails if a control (a deliberately weakened log) shows no fault within this many states."""
-
-STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 
 _fork = multiprocessing.get_context("fork")
 
@@ -118,11 +116,8 @@ def _broken_states(points: Sequence[CrashPoint], seed: int, states: int, path: P
         receiver, sender = _fork.Pipe(duplex=False)
         arguments = (os.getpid(), points, seed, state, states, path, sender)
         child = _fork.Process(target=_check_states, args=arguments, daemon=True)
-        previous_mask = signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS)  # exceptions in fork hooks are lost
-        try:
+        with stop_signals_deferred():
             child.start()
-        finally:
-            signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
         sender.close()
         with receiver:
             try:

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import os
 import shutil
+import signal
 import struct
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import contextmanager
 from enum import IntEnum
 from functools import partial
 from pathlib import Path
@@ -18,6 +20,7 @@ from ops.lab.check_results import UnsupportedHost
 
 SOURCE = Path(__file__).with_name("recorder.c")
 WRITER_WITHIN_S = 60.0
+STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 
 _header = struct.Struct("=IIqQ")
 
@@ -41,6 +44,20 @@ class Call(NamedTuple):
     data: bytes
 
 
+@contextmanager
+def stop_signals_deferred() -> Iterator[None]:
+    """Deliver Ctrl-C and SIGTERM only after the block, and not to the children that it starts.
+
+    A terminal signals the whole process group, so a child would print a traceback. An exception that a signal raises
+    in a fork hook would be lost.
+    """
+    previous_mask = signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS)
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
+
+
 def compile_recorder(directory: Path) -> Path:
     """Build the recorder as a shared library in `directory`. Raises UnsupportedHost if gcc is missing."""
     compiler = shutil.which("gcc")
@@ -62,7 +79,8 @@ def record_calls(library: Path, directory: Path, seed: int, writes: int, *weakne
     ]  # fmt: skip
     environ = {**os.environ, "LD_PRELOAD": str(library), "RECORDER_TRACE": str(trace)}
     die_with_this_process = partial(die_with_parent, os.getpid())
-    subprocess.run(command, env=environ, check=True, timeout=WRITER_WITHIN_S, preexec_fn=die_with_this_process)
+    with stop_signals_deferred():
+        subprocess.run(command, env=environ, check=True, timeout=WRITER_WITHIN_S, preexec_fn=die_with_this_process)
     return tuple(_calls(trace.read_bytes()))
 
 
