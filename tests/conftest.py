@@ -17,6 +17,8 @@ from hypothesis.internal.conjecture import providers
 
 from tests.scheduling import GroupScheduling, interleave
 
+pytest_plugins = ["tests.timeouts"]
+
 # Slow examples on a busy machine must not fail a test. A failing example prints how to reproduce it.
 settings.register_profile("explore", deadline=None, print_blob=True, suppress_health_check=[HealthCheck.too_slow])
 # By default the examples are seeded, so that a commit that passed once passes again.
