@@ -258,7 +258,10 @@ TOP_SCALARS: Mapping[str, ConfigKey] = {
     "keys": ConfigKey(_path, _PATH, "directory of the key files"),
     "preferred": ConfigKey(_name, "name of a server", "the initial primary; heartbeats label it PRIMARY"),
     "workers": ConfigKey(
-        _integer, f"1 to {WORKERS_MAX}", "worker processes per server, which decode requests and encode answers"
+        _integer,
+        f"1 to {WORKERS_MAX}",
+        "worker processes per server, which decode requests and encode answers; without `lbb` faculties, they start "
+        "on first use",
     ),
     "workers_for": ConfigKey(
         _one_of(*WORKERS_FOR),

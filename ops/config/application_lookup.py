@@ -60,7 +60,7 @@ def roles_of(config: ClusterConfig) -> RolePermissions:
 def import_processes(config: ClusterConfig) -> None:
     """Preload the modules of the cluster's processes, so that forked children do not have to import them."""
     modules = ("nodes.chat.process",) if config.application == CHAT else _ROOMS_MODULES
-    for module in ("ops.cluster.process_commands", "nodes.replication.witness", *modules):
+    for module in ("structlog", "ops.cluster.process_commands", "nodes.replication.witness", *modules):
         import_and_freeze(module)
 
 

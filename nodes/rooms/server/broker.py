@@ -101,9 +101,15 @@ class BusyWorker:
 
 
 class Broker:
-    """Run a pool of worker processes and distribute jobs to them. Call `tick` no later than `next_check_us`."""
+    """Run a pool of worker processes and distribute jobs to them. Call `tick` no later than `next_check_us`.
 
-    def __init__(self, size: int, directory: Path, loop: Loop, context: sockets.Context) -> None:
+    With `on_demand`, the workers start only when the first job arrives.
+    """
+
+    def __init__(
+        self, size: int, directory: Path, loop: Loop, context: sockets.Context, *, on_demand: bool = False
+    ) -> None:
+        self._needs_workers = not on_demand
         self._loop = loop
         self._directory_fd = os.open(directory, os.O_PATH | os.O_DIRECTORY)
         """Inherited by the workers. It provides a short path to the socket if the real one is too long."""
@@ -147,6 +153,8 @@ class Broker:
         self._enqueue(lambda job_id: (ENCODE, job_id, encoding, answers), on_done)
 
     def _enqueue(self, request: Callable[[int], tuple[Any, ...]], on_done: Done) -> None:
+        if not self._needs_workers:
+            self._needs_workers, self.next_check_us = True, 0
         self._last_job_id += 1
         job = self._jobs[self._last_job_id] = WorkerJob(pack(request(self._last_job_id)), on_done)
         queue = self._queue_of(job)
@@ -189,7 +197,7 @@ class Broker:
         if now.boot_us >= self.next_check_us:
             self.next_check_us = now.boot_us + RESPAWN_US
             for slot in self._pool:
-                if slot.popen is None and now.boot_us - slot.started_us >= RESPAWN_US:
+                if self._needs_workers and slot.popen is None and now.boot_us - slot.started_us >= RESPAWN_US:
                     self._start(slot, now)
             for busy_worker in list(self._busy_workers.values()):
                 if now.boot_us - busy_worker.since_us > JOB_LIMIT_US:

@@ -28,10 +28,10 @@ SMALL, LARGE = b"s" * 100, b"L" * (SMALL_BYTES + 1)
 class Pool:
     """A broker with `size` simulated workers."""
 
-    def __init__(self, directory: Path, size: int) -> None:
+    def __init__(self, directory: Path, size: int, on_demand: bool = False) -> None:
         self.context = sockets.context()
         self.loop = Loop()
-        self.broker = Broker(size, directory, self.loop, self.context)
+        self.broker = Broker(size, directory, self.loop, self.context, on_demand=on_demand)
         self.workers = [sockets.worker_dealer(self.context, f"ipc://{directory / 'workers'}") for _ in range(size)]
         self.done: list[str] = []
         self.fetched: list[bytes] = []
@@ -142,5 +142,19 @@ def test_single_worker_runs_small_jobs_and_then_large_ones(tmp_path: Path) -> No
             assert pool.jobs() == jobs
             pool.finish(pool.workers[0], *job_ids)
         assert pool.done == ["1", "3", "2"]
+    finally:
+        pool.close()
+
+
+def test_workers_on_demand_start_with_the_first_job(tmp_path: Path) -> None:
+    pool = Pool(tmp_path, 0, on_demand=True)
+    pool.broker._pool.append(WorkerSlot(0))  # a real process
+    try:
+        pool.broker.tick(pool.loop.clock())
+        assert pool.broker.pids == []
+        pool.submit(b"{}")
+        pool.broker.tick(pool.loop.clock())
+        assert len(pool.broker.pids) == 1
+        wait_for(lambda: pool.loop.turn(pool) or pool.done, "the worker's result")
     finally:
         pool.close()
