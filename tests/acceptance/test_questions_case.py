@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 import os
 import subprocess
-import sys
 from pathlib import Path
 
+from tests.fork_server import command_prefix
 from tests.process.running_cluster import REPOSITORY, RunningCluster, aulario, environ, wait_for
 from tests.waiting import WITHIN_S
 
@@ -18,7 +18,7 @@ def at_terminal(answers: str, *arguments: object) -> subprocess.CompletedProcess
     try:
         os.write(keyboard, answers.encode())
         return subprocess.run(
-            [sys.executable, "-m", "ops.cli", *map(str, arguments)],
+            [*command_prefix(), *map(str, arguments)],
             cwd=REPOSITORY, env=environ(), stdin=terminal, capture_output=True, text=True, check=False,
             timeout=WITHIN_S,
         )  # fmt: skip
@@ -67,7 +67,7 @@ def test_import_asks_again_when_a_row_gets_another_room_than_previewed(
     file.write_text("Programa;Aulas\nDanza;1\nPiano;1\nCanto;1\n")
     options = "--faculty", 1, "--dir", running.directory, "--term", term
     keyboard, terminal = os.openpty()
-    command = [sys.executable, "-m", "ops.cli", "request", "--file", *map(str, (file, *options)), "-o", "json"]
+    command = [*command_prefix(), "request", "--file", *map(str, (file, *options)), "-o", "json"]
     with (
         stderr_file.open("wb") as stderr,
         subprocess.Popen(

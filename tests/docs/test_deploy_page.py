@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -17,6 +18,7 @@ from nodes.rooms import principals
 from nodes.rooms.permissions import PROGRAMS
 from nodes.transport.connection_limits import limits_within
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, USAGE
+from tests.fork_server import command_prefix
 from tests.unit.ops.command import aulario
 
 DOCS = Path(__file__).parents[2] / "docs"
@@ -29,7 +31,7 @@ def test_documented_deployment_gives_each_machine_its_own_systemd_units_and_keys
     first_machine.mkdir()
     programs.mkdir()
     _write_program(programs / "ssh", f'mkdir -p {tmp_path}/$1\ncd {tmp_path}/$1\nshift\nexec "$@"')
-    _write_program(programs / "aulario", f'exec {sys.executable} -m ops.cli "$@"')
+    _write_program(programs / "aulario", f'exec {shlex.join(command_prefix())} "$@"')
     environ = os.environ | {"PATH": f"{programs}:{os.environ['PATH']}", "PYTHONPATH": str(DOCS.parent)}
 
     def type_in(machine: Path, command: str) -> str:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import subprocess
-import sys
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
@@ -15,6 +15,7 @@ from nodes.process.parent_death import die_with_parent
 from ops.cluster.status_polling import fetch_status, observe, unreadiness
 from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import free_base_port
+from tests.fork_server import command_prefix
 from tests.process.running_cluster import WITHIN_S, environ, wait_for, without_events
 from tests.pseudo_terminal import pseudo_terminal
 
@@ -64,7 +65,7 @@ class Reader:
         programs.mkdir()
         (programs / "aulario").write_text(
             f'#!/bin/sh\ncase "$1 $*" in *--only*) ;; up*|init*) set -- "$@" --base-port {base_port} ;; esac\n'
-            f'exec {sys.executable} -m ops.cli "$@"\n'
+            f'exec {shlex.join(command_prefix())} "$@"\n'
         )
         (programs / "aulario").chmod(0o755)
         self.environ = environ() | {"PATH": f"{programs}:{os.environ['PATH']}"}

@@ -8,7 +8,6 @@ import os
 import re
 import signal
 import subprocess
-import sys
 import time
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
@@ -24,6 +23,7 @@ from nodes.process.parent_death import die_with_parent
 from ops.cluster.status_polling import fetch_status, observe, processes_in, unreadiness
 from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import free_base_port
+from tests.fork_server import command_prefix
 from tests.unit.ops.command import REPOSITORY
 from tests.unit.ops.command import aulario as aulario
 from tests.waiting import WITHIN_S as WITHIN_S
@@ -67,10 +67,10 @@ def without_events(console: str) -> str:
 
 
 def spawn(*arguments: object, settings: Mapping[str, str] | None = None, stderr: Path) -> subprocess.Popen[str]:
-    """Start a long-running command that dies with this process."""
+    """Start a long-running command that dies with this process. The result's `pid` is that of a stand-in."""
     with stderr.open("ab") as stderr_file:
         return subprocess.Popen(
-            [sys.executable, "-m", "ops.cli", *map(str, arguments)],
+            [*command_prefix(), *map(str, arguments)],
             cwd=REPOSITORY,
             env=environ(settings),
             stdin=subprocess.DEVNULL,

@@ -9,6 +9,7 @@ import sys
 import click
 import pytest
 
+from tests.fork_server import command_prefix
 from tests.process.running_cluster import environ
 from tests.unit.ops.command import aulario, json_lines
 from tests.waiting import WITHIN_S
@@ -55,7 +56,7 @@ def test_demo_exits_with_1_if_the_outcome_differs_from_the_expected_one(scenario
 
 
 def test_summary_of_the_reference_load_fits_one_screen_and_agrees_with_the_log(tmp_path):
-    command = [sys.executable, "-m", "ops.cli", "demo", "--seed", "7", "--dir", "new"]
+    command = [*command_prefix(), "demo", "--seed", "7", "--dir", "new"]
     in_terminal = [sys.executable, "-c", "import pty, sys; sys.exit(pty.spawn(sys.argv[1:]) != 0)", *command]
     process = subprocess.run(
         in_terminal, cwd=tmp_path, env=environ(SLOW | {"COLUMNS": "100"}), stdin=subprocess.DEVNULL,

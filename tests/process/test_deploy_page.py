@@ -5,8 +5,8 @@ from __future__ import annotations
 import os
 import random
 import re
+import shlex
 import subprocess
-import sys
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -15,6 +15,7 @@ import pytest
 
 from ops.cluster.status_polling import observe, unreadiness
 from ops.config.directory import config_in_force
+from tests.fork_server import command_prefix
 from tests.process.reader import Example, Reader, examples_in
 from tests.process.running_cluster import REPOSITORY, WITHIN_S, aulario, environ, spawn, wait_for
 
@@ -40,7 +41,7 @@ class Machines:
         self._running: dict[tuple[str, ...], subprocess.Popen[str]] = {}
         programs = root / "bin"
         programs.mkdir()
-        (programs / "aulario").write_text(f'#!/bin/sh\nexec {sys.executable} -m ops.cli "$@"\n')
+        (programs / "aulario").write_text(f'#!/bin/sh\nexec {shlex.join(command_prefix())} "$@"\n')
         (programs / "ssh").write_text(f'#!/bin/sh\nmkdir -p {root}/$1\ncd {root}/$1\nshift\nexec "$@"\n')
         for program in programs.iterdir():
             program.chmod(0o755)

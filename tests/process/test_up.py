@@ -11,7 +11,6 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -23,6 +22,7 @@ from nodes.config.cluster import BASE_PORTS
 from ops.cluster.status_polling import fetch_status, unreadiness
 from ops.config.directory import prepare, read_processes
 from ops.lab.scratch_directory import free_base_port
+from tests.fork_server import command_prefix
 from tests.process.running_cluster import wait_for, without_events
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.waiting import WITHIN_S
@@ -33,7 +33,7 @@ def up(directory: Path, *options: str, pages: bool = False) -> Iterator[tuple[su
     """Run `aulario up` during the block. Yield its process and the JSON line that reports readiness."""
     command = ["up", "--dir", str(directory), "-o", "json", "--profile", "slow", *([] if pages else ["--no-web"])]
     process = subprocess.Popen(
-        [sys.executable, "-m", "ops.cli", *command, *options],
+        [*command_prefix(), *command, *options],
         cwd=REPOSITORY, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
     )  # fmt: skip
     with process:
@@ -61,6 +61,10 @@ def pids(cluster: dict[str, Any]) -> list[int | None]:
 def command_line(pid: int) -> str:
     """Return a process's command line, as `ps` shows it."""
     return Path(f"/proc/{pid}/cmdline").read_text().replace("\0", " ")
+
+
+def parent_of(pid: int) -> int:
+    return int(Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[1])
 
 
 def exists(pid: int) -> bool:
@@ -117,7 +121,7 @@ def retry_arguments_after_lost_output(directory: Path, *option: str) -> list[str
     command = ["request", "--dir", str(directory), "--faculty", "1", "Historia del Arte", "1", "0", "--new", *option]
     with open("/dev/full", "wb") as full:
         process = subprocess.run(
-            [sys.executable, "-m", "ops.cli", *command], cwd=REPOSITORY, stdout=full, stderr=subprocess.PIPE, text=True,
+            [*command_prefix(), *command], cwd=REPOSITORY, stdout=full, stderr=subprocess.PIPE, text=True,
             timeout=WITHIN_S, check=False,
         )  # fmt: skip
     expected = "Error: the output was lost: stdout: No space left on device; the outcome is ACCEPTED"
@@ -231,7 +235,7 @@ def test_child_processes_exit_when_the_up_command_is_killed(tmp_path: Path) -> N
 def test_failed_write_of_the_process_list_is_reported_once_and_retried(tmp_path: Path) -> None:
     with up(tmp_path, "--base-port", str(free_base_port()), "--faculties", "1", "--restart") as (process, ready):
         assert process.stderr is not None
-        obstacle = tmp_path / "run" / f"processes.{process.pid}.part"
+        obstacle = tmp_path / "run" / f"processes.{parent_of(ready['witness']['pid'])}.part"
         obstacle.mkdir()
         faculty = ready["faculties"][0]["pid"]
         os.kill(faculty, signal.SIGKILL)
@@ -266,7 +270,7 @@ def test_killed_process_message_has_a_working_restart_command(tmp_path: Path) ->
                 assert program == "aulario"
                 started.append(
                     subprocess.Popen(
-                        [sys.executable, "-P", "-m", "ops.cli", *arguments], cwd=tmp_path, stderr=subprocess.DEVNULL,
+                        [*command_prefix(), *arguments], cwd=tmp_path, stderr=subprocess.DEVNULL,
                         env={**os.environ, "PYTHONPATH": str(REPOSITORY)},
                     )
                 )  # fmt: skip
@@ -293,7 +297,7 @@ def test_lost_ready_line_does_not_stop_the_cluster(tmp_path: Path) -> None:
     command = ["up", "--dir", str(tmp_path), "--base-port", str(free_base_port()), "--faculties", "0"]
     with open("/dev/full", "wb") as full:
         process = subprocess.Popen(
-            [sys.executable, "-m", "ops.cli", *command], cwd=REPOSITORY, stdout=full, stderr=subprocess.PIPE, text=True
+            [*command_prefix(), *command], cwd=REPOSITORY, stdout=full, stderr=subprocess.PIPE, text=True
         )
     with process:
         try:

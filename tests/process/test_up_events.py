@@ -10,7 +10,6 @@ import select
 import signal
 import struct
 import subprocess
-import sys
 import termios
 import time
 
@@ -20,6 +19,7 @@ from nodes.config.cluster import BASE_PORTS, PROFILES
 from ops.cluster.status_polling import fetch_status
 from ops.config.directory import read_processes
 from ops.lab.scratch_directory import free_base_port
+from tests.fork_server import command_prefix
 from tests.process.test_up import up
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.waiting import WITHIN_S
@@ -126,7 +126,7 @@ def test_start_and_failover_fit_a_terminal_of_100_columns(tmp_path, options, aft
     fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 100, 0, 0))
     options = [*options, "--base-port", str(free_base_port(2 * BASE_PORTS)), "--profile", "slow", "--faculties", "2"]
     process = subprocess.Popen(
-        [sys.executable, "-m", "ops.cli", "up", *options], cwd=tmp_path, stdout=terminal, stderr=terminal,
+        [*command_prefix(), "up", *options], cwd=tmp_path, stdout=terminal, stderr=terminal,
         env={**os.environ, "PYTHONPATH": str(REPOSITORY)},
     )  # fmt: skip
     try:

@@ -7,12 +7,13 @@ import os
 import subprocess
 import sys
 from collections.abc import Mapping, Sequence
-from multiprocessing import get_context
+from contextlib import closing
 from pathlib import Path
-from tempfile import TemporaryDirectory
+from tempfile import NamedTemporaryFile
 from typing import Any
 
-from ops.cli import VERBS, main
+from tests.fork_client import ForkedCommand
+from tests.fork_server import server_address
 from tests.pseudo_terminal import pseudo_terminal
 from tests.waiting import WITHIN_S
 
@@ -22,20 +23,6 @@ WITHOUT_ROOT_FILE_ACCESS = ("setpriv", "--bounding-set", "-dac_override,-dac_rea
 
 STARTUP_VARIABLES = ("PYTHON", "LANG", "LC_")
 """Prefixes of the variables that Python reads only at startup."""
-
-_forks = get_context("forkserver")
-_modules = [verb.place.partition(":")[0] for verb in VERBS.values() if ".lab." not in verb.place]
-_lazy_modules = (
-    "nodes.rooms.server.process",
-    "ops.rooms.corrections",
-    "ops.rooms.room_file_check",
-    "ops.rooms.room_list",
-    "ops.rooms.room_use",
-    "ops.rooms.room_week",
-    "rich.cells",
-)
-_forks.set_forkserver_preload([__name__, *_modules, *_lazy_modules])
-"""Startup and imports dominate a short command's run time, so the fork server does them once."""
 
 
 def aulario(
@@ -47,12 +34,12 @@ def aulario(
 ) -> subprocess.CompletedProcess[str]:
     """Run a command from this checkout, without inherited `AULARIO_*` variables other than the date."""
     words = [*map(str, arguments)]
-    clean = {
-        name: value for name, value in os.environ.items() if name == "AULARIO_NOW" or not name.startswith("AULARIO_")
-    }
-    variables = {**clean, "NO_COLOR": "1", "PYTHONPATH": str(REPOSITORY), **(environ or {})}
+    variables = {**_inherited_variables(), "NO_COLOR": "1", "PYTHONPATH": str(REPOSITORY), **(environ or {})}
     if not started_with and not any(name.startswith(STARTUP_VARIABLES) for name in environ or {}):
-        return _forked(words, variables, cwd, within_s)
+        with NamedTemporaryFile() as stdout, NamedTemporaryFile() as stderr:
+            status = _run_forked(words, variables, cwd, stdout.fileno(), stderr.fileno(), within_s)
+            output = [Path(file.name).read_text() for file in (stdout, stderr)]
+        return subprocess.CompletedProcess(words, status, *output)
     return subprocess.run(
         [*started_with, sys.executable, "-m", "ops.cli", *words],
         cwd=cwd,
@@ -67,43 +54,27 @@ def aulario(
 def aulario_in_terminal(*arguments: object, cwd: Path = REPOSITORY, exit_status: int = 0) -> list[str]:
     """Run the command in a terminal of 100 columns, and return the lines of its stdout and stderr."""
     with pseudo_terminal(100) as (descriptor, lines):
-        variables = {
-            name: value
-            for name, value in os.environ.items()
-            if name == "AULARIO_NOW" or not name.startswith("AULARIO_")
-        }
-        streams = [Path(os.ttyname(descriptor))] * 2
-        process = _forks.Process(target=_run, args=([*map(str, arguments)], variables, cwd, streams))
-        process.start()
-        process.join(WITHIN_S)
-        process.kill()
-        process.join()
-    assert process.exitcode == exit_status, lines
+        status = _run_forked([*map(str, arguments)], _inherited_variables(), cwd, descriptor, descriptor, WITHIN_S)
+    assert status == exit_status, lines
     return lines
 
 
-def _forked(words: list[str], environ: dict[str, str], cwd: Path, within_s: float) -> subprocess.CompletedProcess[str]:
-    with TemporaryDirectory() as directory:
-        output_files = [Path(directory) / name for name in ("stdout", "stderr")]
-        process = _forks.Process(target=_run, args=(words, environ, cwd, output_files))
-        process.start()
-        process.join(within_s)
-        if process.exitcode is None:
-            process.kill()
-            process.join()
-            raise subprocess.TimeoutExpired(words, within_s)
-        return subprocess.CompletedProcess(words, process.exitcode, *(path.read_text() for path in output_files))
+def _inherited_variables() -> dict[str, str]:
+    return {
+        name: value for name, value in os.environ.items() if name == "AULARIO_NOW" or not name.startswith("AULARIO_")
+    }
 
 
-def _run(words: list[str], environ: dict[str, str], cwd: Path, output_files: list[Path]) -> None:
-    for number, path in enumerate(output_files, 1):
-        file = os.open(path, os.O_WRONLY | os.O_CREAT)
-        os.dup2(file, number)
-        os.close(file)
-    os.environ.clear()
-    os.environ.update(environ)
-    os.chdir(cwd)
-    main(words)
+def _run_forked(words: list[str], environ: dict[str, str], cwd: Path, stdout: int, stderr: int, within_s: float) -> int:
+    with open(os.devnull, "rb") as stdin:
+        streams = stdin.fileno(), stdout, stderr
+        command = ForkedCommand(server_address(), words, environ, os.path.abspath(cwd), streams)
+    with closing(command):
+        try:
+            status: int = command.wait(within_s)
+        except TimeoutError:
+            raise subprocess.TimeoutExpired(words, within_s) from None
+    return status
 
 
 def json_lines(text: str) -> list[Any]:

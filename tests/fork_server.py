@@ -1,0 +1,132 @@
+"""A process that imports the product once, and forks a child for each `aulario` command of the tests.
+
+Imports take most of the time of a short command, and of starting a cluster. The children run the real command, with the
+client's streams, environment and directory. Tests of startup itself, and those of `tests/packaging`, start Python.
+"""
+
+from __future__ import annotations
+
+import atexit
+import gc
+import marshal
+import os
+import select
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import threading
+import time
+from contextlib import suppress
+from functools import cache
+from importlib import import_module
+from pathlib import Path
+from uuid import uuid4
+
+from tests import fork_client
+
+PRELOADED_MODULES = (
+    "encodings.idna",
+    "nodes.chat.process",
+    "nodes.replication.witness",
+    "nodes.rooms.faculty.process",
+    "nodes.rooms.server.process",
+    "ops.cluster.process_commands",
+    "ops.rooms.corrections",
+    "ops.rooms.request_file",
+    "ops.rooms.room_file_check",
+    "ops.rooms.room_list",
+    "ops.rooms.room_use",
+    "ops.rooms.room_week",
+    "ops.web.process",
+    "rich.cells",
+    "structlog",
+)
+"""Modules that commands import only when they need them."""
+
+
+@cache
+def server_address() -> str:
+    """Start the server on first use, and return its address. It stops when this process exits."""
+    address = f"aulario-tests-{uuid4()}"
+    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
+        listener.bind(f"\0{address}")
+        listener.listen()
+        server = subprocess.Popen(
+            [sys.executable, "-m", __name__, str(listener.fileno())],
+            cwd=Path(__file__).parents[1],
+            env={name: value for name, value in os.environ.items() if not name.startswith("AULARIO_")},
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            pass_fds=[listener.fileno()],
+            start_new_session=True,
+        )
+    atexit.register(server.communicate)
+    atexit.register(server.kill)  # runs first
+    return address
+
+
+def command_prefix() -> list[str]:
+    """Return the words that run `aulario` through the server. The command has another pid than this program."""
+    return [sys.executable, "-I", "-S", fork_client.__file__, server_address()]
+
+
+def serve(listener: socket.socket) -> None:
+    """Handle each connection in a child process, until standard input is closed."""
+    gc.disable()
+    from ops.cli import VERBS
+
+    for module in (*(verb.place.partition(":")[0] for verb in VERBS.values()), *PRELOADED_MODULES):
+        import_module(module)
+    gc.freeze()
+    gc.enable()
+
+    signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # the kernel reaps the children
+    while sys.stdin not in select.select([listener, sys.stdin], [], [])[0]:
+        connection, _ = listener.accept()
+        with connection:
+            _, user_id, _ = struct.unpack("3i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+            if user_id == os.geteuid() and os.fork() == 0:
+                try:
+                    listener.close()
+                    supervise_command(connection)
+                finally:
+                    os._exit(0)
+
+
+def supervise_command(connection: socket.socket) -> None:
+    """Run the requested command, pass on the client's signals, and send the exit status."""
+    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+    request, streams, _, _ = socket.recv_fds(connection, fork_client.MESSAGE_BYTES_MAX, 3)
+    pid = os.fork()
+    if pid == 0:
+        run_command(*marshal.loads(request), streams)
+    for descriptor in streams:
+        os.close(descriptor)
+
+    def forward_signals() -> None:
+        with suppress(OSError):
+            while number := connection.recv(16):
+                os.kill(pid, int(number))
+        os.kill(pid, signal.SIGKILL)
+
+    threading.Thread(target=forward_signals, daemon=True).start()
+    connection.send(b"%d" % os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
+
+
+def run_command(arguments: list[str], environ: dict[str, str], cwd: str, streams: list[int]) -> None:
+    from ops.cluster.forked_process import run_as
+
+    os.setpgid(0, 0)
+    for number, descriptor in enumerate(streams):
+        os.dup2(descriptor, number)
+    os.chdir(cwd)
+    os.environ.clear()
+    os.environ.update(environ)
+    time.tzset()
+    run_as([sys.executable, "-m", "ops.cli", *arguments], arguments, environ)
+
+
+if __name__ == "__main__":
+    serve(socket.socket(fileno=int(sys.argv[1])))
