@@ -19,7 +19,6 @@ from ops.config.web_address import listen_port, page_url
 from ops.web.api.tokens import TokenStore
 from ops.web.authentication import UserSessions
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, cluster, wait_for
-from tests.web.in_process import InProcessCluster
 
 NOW = datetime(2026, 8, 24, 10, tzinfo=UTC)
 """The current time of the clusters and commands in these tests."""
@@ -36,7 +35,9 @@ class Reply(NamedTuple):
 
 
 class Api:
-    def __init__(self, running: RunningCluster | InProcessCluster, *, repeats_after_503: bool = True) -> None:
+    """A client of `running`, which may also be an `InProcessCluster`."""
+
+    def __init__(self, running: RunningCluster, *, repeats_after_503: bool = True) -> None:
         self.cluster, self.directory = running, running.directory
         self._repeats_after_503 = repeats_after_503
         config = running.config

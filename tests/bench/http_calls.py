@@ -59,18 +59,18 @@ class Client:
 
     def book(self, number: int) -> str:
         body = {"program": "Choir", "hours": [f"SA {number % 20:02}:00-{number % 20 + 1:02}:00"]}
-        return self._put(f"/faculties/1/requests/booking-{number}", body, "ACCEPTED")["id"]
+        return str(self._put(f"/faculties/1/requests/booking-{number}", body, "ACCEPTED")["id"])
 
     def hold(self, number: int) -> str:
         body = {"program": "Choir", "hours": ["SU 08:00-09:00"], "hold": True}
-        return self._put(f"/faculties/1/requests/hold-{number}", body, "HELD")["id"]
+        return str(self._put(f"/faculties/1/requests/hold-{number}", body, "HELD")["id"])
 
     def import_row(self, number: int) -> str:
         row = {"faculty": 1, "program": f"Seminar {number}", "group": "01", "seats": 20, "hours": "Su 10-12"}
-        return self._put(f"/terms/{self._term}/sections", {"sections": [row]}, "ACCEPTED")["transaction_id"]
+        return str(self._put(f"/terms/{self._term}/sections", {"sections": [row]}, "ACCEPTED")["transaction_id"])
 
     def newest_request_id(self) -> str:
-        return self._send("GET", "/requests?limit=1")[1]["requests"][0]["id"]
+        return str(self._send("GET", "/requests?limit=1")[1]["requests"][0]["id"])
 
     def _put(self, path: str, body: object, expected_status: str) -> Any:
         """Return the result of a request, or of an import's first row."""
