@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import select
 import signal
 import subprocess
 import sys
@@ -14,7 +13,7 @@ import pytest
 
 from ops.lab.check_results import UnsupportedHost
 from tests.crash.injection import check_permitted
-from tests.waiting import WITHIN_S
+from tests.process.running_cluster import wait_for_exit
 
 PROGRAM = """
 import sys
@@ -45,15 +44,11 @@ def test_writer_exits_when_its_parent_is_killed(tmp_path: Path, prefix: tuple[st
         assert parent.stdout is not None
         group = int(parent.stdout.readline())
         members = _members(group)
-        pidfds = [os.pidfd_open(pid) for pid in members]
         parent.kill()
     try:
         assert members
-        for pidfd in pidfds:
-            assert select.select([pidfd], [], [], WITHIN_S)[0], "the writer is still running"
+        wait_for_exit(*members)
     finally:
-        for pidfd in pidfds:
-            os.close(pidfd)
         with suppress(ProcessLookupError):
             os.killpg(group, signal.SIGKILL)
 

@@ -193,7 +193,7 @@ class RunningCluster:
         else:
             self._frozen.discard(pid)
         if number == signal.SIGKILL:
-            wait_for(lambda: not is_running(pid), f"the end of process {pid}")
+            wait_for_exit(pid)
 
     def thaw(self) -> None:
         """Resume all frozen processes."""
@@ -228,6 +228,16 @@ def is_running(pid: int) -> bool:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
     except (FileNotFoundError, ProcessLookupError):
         return False
+
+
+def wait_for_exit(*pids: int) -> None:
+    """Wait until these processes have ended. If one does not, kill it and fail the test."""
+    try:
+        wait_for(lambda: not any(map(is_running, pids)), f"the end of the processes {pids}")
+    finally:
+        for pid in filter(is_running, pids):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
 
 
 def metrics(http: str) -> dict[str, float]:

@@ -23,7 +23,7 @@ from ops.cluster.status_polling import fetch_status, unreadiness
 from ops.config.directory import prepare, read_processes
 from ops.lab.scratch_directory import free_base_port
 from tests.fork_server import command_prefix
-from tests.process.running_cluster import wait_for, without_events
+from tests.process.running_cluster import wait_for, wait_for_exit, without_events
 from tests.unit.ops.command import REPOSITORY, aulario, json_lines
 from tests.waiting import WITHIN_S
 
@@ -104,10 +104,8 @@ def test_up_starts_a_cluster_that_reports_status_and_stops_without_leftover_proc
 
         *other_pids, faculty, second_faculty = pids(ready)
         assert faculty == second_faculty, "the faculties share a process"
-        pidfd = os.pidfd_open(faculty)
         os.kill(faculty, signal.SIGKILL)
-        assert select.select([pidfd], [], [], WITHIN_S)[0]
-        os.close(pidfd)
+        wait_for_exit(faculty)
         assert pids(status(tmp_path)) == [*other_pids, None, None]
 
         process.send_signal(signal.SIGINT)
@@ -225,11 +223,8 @@ def test_chat_groups_and_guests_persist_across_restarts(tmp_path: Path) -> None:
 def test_child_processes_exit_when_the_up_command_is_killed(tmp_path: Path) -> None:
     with up(tmp_path, "--base-port", str(free_base_port()), "--faculties", "2", "--apart") as (process, ready):
         assert len({*pids(ready)}) == len(pids(ready)), "every faculty is a process of its own"
-        pidfds = [os.pidfd_open(pid) for pid in pids(ready) if pid is not None]
         process.kill()
-        for pidfd in pidfds:
-            assert select.select([pidfd], [], [], WITHIN_S)[0]
-            os.close(pidfd)
+        wait_for_exit(*filter(None, pids(ready)))
 
 
 def test_failed_write_of_the_process_list_is_reported_once_and_retried(tmp_path: Path) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import select
 import signal
 import subprocess
 import sys
@@ -11,6 +10,7 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
+from tests.process.running_cluster import wait_for_exit
 from tests.unit.ops.command import REPOSITORY
 from tests.unit.ops.log.test_replay_command import store, timetable
 from tests.waiting import WITHIN_S
@@ -36,19 +36,18 @@ def log(tmp_path_factory):
 
 @contextmanager
 def stalled_replay(log):
-    """Yield a running replay and a process descriptor for each of its processes."""
+    """Yield a running replay and the id of each of its processes."""
     arguments = [sys.executable, "-c", REPLAY_WITH_STALLED_VERIFIER, "replay", log]
-    with subprocess.Popen(arguments, cwd=REPOSITORY, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as command:
-        pids = command.pid, *map(int, command.stdout.readline().split())
-        assert len(set(pids)) == 3
-        processes = dict(zip(("command", "state machine", "verifier"), map(os.pidfd_open, pids), strict=True))
+    with subprocess.Popen(
+        arguments, cwd=REPOSITORY, stdout=subprocess.PIPE, stderr=subprocess.PIPE, process_group=0
+    ) as command:
         try:
-            yield command, processes
+            pids = command.pid, *map(int, command.stdout.readline().split())
+            assert len(set(pids)) == 3
+            yield command, dict(zip(("command", "state machine", "verifier"), pids, strict=True))
         finally:
-            for process in processes.values():
-                with suppress(ProcessLookupError):
-                    signal.pidfd_send_signal(process, signal.SIGKILL)
-                os.close(process)
+            with suppress(ProcessLookupError):
+                os.killpg(command.pid, signal.SIGKILL)
 
 
 @pytest.mark.parametrize(
@@ -63,8 +62,7 @@ def stalled_replay(log):
 )
 def test_a_signal_to_one_process_ends_all_of_them(log, target, number, exit_status, error):
     with stalled_replay(log) as (command, processes):
-        signal.pidfd_send_signal(processes[target], number)
+        os.kill(processes[target], number)
         output, errors = command.communicate(timeout=WITHIN_S)
         assert (command.returncode, output, errors.decode().strip()) == (exit_status, b"", error.format(log=log))
-        for name, process in processes.items():
-            assert select.select([process], [], [], WITHIN_S)[0], f"the {name} is still running"
+        wait_for_exit(*processes.values())

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import select
 import signal
 import socket
 import subprocess
@@ -22,6 +21,7 @@ from ops.cluster.supervisor import NOT_RESTARTED, Supervisor, pause_after
 from ops.config.directory import config_in_force, write_whole
 from ops.lab.scratch_directory import free_base_port
 from ops.terminal.exit_codes import CommandExit
+from tests.process.running_cluster import wait_for_exit
 from tests.unit.ops.command import REPOSITORY, aulario
 from tests.waiting import WITHIN_S
 
@@ -247,17 +247,8 @@ def test_a_child_dies_with_its_parent(cluster: Path) -> None:
     with parent:
         assert parent.stdout is not None
         child = int(parent.stdout.readline())
-        pidfd = os.pidfd_open(child)
         parent.kill()
-        assert wait_for_end(pidfd)
-
-
-def wait_for_end(pidfd: int) -> bool:
-    """Return whether the process exits before the timeout."""
-    try:
-        return bool(select.select([pidfd], [], [], WITHIN_S)[0])
-    finally:
-        os.close(pidfd)
+        wait_for_exit(child)
 
 
 @pytest.mark.timeout(int(WITHIN_S))

@@ -62,9 +62,11 @@ class Pool:
     def kill_worker(self) -> None:
         """Simulate the death of the worker that has been busy longest."""
         busy = next(iter(self.broker._busy_workers.values()))
-        child = subprocess.Popen(["true"])
-        busy.pid, pidfd = child.pid, os.pidfd_open(child.pid)
-        self.loop.register(pidfd, partial(self.broker._on_death, WorkerSlot(0, child, pidfd)))
+        exit_pipe, write_end = os.pipe()
+        child = subprocess.Popen(["true"], pass_fds=[write_end])
+        os.close(write_end)
+        busy.pid = child.pid
+        self.loop.register(exit_pipe, partial(self.broker._on_death, WorkerSlot(0, child, exit_pipe)))
         deaths_before = self.broker.ignored["worker died"]
         while self.broker.ignored["worker died"] == deaths_before:
             self.loop.turn(self)
