@@ -14,9 +14,6 @@ def test_random_booking_operations_match_the_reference_model():
     succeeded = Counter()
     for seed in SEEDS:
         history = History(seed)
-        try:
+        with history.reporting_failures():
             succeeded += play(history, HISTORY_LENGTH)
-        except Exception as error:
-            error.add_note("\n".join((f"seed {seed}:", *history.log)))
-            raise
     assert set(succeeded) == set(WEIGHTS), "some kinds of operation never succeed, so they are not tested"

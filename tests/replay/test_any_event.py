@@ -1,60 +1,77 @@
-"""For generated histories with corrections, a replay to any event equals the live server's state at that event."""
+"""What the read model reports about any earlier event equals what the state machine had at that event."""
 
 from __future__ import annotations
 
-from contextlib import contextmanager
 from itertools import groupby, pairwise
-from pathlib import Path
-from tempfile import TemporaryDirectory
+from typing import NamedTuple
 
-from hypothesis import example, given, settings
-from hypothesis import strategies as st
+import pytest
 
+from es.log import snapshot
 from es.log.snapshot import state_digest
+from es.replication.fold import Fold
+from nodes.replication.snapshots.files import SnapshotFiles
 from ops.log.log_point import SequencePoint
 from ops.log.reader import batches_until, opened, read_committed
 from ops.rooms.options.allocation_filter import AllocationFilter
-from projections.rooms.commands import Change, Correct, CorrectPlacements, PlacementChange, Reserve, SetTermDates
+from projections.rooms.commands import CorrectPlacements, PlacementChange, Reserve, SetTermDates
+from projections.rooms.domain.meeting_times import hours_of
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.replay import VerifiedReplay
-from tests.replay.live_history import LivePrimary
-from tests.unit.rooms.histories import LABELLED
-from tests.unit.rooms.term_histories import CHANGES, DATED_CHANGES, HOURS, NEW_ID, NEW_REQUESTS, STEPS, TERM_DATES
+from projections.rooms.machine import NAME, RoomsMachine
+from projections.rooms.queries.event_log import EventLogReader
+from projections.rooms.queries.placements import PlacementQuery
+from projections.rooms.queries.room_status import RoomStatusQuery
+from tests.property.bookings.campus import CATALOG, OPERATOR
+from tests.property.bookings.histories import MixedHistory
+from tests.unit.ops.log.test_replay_command import store
+from tests.unit.rooms.driver import Driver
 
 CURRENT = AllocationFilter(None, None, None, None, include_ended=False)
+SEEDS = (100, 101, 102)
 
 
-def correction(number, *changes):
-    return Correct(f"c{number}", "2025-2", "operator:ana", "repair", (), (), changes)
+class Allocation(NamedTuple):
+    """A confirmed allocation's rooms by name, its times by room position, and its requirements."""
+
+    rooms: frozenset[str] = frozenset()
+    times: tuple = ()
+    requirements: Requirements | None = None
 
 
-# Most corrections in STEPS are refused, so some that usually succeed are mixed in.
-MOVES = st.builds(correction, st.integers(0, 1_000), CHANGES)
-HISTORIES = st.tuples(
-    st.lists(TERM_DATES, max_size=2), st.lists(NEW_REQUESTS | MOVES, min_size=4, max_size=10), STEPS,
-    st.lists(MOVES | DATED_CHANGES, max_size=4),
-).map(lambda parts: [step for part in parts for step in part])  # fmt: skip
-MOVE_AND_MOVE_BACK = [
-    Reserve(NEW_ID, 1, "F", 1, "P", "2025-2", 1, 0, partial=False),
-    *(correction(number, Change(0, "", "", room)) for number, room in enumerate(("A2", "A1", "A2"))),
-]
-RELEASE_A_ROOM_FROM_A_DAY = [
-    SetTermDates("d", "2025-2", "operator:ana", "2025-09-01", "2025-11-28"),
-    Reserve(NEW_ID, 1, "F", 1, "P", "2025-2", 1, 0, fit=Requirements(hours=HOURS[0])),
-    CorrectPlacements(*correction(0, Change(0, "", "", "")), since="2025-10-01"),
-]
-seeded = settings(max_examples=40, derandomize=True)
+class Recording(NamedTuple):
+    """A log, its read model, and the state's digest and allocations after each event, starting at 0."""
+
+    batches: list
+    history: RequestHistory
+    digests: list[bytes]
+    allocations: list[dict[tuple[str, int, str], Allocation]]
 
 
-@contextmanager
-def run_on_primary(steps):
-    """Yield the primary's stored log, and its state after each event."""
-    primary = LivePrimary()
-    primary.play(steps)
-    with TemporaryDirectory() as directory:
-        primary.store(Path(directory))
-        yield Path(directory), primary.states()
+@pytest.fixture(scope="module", params=SEEDS)
+def recording(request):
+    operations = MixedHistory(request.param)
+    with operations.reporting_failures():
+        for _ in range(120):
+            operations.step()
+    batches, state = operations.campus.batches_after(0), Fold([RoomsMachine(CATALOG)])
+    digests, allocations = [state_digest(state)], [{}]
+    for batch in batches:
+        for entry in batch.entries:
+            state.evolve(entry, batch.ts_us)
+            digests.append(state_digest(state))
+            allocations.append(dict(allocations_in(state.machines[NAME].inventory)))
+    return Recording(batches, operations.campus.history, digests, allocations)
+
+
+def allocations_in(inventory):
+    for term in inventory.terms.values():
+        for (faculty_id, request_id), outcome in inventory.confirmed(term):
+            requirements, placements = inventory.placements((faculty_id, request_id))
+            rooms = frozenset(term.catalog.names(outcome.positions))
+            times = tuple((placement.room, placement.times) for placement in placements)
+            yield (term.name, faculty_id, transaction_id_of(request_id)), Allocation(rooms, times, requirements)
 
 
 def key_of(allocation):
@@ -70,92 +87,105 @@ def current_rooms(history):
     return {key: names for key, names in rooms.items() if names}
 
 
-@seeded
-@given(HISTORIES)
-@example(MOVE_AND_MOVE_BACK)
-def test_a17_replay_to_any_event_equals_the_live_state(steps):
-    with run_on_primary(steps) as (data_dir, states):
-        for seq, live_state in enumerate(states):
-            replay = VerifiedReplay()
-            with opened(data_dir) as log:
-                assert replay.apply(list(batches_until(log, 1, seq))) is None
-            assert (replay.state.seq, state_digest(replay.state)) == (seq, live_state.digest)
-            assert current_rooms(replay.history) == live_state.rooms
-            assert current_rooms(read_committed(data_dir, RequestHistory(), at=SequencePoint(seq))) == live_state.rooms
+def views(history, terms, seq):
+    for term in terms:
+        query = PlacementQuery(history, term, seq)
+        rooms = [(state.room.id, *state[1:]) for state in RoomStatusQuery(history).rooms(term, seq)]
+        yield query.sections, query.released_sections, query.closures(), rooms
 
 
-@seeded
-@given(HISTORIES)
-@example(MOVE_AND_MOVE_BACK)
-@example(RELEASE_A_ROOM_FROM_A_DAY)
-def test_a17_changes_since_any_event_equal_the_difference_of_live_states(steps):
-    def difference(before, after):
-        pairs = {key: (before.rooms.get(key, set()), after.rooms.get(key, set())) for key in before.rooms | after.rooms}
-        return {
-            key: pair
-            for key, pair in pairs.items()
-            if pair[0] != pair[1] or before.times.get(key, {}) != after.times.get(key, {})
-        }
+def test_a17_replay_to_any_event_equals_the_state_at_that_event(recording, tmp_path):
+    data_dir = store(tmp_path / "log", recording.batches)
+    path = SnapshotFiles(data_dir, ()).path(recording.history)
+    path.parent.mkdir()
+    with opened(data_dir) as log:  # readers must use this snapshot only for later events
+        path.write_bytes(snapshot.encode(RequestHistory.of(recording.batches[:50]), log, seed=None))
+    for seq in range(1, recording.history.seq, 17):  # some of these are inside a batch
+        state = Fold([RoomsMachine(CATALOG)])
+        with opened(data_dir) as log:
+            for batch in batches_until(log, 1, seq):
+                state.apply(batch)
+        assert (state.seq, state_digest(state)) == (seq, recording.digests[seq])
+        history = read_committed(data_dir, RequestHistory(), at=SequencePoint(seq))
+        assert history.seq == seq
+        assert current_rooms(history) == {key: each.rooms for key, each in recording.allocations[seq].items()}
 
-    with run_on_primary(steps) as (data_dir, states):
-        history = read_committed(data_dir, RequestHistory())
-    for seq, live_state in enumerate(states):
-        changes = {
-            key_of(change.allocation): (set(change.before), set(change.after))
-            for change in CURRENT.changes(history, seq)
-        }
-        assert changes == difference(live_state, states[-1])
-    all_changes = CURRENT._replace(include_ended=True).changes(history, 0)
-    assert {
-        (change.changed_seq, key_of(change.allocation)): (set(change.before), set(change.after))
-        for change in all_changes
-    } == {
-        (seq, key): pair
+
+def test_a17_replay_omits_events_that_have_not_committed(recording, tmp_path):
+    commit_seq = recording.batches[-3].last_seq
+    assert read_committed(store(tmp_path / "log", recording.batches, commit_seq), RequestHistory()).seq == commit_seq
+
+
+def test_a17_later_events_do_not_change_the_view_of_an_earlier_one(recording):
+    history, log = RequestHistory(), EventLogReader(recording.history)
+    for number, batch in enumerate(recording.batches):
+        history.apply(batch)
+        for seq, entry in enumerate(batch.entries, batch.first_seq):
+            assert log.event(seq)[:5] == (seq, batch.epoch, batch.ts_us, entry.type, entry.actor)
+            assert recording.history.hash_of(seq) == batch.hash
+        if number % 3 == 0:
+            terms = [term.name for term in history.terms.values() if term.closed_seq is None]
+            assert list(views(recording.history, terms, history.seq)) == list(views(history, terms, history.seq))
+
+
+def difference(before, after):
+    """Return the old and new rooms of each allocation that differs."""
+    pairs = {key: (before.get(key, Allocation()), after.get(key, Allocation())) for key in before | after}
+    return {key: (old.rooms, new.rooms) for key, (old, new) in pairs.items() if old != new}
+
+
+def test_a17_changes_since_any_event_equal_the_difference_of_the_states(recording):
+    history, states = recording.history, recording.allocations
+    for seq in range(0, history.seq, 5):
+        changes = CURRENT.changes(history, seq)
+        rooms = {key_of(change.allocation): (set(change.before), set(change.after)) for change in changes}
+        assert rooms == difference(states[seq], states[-1])
+    steps = CURRENT._replace(include_ended=True).changes(history, 0)
+    assert {(step.changed_seq, key_of(step.allocation)): (set(step.before), set(step.after)) for step in steps} == {
+        (seq, key): rooms
         for seq, (before, after) in enumerate(pairwise(states), 1)
-        for key, pair in difference(before, after).items()
+        for key, rooms in difference(before, after).items()
     }
 
 
-@seeded
-@given(HISTORIES)
-@example(MOVE_AND_MOVE_BACK)
-def test_a17_room_history_equals_the_live_allocation_periods(steps):
-    with run_on_primary(steps) as (data_dir, states):
-        history = read_committed(data_dir, RequestHistory())
+def test_a17_room_history_equals_the_periods_in_the_states(recording):
+    history = recording.history
     for name, term in history.terms.items():
-        catalog = term.catalog
-        for position, room in enumerate(catalog.rooms):
+        periods_by_position = {}
+        for key, position, first_seq, end_seq in allocation_periods(recording.allocations, name):
+            period = key, first_seq, history.ts_us(first_seq), end_seq and history.ts_us(end_seq)
+            periods_by_position.setdefault(position, set()).add(period)
+        for position, room in enumerate(term.catalog.rooms):
             if room.parts:
                 continue
-            covering_positions = [
-                other_position for other_position, bits in enumerate(catalog.bits) if bits >> position & 1
-            ]
-            expected = set()
-            for key in {key for state in states for key in state.positions if key[0] == name}:
-                for held_position in covering_positions:
-                    is_held_at = [held_position in state.positions.get(key, ()) for state in states]
-                    for is_held, run in groupby(range(len(states)), key=is_held_at.__getitem__):
-                        seqs = list(run)
-                        if is_held:
-                            ended_us = history.ts_us(seqs[-1] + 1) if seqs[-1] < history.seq else None
-                            expected.add((key, seqs[0], history.ts_us(seqs[0]), ended_us))
+            covering = [other for other, bits in enumerate(term.catalog.bits) if bits >> position & 1]
+            expected = set().union(*(periods_by_position.get(other, ()) for other in covering))
             periods = AllocationFilter(name, None, None, room.id, include_ended=True).allocations(history)
             assert {(key_of(period), period.seq, period.confirmed, period.ended) for period in periods} == expected
 
 
+def allocation_periods(states, term):
+    """Yield an allocation, a room position, and the events at which it got and lost the room (None if it has it)."""
+    holdings = [
+        {(key, position) for key, allocation in state.items() if key[0] == term for position, _ in allocation.times}
+        for state in states
+    ]
+    for holding in set().union(*holdings):
+        has_room = [holding in each for each in holdings]
+        for is_held, run in groupby(range(len(states)), key=has_room.__getitem__):
+            seqs = list(run)
+            if is_held:
+                yield *holding, seqs[0], seqs[-1] + 1 if seqs[-1] + 1 < len(states) else None
+
+
 def test_room_released_and_returned_from_a_day_is_not_reported_as_moved():
-    primary = LivePrimary()
-    primary.play(RELEASE_A_ROOM_FROM_A_DAY)
-    return_room = CorrectPlacements(*correction(1, PlacementChange(1, "t1", "", "A1")), since="2025-10-01")
-    primary.do(return_room)
-    with TemporaryDirectory() as directory:
-        primary.store(Path(directory))
-        history = read_committed(Path(directory), RequestHistory())
+    driver, term = Driver(RoomsMachine(CATALOG)), "2025-2"
+    driver.do(SetTermDates("dates", term, OPERATOR, "2025-09-01", "2025-11-28"))
+    requirements = Requirements(hours=hours_of(["MO 08:00-09:50"]))
+    [room] = driver.do(Reserve("t1", 1, "F", 1, "P", term, 1, 0, fit=requirements, accept=True)).classrooms
+    for name, old_room, new_room in (("release", room, ""), ("return", "", room)):
+        change = PlacementChange(1, "t1", old_room, new_room)
+        driver.do(CorrectPlacements(name, term, OPERATOR, "repair", changes=(change,), since="2025-10-01"))
+    history = RequestHistory.of(driver.batches)
     steps = CURRENT._replace(include_ended=True).changes(history, history.seq - 2)
-    assert [change.change for change in steps] == ["released", "added"]
-
-
-def test_move_and_move_back_example_history_moves_a_room_three_times():
-    with run_on_primary(MOVE_AND_MOVE_BACK) as (_, states):
-        rooms = [rooms for rooms, _ in groupby(state.rooms.get(("2025-2", 1, "t0")) for state in states)]
-    assert rooms == [None, {LABELLED.ids[0]}, {"A2"}, {"A1"}, {"A2"}]
+    assert [step.change for step in steps] == ["released", "added"]

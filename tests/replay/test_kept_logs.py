@@ -9,6 +9,9 @@ import pytest
 from es.codec import FORMAT, is_canonical
 from es.replication.log_invariants import check_history
 from projections.rooms.audit.checker import check_rooms
+from projections.rooms.domain.tuple_compatibility import all_fields
+from projections.rooms.events import NAME, TYPES
+from projections.rooms.upcast import UPCASTER, record_of
 from tests.replay.kept_logs import (
     LOGS_DIR,
     current_event_kinds,
@@ -34,6 +37,18 @@ def test_stored_log_replays_to_its_recorded_summary(name: str) -> None:
     assert [
         violation for violation in violations if violation.rule != "actor" or LEGACY_ACTOR not in violation.sentence
     ] == []
+
+
+@pytest.mark.parametrize("name", stored_log_names())
+def test_every_way_of_upcasting_appends_only_the_defaults_of_later_fields(name: str) -> None:
+    with open_stored_log(name) as log:
+        entries = [entry for batch in log.batches() for entry in batch.entries if entry.application == NAME]
+    for entry in entries:
+        record_type = TYPES[entry.type]
+        later_fields = record_type._fields[len(entry.body) :]
+        expected = (*entry.body, *(record_type._field_defaults[field] for field in later_fields))
+        assert all_fields(record_of(entry)) == expected
+        assert UPCASTER.current(entry.type, entry.version, entry.body) == expected
 
 
 def test_stored_logs_cover_the_current_format_and_every_event_kind() -> None:

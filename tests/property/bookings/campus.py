@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from datetime import date
 from functools import lru_cache
 from itertools import pairwise
+from typing import Any, NamedTuple
 
+from es.machine import Accepted
 from es.replication.fold import Fold
 from ops.rooms.services.correction_scope import CorrectionScope
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.catalog import Catalog, Room
 from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.effects import current_booking
 from projections.rooms.queries.placements import PlacementQuery
@@ -25,26 +29,76 @@ CATALOG = Catalog.listed([
     for room, seats in SEATS.items()
 ])  # fmt: skip
 WEEKDAYS = ("MO", "TU", "WE", "TH", "FR", "SA", "SU")
+CONFIGURED_DATES = {"configured": TermCalendar(date(2026, 9, 7), date(2026, 10, 2))}
 
 
-class Campus(Driver):
+class Exchange(NamedTuple):
+    """A command that was logged, its answer, and the event that the answer refers to."""
+
+    command: Any
+    answer: Any
+    seq: int
+
+
+class Campus:
     """An in-process primary, plus a log reader that replays and audits each batch as `aulario replay` does."""
 
     def __init__(self, today):
-        super().__init__(RoomsMachine(CATALOG, today=lambda _: self.today))
         self.today = today
         self.replay = VerifiedReplay()
         self.history = self.replay.history
-        self._replayed = self._ids = 0
-        self.begin_epoch()
+        self.exchanges = []
+        self._ids = 0
+        self._start(RoomsMachine(CATALOG, calendars=CONFIGURED_DATES, today=lambda _: self.today))
 
     def send(self, command):
-        """Execute a command. Return its answer and the number of its last event, or 0 if nothing was logged."""
-        answer = self.do(command)
-        batches, self._replayed = self.batches[self._replayed :], len(self.batches)
-        violation = self.replay.apply(batches)
+        """Execute a command. Return its answer and the number of its event, or 0 if nothing was logged."""
+        return self.send_together([command])[0]
+
+    def send_together(self, commands):
+        """Execute commands without waiting for each other's answers, and return the result of `send` for each."""
+        last_seq, results = self.history.seq, []
+        for command, (answer, seq) in zip(commands, self._execute(commands), strict=True):
+            is_logged = seq is not None and seq > last_seq
+            if is_logged:
+                self.exchanges.append(Exchange(command, answer, seq))
+            results.append((answer, seq if is_logged else 0))
+        self.read_log()
+        return results
+
+    def read_log(self):
+        violation = self.replay.apply(self.batches_after(self.history.seq))
         assert violation is None, f"the audit fails: {violation}"
-        return answer, self.history.seq if batches else 0
+
+    # -- the server, which `tests.replay.cluster` replaces with a replicated one
+
+    def _start(self, machine):
+        self._driver = Driver(machine)
+        self._driver.begin_epoch()
+
+    def _execute(self, commands):
+        for command in commands:
+            decision = self._driver.decide(command)
+            if isinstance(decision, Accepted):
+                batch = self._driver.batches[-1]
+                yield decision.answer, range(batch.first_seq, batch.last_seq + 1)[decision.reports]
+            else:
+                yield decision.answer, None
+
+    @property
+    def machine(self):
+        return self._driver.machine
+
+    def batches_after(self, seq):
+        return [batch for batch in self._driver.batches if batch.first_seq > seq]
+
+    def wait(self, duration_ms):
+        """Let time pass, so that unanswered proposals expire."""
+        self._driver.now_us += duration_ms * 1_000
+        self._driver.expire()
+        self.read_log()
+
+    # -- queries
 
     def restored(self):
         """Return the state after saving it to a snapshot and loading it again, as a server would."""

@@ -14,6 +14,7 @@ from __future__ import annotations
 import os
 import time
 from collections import Counter
+from contextlib import contextmanager
 from datetime import date, timedelta
 from random import Random
 from typing import NamedTuple
@@ -28,7 +29,7 @@ from projections.rooms.commands import ACCEPTED, DENIED, NOT_FREE, CorrectPlacem
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.planning.correction_preview import preview_change
 from projections.rooms.queries.undo import UndoRefused
-from tests.property.bookings import checks
+from tests.property.bookings import checks, lifecycles
 from tests.property.bookings.campus import OPERATOR, Campus, meetings_of
 from tests.property.bookings.model import Model, Term
 from tests.property.bookings.operations import NotApplicable, Operation, Operations
@@ -67,12 +68,12 @@ class History:
     `log` describes the steps so far, for failure reports.
     """
 
-    def __init__(self, seed):
-        self.random, self.log = Random(seed), []
+    def __init__(self, seed, new_campus=Campus):
+        self.seed, self.random, self.log = seed, Random(seed), []
         today = date(2027, 2, 19) + timedelta(self.random.randrange(25))
-        self.campus = Campus(today)
+        self.campus = new_campus(today)
         self.model = Model(today, dict(TERMS), closed=dict.fromkeys(TERMS, frozenset()))
-        self._corrections = []
+        self._corrections, self._weights = [], WEIGHTS
         for name, term in TERMS.items():
             breaks = tuple((str(first), str(last), "Holiday") for first, last in term.breaks)
             self.campus.send(SetTermDates(name, name, OPERATOR, str(term.first), str(term.last), breaks))
@@ -81,7 +82,7 @@ class History:
         """Try one random operation. Return its kind, and whether it changed anything."""
         os.environ[NOW_VARIABLE] = str(self.model.today)
         while True:
-            [kind] = self.random.choices(list(WEIGHTS), list(WEIGHTS.values()))
+            [kind] = self.random.choices(list(self._weights), list(self._weights.values()))
             if kind == "advance_clock":
                 self._advance_clock()
                 return kind, True
@@ -97,6 +98,15 @@ class History:
             if not has_changed:
                 self.log[-1] = f"{kind} had no effect"
             return kind, has_changed
+
+    @contextmanager
+    def reporting_failures(self):
+        """Add the seed and the steps so far to any exception."""
+        try:
+            yield
+        except Exception as error:
+            error.add_note("\n".join((f"seed {self.seed}:", *self.log)))
+            raise
 
     def _advance_clock(self):
         self.model = self.model.copy()
@@ -126,11 +136,12 @@ class History:
             preview = DryRun(*preview_change(campus.machine, sent, before.today), alternatives={})
         if isinstance(sent, CorrectPlacements) and not preview.refusal and self.random.random() < 0.5:
             sent = as_previewed(sent, preview)  # as the pages do after a confirmation
-        state = campus.machine.to_plain() if preview.refusal else None
+        last_seq, state = campus.history.seq, campus.machine.to_plain() if preview.refusal else None
         answer, seq = campus.send(sent)
         if preview.refusal:
             assert (answer, seq) == (preview.refusal, 0), f"the preview was refused, but the answer is {answer}"
-            assert campus.machine.to_plain() == state, "a refused operation changed the state"
+            if campus.history.seq == last_seq:  # otherwise a proposal expired or the primary changed meanwhile
+                assert campus.machine.to_plain() == state, "a refused operation changed the state"
             assert answer.code != NOT_FREE or not operation.must_find_rooms, f"rooms are free, but: {answer}"
             return False
         assert type(answer) is type(preview.answer), f"the preview succeeded, but the answer is {answer}"
@@ -157,6 +168,29 @@ class History:
         after = self.model.copy()
         checks.read_rooms(self.campus, self.model, after)
         assert after.rooms == self.model.rooms, "a refused request changed a booking"
+
+
+class MixedHistory(History):
+    """A `History` mixed with the operations of `Lifecycles`. It favors the kinds that have not succeeded yet."""
+
+    def __init__(self, seed, new_campus=Campus):
+        super().__init__(seed, new_campus)
+        self._lifecycles = lifecycles.Lifecycles(self.random, self.campus, self.log)
+        self.succeeded = Counter()
+
+    def step(self):
+        if self.random.random() < 0.5:
+            kind, has_changed = self._lifecycles.step(self._favoring_new_kinds(lifecycles.WEIGHTS))
+        else:
+            self._weights = self._favoring_new_kinds(WEIGHTS)
+            with patch.dict(os.environ):
+                kind, has_changed = super().step()
+        if has_changed:
+            self.succeeded[kind] += 1
+        return kind, has_changed
+
+    def _favoring_new_kinds(self, weights):
+        return {kind: weight if self.succeeded[kind] else weight + 5 for kind, weight in weights.items()}
 
 
 def play(history, steps):

@@ -1,0 +1,41 @@
+"""What the generated histories must contain: every operation, event version, amendment and kind of failure."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from projections.rooms import events
+from projections.rooms.commands import Amendment
+from projections.rooms.upcast import record_of
+from tests.property.bookings import histories, lifecycles
+
+AMENDMENT_FIELDS = set(Amendment._fields) - {"faculty_id", "transaction_id"}
+REQUIRED = {
+    *histories.WEIGHTS,
+    *lifecycles.WEIGHTS,
+    *(f"{name} {version}" for name, latest in events.VERSIONS.items() for version in range(1, latest + 1)),
+    *(f"amendment of {field}" for field in AMENDMENT_FIELDS),
+    *(f"correction with {field}" for field in events.Corrected._fields),
+    *(f"epoch after {cause}" for cause in ("start", "failover", "switchover")),
+    "OutageExtended 1",
+    "lost",
+    "discarded events",
+}
+
+
+def occurrences(campus):
+    """Count the items of REQUIRED in the log and the commands of a `ReplicatedCampus`."""
+    seen = Counter(campus.cluster.counts)
+    for batch in campus.batches_after(0):
+        for entry in batch.entries:
+            seen[f"{entry.type} {entry.version}"] += 1
+            if entry.type == "Corrected":
+                seen.update(f"correction with {field}" for field, value in record_of(entry)._asdict().items() if value)
+    for note in campus.history.notes.values:
+        if note.type == "EpochStarted":
+            seen[f"epoch after {dict(note.body)['cause']}"] += 1
+    for exchange in campus.exchanges:
+        for amendment in getattr(exchange.command, "amendments", ()):
+            fields = [*amendment.values, *["cancels"] * amendment.cancels]
+            seen.update(f"amendment of {field}" for field in fields)
+    return seen

@@ -1,0 +1,229 @@
+"""Commands that reveal a state through its decisions. They are decided, but never logged.
+
+Copies that share a faulty `evolve` agree with each other. So each probe also has an expected outcome, which comes from
+the read model and from the answers that clients received, never from the state machine.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from functools import cache
+from typing import Any, NamedTuple
+
+from es.machine import Accepted, Refused
+from projections.rooms import commands
+from projections.rooms.commands import CloseTerm, Proposal, RaiseAlert, Release, Reserve
+from projections.rooms.domain.catalog import positions_in
+from projections.rooms.domain.limits import Quotas
+from projections.rooms.domain.requested_dates import resolve_dates
+from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import requested_times
+from projections.rooms.events import is_operator
+from projections.rooms.history.store import RESULTS
+from projections.rooms.machine import RoomsMachine
+from projections.rooms.queries.availability import Availability
+from tests.property.bookings.campus import CATALOG, OPERATOR, to_hours, to_weeks
+from tests.property.bookings.operations import PATTERNS, TIMES
+
+RETRIES = 3
+"""The number of recent commands, and of random earlier ones, that are retried each time."""
+
+ENDINGS = {
+    "confirmed": (commands.ACCEPTED, None),
+    "released": (commands.ACCEPTED, None),
+    "rejected": (commands.CANCELED, commands.REJECTED),
+    "expired": (commands.CANCELED, commands.ACK_TIMEOUT),
+}
+
+
+class Probe(NamedTuple):
+    """A command, the expected values of `outcome`, and the time and quotas with which to decide it."""
+
+    command: Any
+    expected: dict[str, Any]
+    now_us: int = 0
+    quotas: Quotas = Quotas()
+
+    def decide(self, machine):
+        configured = _machine_with(self.quotas)
+        configured.inventory = machine.inventory
+        return configured.decide(self.command, self.now_us)
+
+    def outcome(self, decision):
+        """Return the facts about a decision that this probe predicts."""
+        answer = decision.answer
+        facts = {
+            "answer": answer,
+            "seq": getattr(decision, "seq", None),
+            "is_refused": isinstance(decision, Refused),
+            "events": [event.type for event in decision.events] if isinstance(decision, Accepted) else [],
+        }
+        if "single_rooms" in self.expected:
+            rooms = (*answer.classrooms, *answer.labs, *answer.mobile)
+            facts["single_rooms"] = {part for room in rooms for part in room.split("+")}
+        return {name: facts[name] if name in facts else getattr(answer, name, None) for name in self.expected}
+
+
+@cache
+def _machine_with(quotas):
+    return RoomsMachine(CATALOG, bounds=quotas)
+
+
+def probes_for(history, exchanges, random):
+    """Return probes of every open term's occupancy and alerts, of the quotas, and of retries and deadlines."""
+    open_terms = [term for term in history.terms.values() if term.closed_seq is None]
+    probes = []
+    for term in open_terms:
+        probes += _occupancy_probes(history, term, random)
+        probes += _term_probes(history, term)
+    if history.programs and open_terms:
+        probes += _quota_probes(history, open_terms, random)
+    held = [exchange for exchange in exchanges if _is_held(history, exchange)]
+    for exchange in (*held, *exchanges[-RETRIES:], *random.sample(exchanges, min(RETRIES, len(exchanges)))):
+        probes += _retry_probes(history, exchange)
+    return probes
+
+
+def _request(term, faculty_id=1, program_id=1, **fields):
+    return Reserve("probe", faculty_id, "F", program_id, "P", term, 1, 0)._replace(**fields)
+
+
+def _occupancy_probes(history, term, random):
+    """Ask for all rooms that are free at some times, considering holds, closures and overlapping terms."""
+    availability = Availability.of(history, term.name)
+    catalog, calendar = availability.catalog, availability.calendar
+    weekly = [Requirements(hours=to_hours(pattern)) for pattern in random.sample(PATTERNS, 2)]
+    samples = [Requirements(), *weekly]
+    for weekday in (0, 2, random.choice([3, 6])):
+        hours = to_hours([(weekday, *random.choice(TIMES))])
+        samples.append(Requirements(hours=hours, weeks=to_weeks([random.randint(1, 5)])))
+    for requirements in random.sample(samples, 3):
+        times = requested_times(calendar, resolve_dates(requirements, calendar).times)
+        if not times:
+            continue
+        faculty_id = random.randint(1, 2)
+        free = availability.free_during(times) & catalog.open_to(faculty_id)
+        request = _request(
+            term.name, faculty_id, classrooms=catalog.total, labs=catalog.labs_total, partial=True, fit=requirements
+        )
+        # All week, a room is not free even if its meetings fall outside the term's dates. The read model ignores those.
+        is_predicted = requirements.hours or calendar is None
+        yield Probe(request, {"single_rooms": set(catalog.names(positions_in(free)))} if is_predicted else {})
+
+
+def _rows_of(history, term):
+    return [row for row in range(len(history.decided)) if history.wish_of(row).term == term.name]
+
+
+def _notes_of(history, term):
+    """Return the term's events that concern no single request, by sequence number."""
+    notes = {seq: history.note(seq) for seq in range(term.opened_seq, history.seq + 1)}
+    return {seq: note for seq, note in notes.items() if note and ("term", term.name) in note.body}
+
+
+def _term_probes(history, term):
+    """Close the term, which reports its totals, and raise an alert, which is logged unless it is still active."""
+    rows, notes = _rows_of(history, term), _notes_of(history, term)
+    rooms = Counter()
+    for row in rows:
+        if RESULTS[history.result[row]] == "confirmed":
+            for placement in history.placements(row, history.seq):
+                single_rooms = positions_in(term.catalog.bits[placement.room])
+                rooms.update(term.catalog.rooms[position].kind for position in single_rooms)
+    holds = sum(not history.answered[row] for row in rows)
+    totals = {"classrooms": rooms["classroom"], "labs": rooms["lab"], "holds": holds}
+    yield Probe(CloseTerm(term.name, OPERATOR), totals)
+
+    freed_seqs = [history.ended[row] for row in rows if RESULTS[history.result[row]] != "denied"]
+    freed_seqs += [seq for seq, note in notes.items() if note.type != "AlertRaised"]
+    last_freed_seq = max(freed_seqs)
+    is_active = any(
+        seq > last_freed_seq and ("code", commands.NOT_ENOUGH_ROOMS) in note.body for seq, note in notes.items()
+    )
+    yield Probe(RaiseAlert(commands.NOT_ENOUGH_ROOMS, term.name), {"events": [] if is_active else ["AlertRaised"]})
+
+
+def _quota_probes(history, open_terms, random):
+    """Send a request with a quota at exactly its usage, which refuses it, and one higher, which does not."""
+    program = faculty_id, program_id = random.choice(list(history.programs))
+    term = random.choice(open_terms)
+
+    def usage(programs):
+        """Count everything once, the faculty's share again, and the program's share a third time."""
+        return sum(1 + (other[0] == faculty_id) + (other == program) for other in programs)
+
+    def faculty_usage(programs):
+        return sum(1 + (other[0] == faculty_id) for other in programs)
+
+    rows = {each.name: _rows_of(history, each) for each in history.terms.values()}
+    requesters = {name: [history.asker_of(row)[:2] for row in term_rows] for name, term_rows in rows.items()}
+    current = [requester for each in open_terms for requester in requesters[each.name]]
+    holders = [history.asker_of(row)[:2] for row, seq in enumerate(history.answered) if not seq]
+    stored_commands = sum(
+        note.type == "Corrected" or is_operator(note.actor)
+        for each in open_terms
+        for note in _notes_of(history, each).values()
+    )
+    openers = {}
+    for name, each in history.terms.items():
+        is_opened_by_request = requesters[name] and not is_operator(history.note(each.opened_seq).actor)
+        openers[name] = requesters[name][0] if is_opened_by_request else (None, None)
+
+    request = _request(term.name, faculty_id, program_id)
+    in_new_term, of_new_program = request._replace(term="new term"), request._replace(program_id=999)
+    quotas = (
+        ("holds_max", request, faculty_usage(holders)),
+        ("transactions_max", request, usage(current) + stored_commands),
+        ("transactions_per_term_max", request, usage(requesters[term.name])),
+        ("open_terms_max", in_new_term, usage(openers[each.name] for each in open_terms)),
+        ("terms_ever_max", in_new_term, usage(openers.values())),
+        ("programs_max", of_new_program, faculty_usage(set(current))),
+        ("programs_per_faculty_max", of_new_program, sum(other[0] == faculty_id for other in set(current))),
+        ("programs_ever_max", of_new_program, faculty_usage(history.programs)),
+        ("faculties_max", request._replace(faculty_id=999), len(history.faculties)),
+    )
+    for quota, command, used in random.sample(quotas, 2):
+        if used:
+            yield Probe(command, {"is_refused": True}, quotas=Quotas(**{quota: used}))
+        yield Probe(command, {"is_refused": False}, quotas=Quotas(**{quota: used + 1}))
+
+
+def _is_held(history, exchange):
+    return isinstance(exchange.answer, Proposal) and not history.answered[history.subjects[exchange.seq - 1]]
+
+
+def _has_moved_week_one(term, history, command, seq):
+    is_by_date = isinstance(command, Reserve) and command.fit and command.fit.dates
+    return is_by_date and term.calendar_at(seq).week_one != term.calendar_at(history.seq).week_one
+
+
+def _retry_probes(history, exchange):
+    """Repeat a command, which must log nothing and refer to the same event as long as its term is open."""
+    command, answer, seq = exchange
+    if isinstance(command, RaiseAlert):
+        return
+    row = None if history.note(seq) else history.subjects[seq - 1]
+    term = history.terms[command.term if row is None else history.wish_of(row).term]
+    if term.closed_seq is not None and not isinstance(command, CloseTerm):
+        names_a_term = not isinstance(command, Release | commands.Answer)
+        yield Probe(command, {"code": commands.TERM_CLOSED if names_a_term else commands.UNKNOWN_TRANSACTION})
+    elif row is None or isinstance(command, Release):
+        yield Probe(command, {"events": [], "answer": answer, "seq": seq})
+    elif _is_held(history, exchange):
+        notes = filter(None, map(history.note, range(seq, history.seq + 1)))
+        outages_us = sum(dict(note.body)["by_us"] for note in notes if note.type == "OutageExtended")
+        deadline_us = history.ts_us(seq) + command.hold_ms * 1_000 + outages_us
+        assert history.deadline_us(row) == deadline_us, "the read model has the wrong deadline"
+        yield Probe(command, {"answer": answer._replace(deadline_us=deadline_us), "seq": seq}, deadline_us - 1)
+        yield Probe(command, {"events": ["Expired"]}, deadline_us)
+    elif _has_moved_week_one(term, history, command, seq):
+        yield Probe(command, {"events": []})  # its dates now fall in other weeks, so it counts as another request
+    else:
+        result = RESULTS[history.result[row]]
+        status, code = ENDINGS.get(result) or (answer.status, answer.code)
+        expected = {"events": [], "status": status, "code": code, "seq": history.answered[row]}
+        if status == commands.ACCEPTED:
+            catalog = term.catalog_at(history.answered[row])
+            expected |= zip(("classrooms", "labs", "mobile"), map(catalog.names, history.chosen(row)), strict=True)
+            expected["fit"] = answer.fit
+        yield Probe(command, expected)
