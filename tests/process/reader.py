@@ -29,6 +29,7 @@ LONG_RUNNING: Final = ("up", "server", "witness", "faculty")
 
 IDS: Final = re.compile(
     r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|\b[0-9a-f]{16}\b|(?m:^[0-9a-f]{8}(?=  ))"
+    r"|(?<=  )[0-9a-f]{8}(?= [A-Z])"  # before a course's name in `log tail`
     r"|(?<=seq )\d+|(?<=/entrar#)[\w-]+|(?<=cluster aulario-)[0-9a-f]{8}"
 )
 """Identifiers that differ in each run and that later commands refer to."""

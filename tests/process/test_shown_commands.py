@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import re
+import subprocess
+import sys
 import time
 from datetime import UTC, datetime
 from pathlib import Path
@@ -10,6 +13,7 @@ import pytest
 
 from tests.process.reader import Example, Reader, examples_in, is_long_running, normalized
 from tests.process.running_cluster import REPOSITORY, wait_for
+from tests.pseudo_terminal import pseudo_terminal
 
 PAGES = (
     "README.md",
@@ -19,11 +23,33 @@ PAGES = (
     "docs/use/terms.md",
 )
 UP = Example("aulario up", "ready: …\nterm: …\nrooms: …\n")
+WITH_SHORT_HOLD = """
+from projections.rooms.domain import limits
+limits.HOLD_MS_MAX = limits.HOLD_MS_MIN
+from ops.cli import main
+main()
+"""
+"""The `aulario` command, except that `--review` holds rooms for a second instead of five minutes."""
+
+
+def let_a_proposal_expire(reader: Reader, arguments: str) -> None:
+    """Run a request with `--review` in a terminal, and leave its question unanswered."""
+    command = [sys.executable, "-c", WITH_SHORT_HOLD, *arguments.split()]
+    last_event = Example("aulario log tail -n 1", "")
+    with pseudo_terminal() as (terminal, _):
+        streams = dict.fromkeys(("stdin", "stdout", "stderr"), terminal)
+        with subprocess.Popen(command, cwd=reader.home, env=reader.environ, **streams) as process:
+            try:
+                wait_for(lambda: process.poll() or "Expired" in reader.type(last_event), "the proposal's expiry")
+                assert process.poll() is None, "the command waits for an answer"
+            finally:
+                process.kill()
 
 
 @pytest.mark.parametrize("page", PAGES)
 def test_commands_print_the_output_shown_on_the_page(page: str, tmp_path: Path) -> None:
-    examples = list(examples_in((REPOSITORY / page).read_text(encoding="utf-8")))
+    text = (REPOSITORY / page).read_text(encoding="utf-8")
+    examples = list(examples_in(text))
     reader = Reader(tmp_path / "home", in_terminal=True)
     reader.environ["AULARIO_TERM"] = "2026-2"  # the default follows the date
     reader.environ["AULARIO_NOW"] = "2026-08-24"  # before the term, unless a page sets another day
@@ -35,6 +61,8 @@ def test_commands_print_the_output_shown_on_the_page(page: str, tmp_path: Path) 
                 reader.stop()
             elif not is_long_running(example):
                 reader.wait_ready()
+            if page == "README.md" and example.command.startswith("aulario log tail"):
+                let_a_proposal_expire(reader, re.search("`aulario (request [^`]* --review)`", text)[1])
             assert normalized(reader.type(example)) == normalized(example.output), f"{page}: {example.command}"
     finally:
         reader.stop()
