@@ -102,7 +102,8 @@ def _event_range_arguments(command: Command) -> Command:
             raise click.UsageError("expected SEQ and optionally LAST_SEQ, as in: aulario log show 12 20")
         context = click.get_current_context()
         data_dir = LOG_DIRECTORY.convert(first, None, context) if has_data_dir else None
-        seqs = [click.IntRange(1).convert(number, None, context) for number in numbers]
+        integers = [click.INT.convert(number, None, context) for number in numbers]
+        seqs = [click.IntRange(1).convert(integer, None, context) for integer in integers]
         return command(data_dir=data_dir, seq=seqs[0], last_seq=seqs[-1], **options)
 
     wrapper: Any = update_wrapper(run, command)
