@@ -9,6 +9,8 @@ from grafana.source.panels import (
     COUNT,
     FAIR,
     GOOD,
+    MISSING,
+    NEUTRAL,
     REQUEST_RATE,
     SECONDS,
     SHARE,
@@ -76,7 +78,8 @@ def _rooms_by_state(kind: str, title: str) -> Panel:
         "Rooms by term and state, according to the primary. Held and confirmed rooms are taken for the whole week, "
         "and shared ones at some hours. A term's states add up to all its rooms of this kind."
     )
-    return Panel(title, description, COUNT, (query,), no_data=_NO_ROOMS, ranked=True)
+    colors = {"free": GOOD, "held": FAIR, "confirmed": NEUTRAL, "shared": "purple", "closed": MISSING}
+    return Panel(title, description, COUNT, (query,), no_data=_NO_ROOMS, ranked=True, colors=colors)
 
 
 _NO_ROOMS: Final = "Appears when a primary has an open term"

@@ -187,7 +187,8 @@ def _time_series(panel: Panel) -> Any:
     if len(panel.limits) > 1:
         builder.thresholds_style(common.GraphThresholdsStyleConfig().mode(display.GraphThresholdsStyleMode.DASHED))
     for name, color in panel.colors.items():
-        builder.override_by_name(name, [model.DynamicConfigValue("color", {"mode": "fixed", "fixedColor": color})])
+        fixed_color = model.DynamicConfigValue("color", {"mode": "fixed", "fixedColor": color})
+        builder.override_by_regexp(f"/(^| ){name}$/", [fixed_color])
     if panel.ranked:
         always_zero = model.MatcherConfig("byValue", {"reducer": "allIsZero", "op": "gte", "value": 0})
         hidden = model.DynamicConfigValue("custom.hideFrom", {"legend": True, "tooltip": True, "viz": False})

@@ -76,7 +76,8 @@ class Panel(NamedTuple):
     with the largest series first and without those that stayed at 0. Other legends show each series' `worst` value,
     or the total of its bars.
 
-    `colors` maps series names to fixed colors. `label_columns` maps the labels that a table shows to their headings.
+    `colors` maps the last word of a series' name to a fixed color. `label_columns` maps the labels that a table shows
+    to their headings.
     """
 
     title: str
