@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import shutil
 import signal
@@ -83,8 +84,7 @@ def tour(
                 elif shutil.which(PROMETHEUS):
                     start_prometheus(cluster, cluster_dir, chat=False)
                 activity = _Activity(cluster, client, term)
-                for _ in range(BOOKINGS_KEPT):  # so that the library is not empty at first
-                    activity.send_traffic()
+                activity.start()
                 monitor = EventMonitor(observe(config))
                 with suppress(KeyboardInterrupt):
                     print_welcome(cluster.ready, cluster_dir, term, closure_seq, has_gateway=metrics_listen is not None)
@@ -107,20 +107,26 @@ class _Activity:
         self._term = term
         self._traffic = Traffic(cluster.config)
         self._next_request_s = 0.0
-        self._next_kill_s = time.monotonic() + FIRST_KILL_AFTER_S
+        self._next_kill_s = math.inf
 
-    def send_traffic(self) -> None:
-        for faculty_id, message in self._traffic.next_messages(min(today(), self._term.last)):
-            self._client.send(faculty_id, message)
+    def start(self) -> None:
+        """Book the library's rooms, so that they are not empty at first, and schedule the first kill."""
+        for _ in range(BOOKINGS_KEPT):
+            self._send_traffic()
+        self._next_kill_s = time.monotonic() + FIRST_KILL_AFTER_S
 
     def turn(self) -> None:
         now_s = time.monotonic()
         if now_s >= self._next_request_s:
             self._next_request_s = now_s + REQUEST_EVERY_S
-            self.send_traffic()
+            self._send_traffic()
         elif now_s >= self._next_kill_s:
             was_killed = self._kill_primary()
             self._next_kill_s = now_s + (KILL_EVERY_S if was_killed else REQUEST_EVERY_S)
+
+    def _send_traffic(self) -> None:
+        for faculty_id, message in self._traffic.next_messages(min(today(), self._term.last)):
+            self._client.send(faculty_id, message)
 
     def _kill_primary(self) -> bool:
         """Kill the primary, unless no backup is ready to take over. Return whether it was killed."""

@@ -6,14 +6,17 @@ import shlex
 import sys
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import click
 
-from ops.cluster.prometheus.command import grafana_command
+from ops.cluster.prometheus.command import GRAFANA_URL, grafana_command
 from ops.lab.tour.term import CLOSED_ROOM, CURRENT_WEEK, WEEKS, InventedTerm
 from ops.launch.console import INDENT, wrap_command
 from ops.terminal.wrapping import echo, terminal_width
+
+DASHBOARD_URL: Final = f"{GRAFANA_URL}/d/aulario-cluster?from=now-5m&to=now"
+"""The dashboard's default range would squeeze the tour's first minutes against its right edge."""
 
 
 def print_welcome(
@@ -35,8 +38,9 @@ def print_welcome(
 
     if "prometheus" in ready_status:
         url = ready_status["prometheus"]["url"]
-        echo(f"\nPrometheus is at {url}. For the dashboards, start Grafana and open http://127.0.0.1:3000:")
+        echo(f"\nPrometheus is at {url}. Start Grafana with this command:")
         _print_command(grafana_command(url))
+        click.echo(f"Then open {DASHBOARD_URL}")
     elif not has_gateway:
         echo("\nFor the Grafana dashboards, install Prometheus (apt-get install prometheus) and start the tour again.")
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
 from collections import Counter
 from datetime import date, timedelta
+from urllib.parse import urlsplit
 
 import pytest
 
@@ -11,9 +13,11 @@ from nodes.config.cluster import BOTH
 from nodes.rooms.catalog_file import catalog_text, rooms_of
 from nodes.rooms.server.frontend_core import _COMMANDS
 from nodes.rooms.wire.schema import ProgramRequest, ReleaseRequest
+from ops.cluster.prometheus.rules import GRAFANA_DIRECTORY
 from ops.config.directory import prepare
 from ops.lab.tour.term import CLOSED_ROOM, InventedTerm, campus_rooms
 from ops.lab.tour.traffic import ABANDON_EVERY, BOOKINGS_KEPT, Traffic
+from ops.lab.tour.welcome import DASHBOARD_URL
 from ops.rooms.services.server_requests import hold_request
 from projections.rooms.commands import ACCEPTED, DENIED, RELEASED, Proposal, Reserve
 from projections.rooms.history.store import RequestHistory
@@ -79,6 +83,11 @@ def test_the_term_is_full_today_and_has_a_closure_a_cancellation_and_a_denial(to
             closed_rooms.append(room.id)
     assert closed_rooms == [CLOSED_ROOM]
     assert changes[CANCELLED] == 1 and changes[MOVED] >= 3
+
+
+def test_the_dashboard_link_names_the_cluster_dashboard():
+    dashboard = json.loads((GRAFANA_DIRECTORY / "dashboards/cluster.json").read_text())
+    assert urlsplit(DASHBOARD_URL).path == f"/d/{dashboard['uid']}"
 
 
 def test_traffic_grants_expires_and_releases_rooms_in_a_steady_state(tmp_path):
