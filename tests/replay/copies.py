@@ -78,6 +78,9 @@ def _summary(copy):
         "next deadline": copy.state.next_deadline(),
         "expiries": copy.machine.due(END_OF_TIME_US, 1_000),
     }
+    # Probes sample the occupancy. These attributes, which the digest omits, show a difference at any other time.
+    for term in copy.machine.inventory.terms.values():
+        summary[f"free rooms of {term.name}"] = term.free, term.timetable.rooms, term.timetable._spans
     # Not `to_plain`, because an attribute that a snapshot omits must count as a difference.
     for name, value in vars(copy.history).items():
         summary[f"the read model's {name}"] = vars(value) if isinstance(value, InternedValues) else value

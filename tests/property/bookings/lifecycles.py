@@ -24,7 +24,7 @@ WEIGHTS = {
     "request_too_many": 0.2,
     "accept": 4,
     "reject": 2,
-    "expire": 1.5,
+    "expire": 4,
     "release_request": 4,
     "open_term": 1.5,
     "replace_rooms": 3,
@@ -56,6 +56,8 @@ class Request:
     command: Reserve
     result: str
     release_reason: str | None = None
+    times: tuple | None = None
+    """When it was decided, due and answered. Once it is no longer held, these must not change."""
 
     @property
     def key(self):
@@ -222,8 +224,8 @@ class Lifecycles:
             labs,
             partial=self._random.random() < 0.15,
             fit=self._in_turn("requirements", self._forms_of_requirements(term)),
-            hold_ms=self._choice([SHORT_HOLD_MS, LONG_HOLD_MS]),
-            accept=self._random.random() < 0.45,
+            hold_ms=self._choice([SHORT_HOLD_MS, SHORT_HOLD_MS, LONG_HOLD_MS]),
+            accept=self._random.random() < 0.35,
         )
 
     def _forms_of_requirements(self, term):
@@ -246,7 +248,7 @@ class Lifecycles:
     def _send_requests(self, requests):
         self._log += map(str, requests)
         results = self._campus.send_together(requests)
-        for command, (answer, seq) in zip(requests, results, strict=True):
+        for command, (answer, seq) in sorted(zip(requests, results, strict=True), key=lambda pair: pair[1][1]):
             if seq:
                 self._requests.append(Request(command, _result_of(answer)))
         self._forget_unopened_terms()
@@ -275,6 +277,7 @@ class Lifecycles:
 
     def _check_history(self):
         """Check that the read model reports each request as it was sent and answered."""
+        first_names = {}
         for request in self._requests:
             command, story = request.command, self._story(request)
             if request.result in ("held", "closed") and story.result == "expired":
@@ -283,6 +286,10 @@ class Lifecycles:
             name = story.asked_as or story.program
             assert (story.program_id, name, story.term, story.asked_classrooms, story.asked_labs, story.partial) == sent
             assert (story.result, story.ended and story.ended.reason) == (request.result, request.release_reason), story
+            if request.result != "held":
+                request.times = request.times or (story.decided, story.deadline_us, story.answered)
+                assert (story.decided, story.deadline_us, story.answered) == request.times, story
+            assert story.program == first_names.setdefault((command.faculty_id, command.program_id), command.program)
 
     def _story(self, request):
         faculty_id, transaction_id = request.key
