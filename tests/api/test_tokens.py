@@ -5,9 +5,10 @@ import re
 import stat
 from hashlib import sha256
 
+from ops.cluster.status_polling import fetch_status
 from ops.terminal.exit_codes import USAGE
 from tests.api.browser import Browser
-from tests.process.running_cluster import aulario
+from tests.process.running_cluster import aulario, wait_for
 
 PAGE = "/sistema/programas"
 
@@ -78,3 +79,17 @@ def test_users_grant_only_their_own_principals_and_revoke_only_their_own_tokens(
     assert auditor.post(PAGE, nombre=term, como=["auditor:local"]).status == 200
     auditor.post(PAGE, revoca=term)
     assert [token.name for token in api.tokens.all() if term in token.name] == [f"{term}-signs"]
+
+
+def test_requests_reach_a_faculty_after_its_key_is_rotated(api, term):
+    def book(name):
+        return api.call("PUT", f"/faculties/2/requests/{term}-{name}", {"program": name}, token=token).json["status"]
+
+    def faculty_key():
+        return (fetch_status(api.cluster.config.faculty(2).http) or {}).get("key")
+
+    token, old_key = api.token("program:2/*"), wait_for(faculty_key, "the faculty's status")
+    assert book("Art") == "ACCEPTED"
+    api.run("keys", "rotate", "faculty:2")
+    wait_for(lambda: faculty_key() not in (None, old_key), "the faculty's new key")
+    assert book("Botany") == "ACCEPTED"

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import overload
 
 from nodes.config.cluster import ClusterConfig
+from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.rooms.clients.operator_client import (
     NoReply,
     ProposalReply,
@@ -26,24 +27,37 @@ from projections.rooms.history.store import RequestHistory
 
 @overload
 def ask_primary(
-    config: ClusterConfig, request: RegistrarRequest, principal: Principal, sockets: Context
+    config: ClusterConfig,
+    request: RegistrarRequest,
+    principal: Principal,
+    sockets: Context,
+    allow_list: AllowListWatcher | None = None,
 ) -> tuple[RegistrarAnswer, int]: ...
 
 
 @overload
 def ask_primary(
-    config: ClusterConfig, request: Reserve | Answer, principal: Principal, sockets: Context
+    config: ClusterConfig,
+    request: Reserve | Answer,
+    principal: Principal,
+    sockets: Context,
+    allow_list: AllowListWatcher | None = None,
 ) -> tuple[Proposal | Res, int]: ...
 
 
 def ask_primary(
-    config: ClusterConfig, request: Request, principal: Principal, sockets: Context
+    config: ClusterConfig,
+    request: Request,
+    principal: Principal,
+    sockets: Context,
+    allow_list: AllowListWatcher | None = None,
 ) -> tuple[ServerAnswer, int]:
     """Send a request with the key of `principal`; return the reply and the elapsed time in µs. Raises KeysError.
 
-    A timeout yields status UNKNOWN.
+    A timeout yields status UNKNOWN. Without `allow_list`, all public keys are read from disk.
     """
-    servers, security = {server.name: server.requests for server in config.servers}, security_of(config, principal)
+    servers = {server.name: server.requests for server in config.servers}
+    security = security_of(config, principal, allow_list)
     reply = ask_servers(servers, request, config.timing.answer_ms * 1_000, context=sockets, security=security)
     if isinstance(reply, NoReply):
         return Res(request.transaction_id, UNKNOWN, None, f"no primary answered {principal}"), reply.elapsed_us

@@ -10,7 +10,8 @@ from typing import Any, Final, TypeVar
 from starlette.datastructures import FormData
 from starlette.exceptions import HTTPException
 
-from nodes.config.cluster import ClusterConfig
+from nodes.config.cluster import CURVE, ClusterConfig
+from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.rooms import principals
 from nodes.rooms.clients.operator_client import RegistrarRequest
 from nodes.rooms.principals import Principal
@@ -120,6 +121,7 @@ class CommandSender:
         self._config, self._wait_s = config, wait_s
         self._follower = follower
         self._context: Context | None = None
+        self._allow_list: AllowListWatcher | None = None
         self._in_flight: dict[Hashable, asyncio.Future[Any]] = {}
 
     async def ask(self, faculty_id: int, request: ProgramRequest, on_start: Callable[[], None]) -> Res | None:
@@ -130,7 +132,7 @@ class CommandSender:
         """
 
         def send(sockets: Context) -> Res:
-            security = security_of(self._config, principals.program(faculty_id))
+            security = security_of(self._config, principals.program(faculty_id), self._allow_list)
             endpoint, answer_ms = self._config.faculty(faculty_id).endpoint, self._config.timing.answer_ms
             response, _ = ask_faculty(request, faculty_id, endpoint, answer_ms, security, sockets)
             return response
@@ -148,7 +150,7 @@ class CommandSender:
             return refusal
 
         def send(sockets: Context) -> RegistrarAnswer | None:
-            answer, _ = ask_primary(self._config, request, principal, sockets)
+            answer, _ = ask_primary(self._config, request, principal, sockets, self._allow_list)
             return None if is_unanswered(answer) else answer
 
         answer = await self._send_once((principal, request), send, on_start, SETTLE_PATIENCE_S)
@@ -165,7 +167,7 @@ class CommandSender:
         """
 
         def send(sockets: Context) -> Proposal | Res | None:
-            answer, _ = ask_primary(self._config, request, principals.faculty(faculty_id), sockets)
+            answer, _ = ask_primary(self._config, request, principals.faculty(faculty_id), sockets, self._allow_list)
             return None if is_unanswered(answer) else answer
 
         return await self._send_once((faculty_id, request), send, on_start)
@@ -178,6 +180,7 @@ class CommandSender:
             if len(self._in_flight) >= AT_ONCE:
                 return None
             on_start()
+            self._refresh_allow_list()
             self._in_flight[key] = self._start_thread(send)
             self._in_flight[key].add_done_callback(lambda _: self._in_flight.pop(key))
         answer: asyncio.Future[Result] = self._in_flight[key]
@@ -186,6 +189,13 @@ class CommandSender:
         if isinstance(reply, RegistrarAnswer):
             self._follower.note_receipt(reply.receipt)
         return reply
+
+    def _refresh_allow_list(self) -> None:
+        """Load or update the public keys. Reading them all for each command would take longer than the command."""
+        if self._allow_list is not None:
+            self._allow_list.refresh()
+        elif self._config.security == CURVE:
+            self._allow_list = AllowListWatcher(self._config.keys)
 
     def _start_thread(self, send: Callable[[Context], Result]) -> asyncio.Future[Result]:
         loop = asyncio.get_running_loop()
