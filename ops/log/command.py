@@ -98,12 +98,10 @@ def _event_range_arguments(command: Command) -> Command:
         first, *others = arguments
         has_data_dir = not first.isdecimal() or (bool(others) and is_standalone_log(Path(first)))
         numbers = others if has_data_dir else arguments
-        if len(numbers) not in (1, 2):
-            raise click.UsageError("expected SEQ and optionally LAST_SEQ, as in: aulario log show 12 20")
-        context = click.get_current_context()
-        data_dir = LOG_DIRECTORY.convert(first, None, context) if has_data_dir else None
-        integers = [click.INT.convert(number, None, context) for number in numbers]
-        seqs = [click.IntRange(1).convert(integer, None, context) for integer in integers]
+        seqs = [int(number) if number.isdecimal() else 0 for number in numbers]
+        if len(seqs) not in (1, 2) or 0 in seqs:
+            raise click.UsageError("expected one or two event numbers from 1 on, as in: aulario log show 12 20")
+        data_dir = LOG_DIRECTORY.convert(first, None, click.get_current_context()) if has_data_dir else None
         return command(data_dir=data_dir, seq=seqs[0], last_seq=seqs[-1], **options)
 
     wrapper: Any = update_wrapper(run, command)
