@@ -84,7 +84,7 @@ class Element:
     def text(self, selector: str | None = None) -> str:
         """Return the text of this element, or of the one below it that matches `selector`."""
         node = self.node if selector is None else self.find(selector).node
-        return " ".join(node.text().split())
+        return " ".join(node.text().replace("\N{WORD JOINER}", "").split())
 
     def texts(self, selector: str) -> list[str]:
         return [element.text() for element in self.find_all(selector)]

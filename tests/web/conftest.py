@@ -1,11 +1,12 @@
-"""Fixtures for the web tests: one running cluster per module, and a real browser.
+"""Fixtures for the web tests: one cluster per module, an HTTP client and a real browser.
 
-A module sets `CLUSTER` to the options of `aulario up`, and `SETTINGS` to its environment variables.
+The cluster runs in the test process, unless the module sets `CLUSTER` to the options of `aulario up`. `SETTINGS` has
+the environment variables of either kind.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 
 import pytest
@@ -13,12 +14,11 @@ from playwright.sync_api import Browser, expect
 
 from ops.cluster.status_polling import fetch_status
 from tests.process.running_cluster import WITHIN_S, cluster, wait_for
+from tests.web.client import Client
+from tests.web.in_process import NOW, in_process_cluster
 from tests.web.site import Site, Visitor, chromium
 
 expect.set_options(timeout=WITHIN_S * 1_000)
-
-SLOW = ("--faculties", 2, "--profile", "slow")
-
 
 _open = ExitStack()
 _browsers: list[Browser] = []
@@ -37,37 +37,59 @@ def browser() -> Iterator[Browser]:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> Iterator[None]:
     """Close the browser before a module that does not use it, because that module may run an event loop."""
-    yield
-    if nextitem is None or (nextitem.path != item.path and "browser" not in getattr(nextitem, "fixturenames", ())):
-        _browsers.clear()
-        _open.close()
+    try:
+        return (yield)
+    finally:
+        if nextitem is None or (nextitem.path != item.path and not _module_uses_browser(nextitem)):
+            _browsers.clear()
+            _open.close()
+
+
+def _module_uses_browser(item: pytest.Item) -> bool:
+    return any(other.path == item.path and "browser" in other.fixturenames for other in item.session.items)
 
 
 @pytest.fixture(scope="module")
-def site(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, browser: Browser) -> Iterator[Site]:
-    """Start the module's cluster and web server with `aulario up`."""
-    options = getattr(request.module, "CLUSTER", SLOW)
-    settings = getattr(request.module, "SETTINGS", None)
-    with cluster(tmp_path_factory.mktemp("c") / "c", *options, settings=settings, pages=True) as running:
-        new_site = Site(running, browser)
+def site(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
+    """Start the module's cluster and web server."""
+    directory, settings = tmp_path_factory.mktemp("c") / "c", getattr(request.module, "SETTINGS", None)
+    if not hasattr(request.module, "CLUSTER"):
+        with in_process_cluster(directory, settings=settings) as running:
+            yield Site(running)
+        return
+    with cluster(directory, *request.module.CLUSTER, settings=settings, pages=True) as running:
+        new_site = Site(running)
         wait_for(lambda: fetch_status(new_site.url), "pages that answer")  # may outlast `up` on a busy machine
         yield new_site
 
 
 @pytest.fixture(autouse=True)
 def current_date(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Give commands the same current date as the module's cluster."""
-    if now := (getattr(request.module, "SETTINGS", None) or {}).get("AULARIO_NOW"):
+    """Give commands the same date as the module's cluster, and undo a test's `set_time`."""
+    default = None if hasattr(request.module, "CLUSTER") else NOW
+    if now := getattr(request.module, "SETTINGS", {}).get("AULARIO_NOW", default):
         monkeypatch.setenv("AULARIO_NOW", now)
 
 
 @pytest.fixture
-def visit(request: pytest.FixtureRequest, site: Site) -> Iterator[Visitor]:
-    """Return a function that opens pages: `visit("/aulas", language="en", width=390)`.
+def browse(site: Site) -> Callable[..., Client]:
+    """Return a function that opens pages without a browser: `browse("/aulas", "auditor:local", language="en")`."""
+    return site.browse
+
+
+@pytest.fixture
+def visit(request: pytest.FixtureRequest, site: Site, browser: Browser) -> Iterator[Visitor]:
+    """Return a function that opens pages in the browser: `visit("/aulas", language="en", width=390)`.
 
     The test fails if a page logs a warning or an error to the console.
     """
-    visitor = Visitor(site, request.config.getoption("--screenshots"))
+    visitor = Visitor(site, browser, request.config.getoption("--screenshots"))
     yield visitor
     visitor.close()
     assert visitor.complaints == []
+
+
+@pytest.fixture
+def check_look(visit: Visitor) -> Callable[[Client, str], None]:
+    """Return a function that checks the layout and accessibility of an HTTP client's current page in the browser."""
+    return visit.check_look

@@ -72,6 +72,7 @@ class InProcessCluster:
     def __init__(self, directory: Path, config: ClusterConfig) -> None:
         self.directory = directory
         self.config = config
+        self.ready: dict[str, Any] = {}
 
     def set_time(self, now: str) -> None:
         """Set the time that decides which meetings are over, for the servers, the pages and later commands."""
@@ -120,6 +121,7 @@ def in_process_cluster(
         stack.enter_context(_web_server(directory, config))
         cluster = InProcessCluster(directory, config)
         wait_for(lambda: unreadiness(cluster.status()) is None, "a ready cluster")
+        cluster.ready = cluster.status()
         wait_for(lambda: (fetch_status(page_url(config)) or {}).get("read", {}).get("rooms"), "pages that read the log")
         yield cluster
 

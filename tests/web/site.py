@@ -7,14 +7,15 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cached_property
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
 import pytest
-from axe_playwright_python.sync_playwright import Axe
-from playwright.sync_api import Browser, BrowserContext, ConsoleMessage, Page, sync_playwright
+from axe_playwright_python.base import AXE_SCRIPT, AxeResults
+from playwright.sync_api import Browser, BrowserContext, ConsoleMessage, Error, Page, sync_playwright
 from playwright.sync_api import TimeoutError as TimedOut
 
+from nodes.config.cluster import ClusterConfig
 from ops.cluster.status_polling import fetch_status
 from ops.config.directory import config_in_force
 from ops.config.web_address import page_url
@@ -25,18 +26,21 @@ from tests.web.client import Client
 from tests.web.in_process import InProcessCluster
 
 LANGUAGES: Final = {"es": "es-CO", "en": "en-GB"}
-THEMES: Final = ("light", "dark")
 WIDTHS: Final = {390: 844, 1280: 960}
 """A phone and a small notebook, with their heights."""
 
-AXE_VARIANTS: Final = {(390, "light"), (1280, "dark")}
-"""Axe is slow, so it checks two variants: colors depend only on the theme, and sizes only on the width."""
+VARIANTS: Final = ((390, "light"), (1280, "dark"))
+"""Two variants cover both themes and widths, because colors depend only on the theme, and sizes only on the width."""
+
+SCREENSHOT_VARIANTS: Final = ((390, "dark"), (1280, "light"))
 
 AXE: Final = {"resultTypes": ["violations"], "rules": {"target-size": {"enabled": True}}}
 """All rules, including the WCAG 2.2 rule that is off by default."""
 
 AXE_CONTEXT: Final = {"exclude": [["tbody tr:nth-child(n + 20)"]]}
 """Axe checks only the first rows of a long table."""
+
+RUN_AXE: Final = "async ([context, options]) => ({ violations: (await axe.run(context, options)).violations })"
 
 
 def chromium_path() -> str:
@@ -63,12 +67,16 @@ def new_context(browser: Browser, **options: Any) -> BrowserContext:
     return context
 
 
-class Site:
-    """A cluster and its web server. Only the tests that use a browser need `browser`."""
+class StoppedCluster(NamedTuple):
+    directory: Path
+    config: ClusterConfig
 
-    def __init__(self, cluster: RunningCluster | InProcessCluster, browser: Browser | None = None) -> None:
+
+class Site:
+    """A cluster and its web server."""
+
+    def __init__(self, cluster: RunningCluster | InProcessCluster | StoppedCluster) -> None:
         self.cluster = cluster
-        self.browser = browser
         self.url = page_url(cluster.config)
 
     def run(self, *arguments: object, code: int = 0) -> str:
@@ -79,9 +87,9 @@ class Site:
         wait_for(lambda: (fetch_status(self.url) or {}).get("read", {}).get("rooms", 0) >= seq, "the news on the pages")
         return process.stdout
 
-    def rows(self, *arguments: object) -> list[Any]:
+    def rows(self, *arguments: object, code: int = 0) -> list[Any]:
         """Run a command with `-o json` and return its rows."""
-        return json_lines(self.run(*arguments, "-o", "json"))
+        return json_lines(self.run(*arguments, "-o", "json", code=code))
 
     def new_link(self, *principals: str) -> str:
         """Return a new sign-in link, as `aulario web link` does. By default it grants all of the cluster's keys."""
@@ -113,9 +121,11 @@ class Site:
 class Visitor:
     """Opens each page in its own browser context, and collects console warnings and errors."""
 
-    def __init__(self, site: Site, screenshots: Path | None) -> None:
+    def __init__(self, site: Site, browser: Browser, screenshots: Path | None) -> None:
         self.complaints: list[str] = []
         self._site = site
+        self._browser = browser
+        self._shown: Page | None = None
         self._screenshots = screenshots
         self._contexts: list[BrowserContext] = []
 
@@ -125,44 +135,83 @@ class Visitor:
     ) -> Page:  # fmt: skip
         """Load a page. Extra options are passed to the browser context."""
         context = new_context(
-            self._site.browser, base_url=self._site.url, locale=LANGUAGES[language], color_scheme=theme,
+            self._browser, base_url=self._site.url, locale=LANGUAGES[language], color_scheme=theme,
             viewport={"width": width, "height": WIDTHS[width]},
             storage_state=self._site.signed_in if signed_in else None, **options,
         )  # fmt: skip
         self._contexts.append(context)
         page = context.new_page()
-        page.on("console", self._record_console_message)
-        page.on("pageerror", lambda error: self.complaints.append(str(error)))
+        self._watch_console(page)
         page.goto(path)
         return page
 
-    def check_look(self, page: Page, name: str) -> None:
-        """Check the page for horizontal overflow in both themes and widths, and Spanish pages for axe violations.
+    def show(self, client: Client) -> Page:
+        """Open an HTTP client's current page, with its session, and return the browser's tab.
 
-        With `--screenshots`, save a screenshot of each variant under `name`.
+        All calls share one tab, which is much cheaper than a new context. Do not add routes or scripts to it.
         """
+        page = _shared_tab(self._browser)
+        if self._shown is None:
+            self._shown = page
+            self._watch_console(page)
+        cookies = {"aulario-language": client.find("html")["lang"], **client.cookies}
+        if cookies != {cookie["name"]: cookie["value"] for cookie in page.context.cookies()}:
+            self._leave_page(page)  # it would react to the change of session
+            page.context.clear_cookies()
+            url = self._site.url
+            page.context.add_cookies([{"name": name, "value": value, "url": url} for name, value in cookies.items()])
+        page.set_viewport_size({"width": 1280, "height": WIDTHS[1280]})
+        response = client.response
+        if response.method == "POST":  # posting again could have another result
+            replay = {"status": response.status, "headers": dict(response.headers), "body": response.content}
+            page.route("**", lambda route: route.fulfill(**replay), times=1)
+        page.goto(response.url)
+        return page
+
+    def check_look(self, page: Page | Client, name: str) -> None:
+        """Check the page for horizontal overflow at both widths, and a Spanish page for axe violations in both themes.
+
+        With `--screenshots`, save a screenshot of each theme and width under `name`.
+        """
+        page = self.show(page) if isinstance(page, Client) else page
         page.wait_for_load_state()  # the layout depends on the style sheets
         language = page.evaluate("document.documentElement.lang")
-        for width, height in WIDTHS.items():
-            page.set_viewport_size({"width": width, "height": height})
-            for theme in THEMES:
-                page.emulate_media(color_scheme=theme)  # type: ignore[arg-type]
-                variant = f"{name}-{language}-{width}-{theme}"
-                if self._screenshots is not None:
-                    self._screenshots.mkdir(parents=True, exist_ok=True)
-                    page.screenshot(path=self._screenshots / f"{variant}.png", full_page=True)
-                fits = "width => innerWidth === width && document.documentElement.scrollWidth <= width"
-                try:
-                    page.wait_for_function(fits, arg=width, timeout=WITHIN_S * 1_000)  # a busy browser is slow
-                except TimedOut:
-                    pytest.fail(f"{variant} is wider than its window")
-                if language == "es" and (width, theme) in AXE_VARIANTS:
-                    report = Axe().run(page, AXE_CONTEXT, AXE)
-                    assert report.violations_count == 0, f"{variant}: {report.generate_report()}"
+        if language == "es":
+            page.evaluate(AXE_SCRIPT)
+        for width, theme in VARIANTS + (SCREENSHOT_VARIANTS if self._screenshots else ()):
+            page.set_viewport_size({"width": width, "height": WIDTHS[width]})
+            page.emulate_media(color_scheme=theme)  # type: ignore[arg-type]
+            variant = f"{name}-{language}-{width}-{theme}"
+            if self._screenshots is not None:
+                self._screenshots.mkdir(parents=True, exist_ok=True)
+                page.screenshot(path=self._screenshots / f"{variant}.png", full_page=True)
+            fits = "width => innerWidth === width && document.documentElement.scrollWidth <= width"
+            try:
+                page.wait_for_function(fits, arg=width, timeout=WITHIN_S * 1_000)  # a busy browser is slow
+            except TimedOut:
+                pytest.fail(f"{variant} is wider than its window")
+            if language == "es":
+                report = AxeResults(page.evaluate(RUN_AXE, [AXE_CONTEXT, AXE]))
+                assert report.violations_count == 0, f"{variant}: {report.generate_report()}"
 
     def close(self) -> None:
+        if self._shown is not None:
+            self._shown.remove_listener("console", self._record_console_message)
+            self._shown.remove_listener("pageerror", self._record_error)
+            self._leave_page(self._shown)
         for context in self._contexts:
             context.close()
+
+    def _leave_page(self, page: Page) -> None:
+        """Stop a page's scripts. Going to about:blank would also end its renderer process, which is slow to start."""
+        page.goto(f"{self._site.url}/static/icon.svg")
+
+    def _watch_console(self, page: Page) -> None:
+        page.on("console", self._record_console_message)
+        page.on("pageerror", self._record_error)
+
+    def _record_error(self, error: Error) -> None:
+        self.complaints.append(str(error))
 
     def _record_console_message(self, message: ConsoleMessage) -> None:
         url = message.location["url"]
@@ -171,13 +220,25 @@ class Visitor:
             self.complaints.append(f"{url}: {message.text}")
 
 
+_shared_tabs: list[Page] = []
+
+
+def _shared_tab(browser: Browser) -> Page:
+    if not _shared_tabs or _shared_tabs[0].is_closed():
+        # Chromium takes a replayed response for one from the internet, and would block its WebSocket to this machine.
+        context = new_context(browser, locale=LANGUAGES["es"], permissions=["local-network-access"])
+        _shared_tabs[:] = [context.new_page()]
+    return _shared_tabs[0]
+
+
 @contextmanager
-def pages_of(directory: Path) -> Iterator[None]:
+def pages_of(directory: Path) -> Iterator[Site]:
     """Run the web server of a stopped cluster."""
-    pages = spawn("web", "--dir", directory, stderr=directory / "web.stderr")
-    wait_for(lambda: fetch_status(page_url(config_in_force(directory))), "pages that answer")
-    yield
-    pages.terminate()
-    assert pages.wait(WITHIN_S) == 0
-    assert pages.stdout is not None
-    pages.stdout.close()
+    site = Site(StoppedCluster(directory, config_in_force(directory)))
+    with spawn("web", "--dir", directory, stderr=directory / "web.stderr") as pages:
+        try:
+            wait_for(lambda: fetch_status(site.url), "pages that answer")
+            yield site
+        finally:
+            pages.terminate()
+        assert pages.wait(WITHIN_S) == 0

@@ -2,23 +2,20 @@
 
 from __future__ import annotations
 
-from types import SimpleNamespace
-
 import pytest
 from playwright.sync_api import expect
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
-from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import free_base_port
 from tests.process.running_cluster import aulario, wait_for
 from tests.unit.rooms.decisions.test_dated_bookings import TODAY
-from tests.web.site import Site, pages_of
+from tests.web.site import pages_of
 from tests.web.test_public_timetable import DAY, campus_with
 
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory, browser):
+def site(tmp_path_factory):
     directory, campus = tmp_path_factory.mktemp("c"), campus_with("Arts", 7)
     assert aulario("init", "--dir", directory, "--faculties", 2, "--base-port", free_base_port()).returncode == 0
     with (directory / "aulario.toml").open("a") as file:
@@ -28,11 +25,11 @@ def site(tmp_path_factory, browser):
     log.close()
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("AULARIO_NOW", f"{TODAY} 09:00")
-        with pages_of(directory):
-            yield Site(SimpleNamespace(directory=directory, config=config_in_force(directory)), browser)
+        with pages_of(directory) as stopped_site:
+            yield stopped_site
 
 
-def test_operator_creates_a_link_by_keyboard_and_its_code_works_without_javascript(visit):
+def test_operator_creates_a_link_by_keyboard_and_its_code_works_without_javascript(visit, browse):
     page = visit("/sistema")
     page.get_by_role("link", name="Enlaces de acceso").click()
     page.get_by_label("Persona").fill("Luisa Ortega")
@@ -43,29 +40,27 @@ def test_operator_creates_a_link_by_keyboard_and_its_code_works_without_javascri
     expect(page.get_by_label("Enlace para Luisa Ortega")).to_be_focused()
     visit.check_look(page, "sign-in-links")
 
-    coordinator = visit("/entrar", signed_in=False, java_script_enabled=False)
-    coordinator.get_by_label("Código").fill(page.locator(".new-link .code").inner_text())
-    coordinator.get_by_label("Código").press("Enter")
-    expect(coordinator.locator(".who .name")).to_have_text("Luisa Ortega")
+    coordinator = browse("/entrar", signed_in=False)
+    coordinator.fill("Código", page.locator(".new-link .code").inner_text())
+    coordinator.press_enter("Código")
+    assert coordinator.text(".who .name") == "Luisa Ortega"
     page.get_by_role("button", name="Revocar: Luisa Ortega").click()
     expect(page.locator("#links")).to_have_count(0)
     coordinator.reload()
-    expect(coordinator.locator("#sign-in")).to_be_visible()
+    assert coordinator.count("#sign-in") == 1
 
 
-def test_start_page_leads_to_the_form_that_dismisses_a_denied_request(visit):
-    page = visit("/hoy")
-    expect(page.get_by_role("link", name="Descartar")).to_be_visible()
-    visit.check_look(page, "today-denied")
-    page.get_by_role("link", name="Descartar").click()
-    expect(page.locator("h1")).to_have_text("Descartar la solicitud de Arts denied")
-    visit.check_look(page, "dismiss")
+def test_start_page_leads_to_the_form_that_dismisses_a_denied_request(browse, check_look):
+    page = browse("/hoy")
+    page.click("Descartar")
+    assert page.text("h1") == "Descartar la solicitud de Arts denied"
+    check_look(page, "dismiss")
 
 
-def test_visitor_goes_from_the_day_to_a_courses_week(visit):
-    page = visit(f"/horario?fecha={DAY}", signed_in=False)
-    wait_for(lambda: page.reload() and not page.locator(".note.warning").count(), "a timetable that is up to date")
-    visit.check_look(page, "public-day")
-    page.get_by_role("link", name="Botany").first.click()
-    expect(page.locator("h1")).to_have_text("Botany")
-    visit.check_look(page, "public-week")
+def test_visitor_goes_from_the_day_to_a_courses_week(browse, check_look):
+    page = browse(f"/horario?fecha={DAY}", signed_in=False)
+    wait_for(lambda: page.reload() and not page.count(".note.warning"), "a timetable that is up to date")
+    check_look(page, "public-day")
+    page.click(page.links("Botany")[0])
+    assert page.text("h1") == "Botany"
+    check_look(page, "public-week")

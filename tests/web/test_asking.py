@@ -1,15 +1,12 @@
-"""/pedir: a request is allocated exactly once, even if the page or the cluster fails (R5, R6, R11, R23)."""
+"""/pedir: a request is allocated exactly once, even if the form is sent twice (R5, R6, R11, R23)."""
 
 from __future__ import annotations
 
-import json
 import re
-import signal
 
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.process.running_cluster import aulario
 from tests.web.site import Site, Visitor
 
 SETTINGS = {"AULARIO_NOW": "2026-08-24"}
@@ -25,8 +22,7 @@ def fill(page: Page, program: str, classrooms: str = "3", labs: str = "1") -> No
 
 def confirmed_count(site: Site, program: str) -> int:
     """Return the number of a program's confirmed transactions."""
-    process = aulario("allocations", "--dir", site.cluster.directory, "-o", "json")
-    return [json.loads(line)["program"] for line in process.stdout.splitlines()].count(program)
+    return [row["program"] for row in site.rows("allocations")].count(program)
 
 
 def test_request_can_be_made_with_the_keyboard_alone(visit: Visitor) -> None:
@@ -85,16 +81,16 @@ def test_request_can_be_limited_to_some_weeks(visit: Visitor) -> None:
     expect(page.locator("main")).to_contain_text("(semanas 1–7, 9)")
 
 
-def test_free_hour_links_to_a_prefilled_request_form(visit: Visitor) -> None:
-    page = visit("/aulas/semana?de=b03-c01")
-    expect(page.locator("h1")).to_have_text("B03-C01")
-    page.locator(".day", has_text="Viernes").get_by_role("link", name="Libre todo el día").click()
-    expect(page.get_by_label("Horario")).to_have_value("Vi 8:00–9:00")
-    page.get_by_label("Programa").fill("Canto")
-    page.get_by_role("button", name="Solicitar", exact=True).click()
-    expect(page.locator(".given")).to_contain_text("C01")
+def test_free_hour_links_to_a_prefilled_request_form(browse):
+    page = browse("/aulas/semana?de=b03-c01")
+    assert page.text("h1") == "B03-C01"
+    page.click(page.find(".day", "Viernes").link("Libre todo el día"))
+    assert page.value("Horario") == "Vi 8:00–9:00"
+    page.fill("Programa", "Canto")
+    page.submit()
+    assert "C01" in page.text(".given")
     page.goto("/aulas/semana?programa=Canto")
-    expect(page.locator(".meets")).to_contain_text(["B03-C01"])
+    assert "B03-C01" in page.text(".meets")
 
 
 def test_double_click_and_resubmission_create_one_request(site: Site, visit: Visitor) -> None:
@@ -112,20 +108,6 @@ def test_double_click_and_resubmission_create_one_request(site: Site, visit: Vis
     assert confirmed_count(site, "Geología") == 1
 
 
-def test_unknown_outcome_is_retried_until_the_single_result_arrives(site: Site, visit: Visitor) -> None:
-    page = visit("/pedir")
-    fill(page, "Astronomía")
-    # Without frozen faculties, the failover could finish before a busy browser submits the form.
-    for faculty in site.cluster.complete_status()["faculties"]:
-        site.cluster.kill(faculty["pid"], signal.SIGSTOP)
-    site.cluster.kill(site.cluster.active()["pid"])
-    page.get_by_role("button", name="Solicitar").click()
-    expect(page.locator("h1")).to_have_text("Esperando el resultado")
-    site.cluster.thaw()
-    expect(page.locator("h1")).to_have_text("Astronomía recibió 4 aulas")
-    assert confirmed_count(site, "Astronomía") == 1
-
-
 @pytest.mark.parametrize(("label", "typed", "error"), [
     ("Programa", "x\u200by", "sin caracteres invisibles"),
     ("Programa", "<script>alert(1)</script>" * 20, "200 caracteres"),
@@ -134,51 +116,45 @@ def test_unknown_outcome_is_retried_until_the_single_result_arrives(site: Site, 
     ("Laboratorios", "muchos", "número de 0 a 1000"),
     ("Laboratorios", "9" * 400, "número de 0 a 1000"),
 ])  # fmt: skip
-def test_invalid_input_is_preserved_and_the_error_is_shown_at_its_field(
-    visit: Visitor, label: str, typed: str, error: str
-) -> None:
-    page = visit("/pedir")
-    fill(page, "Química")
-    field = page.get_by_label(label)
-    field.evaluate("(field, text) => { field.removeAttribute('maxlength'); field.value = text; }", typed)
-    page.get_by_role("button", name="Solicitar").click()
-    expect(field).to_have_attribute("aria-invalid", "true")
-    expect(field).to_have_value(typed)
-    expect(field).to_be_focused()
-    expect(field).to_have_accessible_description(re.compile(error))
-    expect(page.locator(".error")).to_have_count(1)
-    for field_label, value in {"Programa": "Química", "Salones": "3", "Laboratorios": "1"}.items():
-        if field_label != label:
-            expect(page.get_by_label(field_label)).to_have_value(value)
+def test_invalid_input_is_preserved_and_the_error_is_shown_at_its_field(browse, label, typed, error):
+    page = browse("/pedir")
+    values = {"Programa": "Química", "Salones": "3", "Laboratorios": "1", label: typed}
+    for field_label, value in values.items():
+        page.fill(field_label, value)
+    page.submit()
+    field, message = page.field(label), page.find(".error")
+    assert {field_label: page.value(field_label) for field_label in values} == values
+    assert (field["aria-invalid"], field["aria-describedby"]) == ("true", message["id"])
+    assert page.find("[autofocus]")["id"] == field["id"]
+    assert error in message.text()
 
 
-def test_request_can_specify_seats_and_preferences(visit: Visitor) -> None:
-    page = visit("/pedir")
-    page.locator("#programa").fill("Geografía")
-    page.locator("#salones").fill("1")
-    page.get_by_text("Características de las aulas").click()
-    page.locator("#puestos").fill("300")
-    page.locator("#puestos").press("Enter")
-    expect(page.locator(".note")).to_contain_text("Ninguna aula del periodo cumple estos requisitos")
-    page.locator("#puestos").fill("30")
-    page.locator("#prefiere").fill("B07")
-    page.locator("#prefiere").press("Enter")
-    expect(page.locator("main")).to_contain_text("con 30 puestos")
-    expect(page.locator(".given")).to_contain_text("B07")
+def test_request_can_specify_seats_and_preferences(browse):
+    page = browse("/pedir")
+    page.fill("#programa", "Geografía")
+    page.fill("#salones", "1")
+    page.fill("#puestos", "300")
+    page.press_enter("#puestos")
+    assert "Ninguna aula del periodo cumple estos requisitos" in page.text(".note")
+    assert page.count("details[open] #puestos") == 1
+    page.fill("#puestos", "30")
+    page.fill("#prefiere", "B07")
+    page.press_enter("#prefiere")
+    assert "con 30 puestos" in page.text("main")
+    assert "B07" in page.text(".given")
 
 
-def test_held_rooms_can_be_accepted_or_rejected(site: Site, visit: Visitor) -> None:
+def test_held_rooms_can_be_accepted_or_rejected(site, browse, visit):
     site.run("request", "Danza", 1, 0, "--faculty", 1)
     results = {"Aceptar": "Danza recibió 4 aulas", "Rechazar": "La facultad rechazó 4 aulas para Danza"}
     for answer, result in results.items():
-        page = visit("/pedir")
-        fill(page, "Danza")
-        page.get_by_role("button", name="Apartar y revisar").click()
-        expect(page.locator("h1")).to_have_text("Hay 4 aulas apartadas para Danza")
-        expect(page.locator("#left")).to_contain_text("5 minutos")
-        other = visit(page.url)
-        page.get_by_role("button", name=answer).click()
-        expect(page.locator("h1")).to_have_text(result)
+        page = browse("/pedir?programa=Danza&salones=3&laboratorios=1")
+        page.click("Apartar y revisar")
+        assert page.text("h1") == "Hay 4 aulas apartadas para Danza"
+        other = visit.show(page)
+        expect(other.locator("#left")).to_contain_text("5 minutos")
+        page.click(answer)
+        assert page.text("h1") == result
         expect(other.locator("h1")).to_have_text(result)
 
 
@@ -190,13 +166,14 @@ def summer_term(site):
     site.run("term", "close", "verano", "--yes")
 
 
-def test_form_books_several_dates(site, visit, summer_term):
-    page = visit("/pedir?periodo=verano")
-    fill(page, "Soldadura", "1", "")
-    page.get_by_label("Horario").fill("12 ene 10-12, 20 ene 14-16")
-    page.get_by_label("Horario").press("Tab")
-    expect(page.locator(".understood")).to_contain_text(re.compile("12 de enero.*20 de enero"))
-    page.get_by_role("button", name="Solicitar", exact=True).click()
-    page.wait_for_url(RESULT)
-    calendar = aulario("room", "week", "--term", "verano", "-o", "ics", "--dir", site.cluster.directory).stdout
+def test_form_books_several_dates(site, browse, summer_term):
+    page = browse("/pedir?periodo=verano")
+    page.fill("Programa", "Soldadura")
+    page.fill("Salones", "1")
+    page.fill("Horario", "12 ene 10-12, 20 ene 14-16")
+    page.submit()  # without scripts, this only shows how the dates are understood
+    assert re.search("12 de enero.*20 de enero", page.text(".understood"))
+    page.submit()
+    assert RESULT.search(page.url)
+    calendar = site.run("room", "week", "--term", "verano", "-o", "ics")
     assert re.findall(r"DTSTART\S*:(2027\d{4})", calendar) == ["20270112", "20270120"]

@@ -6,8 +6,8 @@ import os
 import ssl
 from base64 import b64encode
 from collections.abc import Iterator
-from contextlib import suppress
-from http.client import HTTPSConnection
+from contextlib import closing, suppress
+from http.client import HTTPResponse, HTTPSConnection
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -25,7 +25,7 @@ from ops.lab.scratch_directory import free_base_port
 from ops.web.authentication import UserSessions
 from tests.process.running_cluster import aulario
 from tests.web.nginx import HOST, NOBODYS_GROUP, Addresses, nginx
-from tests.web.site import chromium, new_context, pages_of
+from tests.web.site import chromium_path, new_context, pages_of
 
 WEB = f"""
 [web]
@@ -82,10 +82,26 @@ def proxy(directory: Path, socket_directory: Path) -> Iterator[Addresses]:
 
 
 @pytest.fixture(scope="module")
-def visitor(proxy: Addresses) -> Iterator[Browser]:
+def mapped_browser(browser: Browser, proxy: Addresses) -> Iterator[Browser]:
     """Launch a browser that resolves the proxy's host name."""
-    with chromium(proxy.mapped) as browser:
-        yield browser
+    with closing(browser.browser_type.launch(executable_path=chromium_path(), args=[proxy.mapped])) as launched:
+        yield launched
+
+
+@pytest.fixture
+def visitor(mapped_browser: Browser) -> Iterator[Browser]:
+    """Close each test's pages, which would keep polling."""
+    yield mapped_browser
+    for context in mapped_browser.contexts:
+        context.close()
+
+
+def get(port: int, path: str, headers: dict[str, str]) -> tuple[HTTPResponse, bytes]:
+    """Send a request to a proxy without a browser, and return the response and its body."""
+    with closing(HTTPSConnection("127.0.0.1", port, context=ssl._create_unverified_context())) as connection:
+        connection.request("GET", path, headers={"Host": HOST, **headers})
+        response = connection.getresponse()
+        return response, response.read()
 
 
 def visit(browser: Browser, url: str, name: str | None, **options: Any) -> Page:
@@ -156,20 +172,16 @@ def test_proxy_sign_in_also_signs_in_to_the_chat(visitor: Browser) -> None:
     expect(eva.locator("main")).to_contain_text("Todavía no tiene cuenta de mensajería")
 
 
-def test_calendar_feeds_pass_both_proxies_without_sign_in(visitor: Browser, proxy: Addresses) -> None:
-    page = new_context(visitor, ignore_https_errors=True).new_page()
+def test_calendar_feeds_pass_both_proxies_without_sign_in(proxy: Addresses) -> None:
     for port in (proxy.service, proxy.passwords):
-        answer = page.goto(f"{proxy.url(port)}/calendario/unknown.ics")
-        assert answer is not None
-        assert (answer.status, answer.text()) == (404, "This calendar does not exist or was revoked.")
+        response, body = get(port, "/calendario/unknown.ics", {})
+        assert (response.status, body) == (404, b"This calendar does not exist or was revoked.")
 
 
-def test_the_api_passes_both_proxies_without_sign_in(visitor: Browser, proxy: Addresses) -> None:
-    page = new_context(visitor, ignore_https_errors=True, extra_http_headers={"X-Remote-User": "ana"}).new_page()
+def test_the_api_passes_both_proxies_without_sign_in(proxy: Addresses) -> None:
     for port in (proxy.service, proxy.passwords):
-        answer = page.goto(f"{proxy.url(port)}/api/rooms")
-        assert answer is not None
-        assert (answer.status, answer.headers["www-authenticate"]) == (401, "Bearer")
+        response, _ = get(port, "/api/rooms", {"X-Remote-User": "ana"})
+        assert (response.status, response.headers["www-authenticate"]) == (401, "Bearer")
 
 
 def test_public_timetable_passes_both_proxies_and_opens_no_other_page(visitor: Browser, proxy: Addresses) -> None:
@@ -185,10 +197,8 @@ def test_public_timetable_passes_both_proxies_and_opens_no_other_page(visitor: B
         assert all("/horario" in url and status < 400 for url, status in replies.items()), replies
         # nginx matches the last two paths with the block of the timetable, but forwards them as they are.
         for path in ("/aulas", "/horarios", "/horario/..%2Faulas", "/solicitudes/..%2Fhorario", "/x/..%2Fhorario/"):
-            connection = HTTPSConnection("127.0.0.1", port, context=ssl._create_unverified_context())
-            connection.request("GET", path, headers={"Host": HOST, **claims})
-            assert connection.getresponse().status in (302, 303, 401), path
-            connection.close()
+            response, _ = get(port, path, claims)
+            assert response.status in (302, 303, 401), path
 
 
 def test_identity_headers_sent_by_the_browser_are_ignored(visitor: Browser, proxy: Addresses, directory: Path) -> None:

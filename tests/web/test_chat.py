@@ -8,10 +8,11 @@ import signal
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from io import BytesIO
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import BrowserContext, JSHandle, Page, expect
+from playwright.sync_api import Browser, BrowserContext, JSHandle, Page, expect
 from python_calamine import CalamineWorkbook
 
 from nodes.chat.wire import ShowGroup
@@ -29,7 +30,7 @@ PROGRAM = "Ingeniería de Sistemas"
 
 
 @pytest.fixture
-def window(site: Site) -> Iterator[BrowserContext]:
+def window(site: Site, browser: Browser) -> Iterator[BrowserContext]:
     """Provide a browser once the users of earlier tests have left, so that it shows no notices of their departure."""
     location = place_of(site.cluster.directory)
 
@@ -39,7 +40,7 @@ def window(site: Site) -> Iterator[BrowserContext]:
         return not group["here"]
 
     wait_for(is_empty, "a group without users")
-    context = new_context(site.browser, locale="es-CO")
+    context = new_context(browser, locale="es-CO")
     yield context
     context.close()
 
@@ -133,7 +134,7 @@ def test_reload_keeps_messages_and_causes_no_presence_notice(site: Site, window:
 
 
 def test_reopened_tab_shows_unread_and_unsent_messages(site: Site, window: BrowserContext) -> None:
-    ana, phone = enter(site, window, "user ana"), new_context(site.browser, locale="es-CO")
+    ana, phone = enter(site, window, "user ana"), new_context(window.browser, locale="es-CO")
     luis = enter(site, phone, "user luis", "Avisos")
     for text in ("primera noticia", "segunda noticia"):
         write(ana, text)
@@ -158,12 +159,12 @@ def test_reopened_tab_shows_unread_and_unsent_messages(site: Site, window: Brows
     phone.close()
 
 
-def test_signed_out_chat_page_only_offers_sign_in(site: Site, visit: Visitor) -> None:
-    page = visit("/chat/ana/")
-    expect(page.locator("main")).to_contain_text("enlace personal")
-    page.locator("#code").fill("0000-0000-0000-0000")
-    page.locator("#code").press("Enter")
-    expect(page.locator(".error")).to_be_visible()
+def test_signed_out_chat_page_only_offers_sign_in(browse):
+    page = browse("/chat/ana/")
+    assert "enlace personal" in page.text("main")
+    page.fill("#code", "0000-0000-0000-0000")
+    page.press_enter("#code")
+    assert page.text(".error")
 
 
 def test_a_revoked_key_ends_the_session(site: Site, window: BrowserContext) -> None:
@@ -283,7 +284,7 @@ def test_two_devices_of_one_user_show_the_same_messages_in_their_own_languages(
     site: Site, window: BrowserContext
 ) -> None:
     ana, phone = enter(site, window, "user ana"), enter(site, window, "user luis")
-    english_context = new_context(site.browser, locale="en-GB")
+    english_context = new_context(window.browser, locale="en-GB")
     computer = english_context.new_page()
     computer.goto(link_of(place_of(site.cluster.directory), Principal("user", "luis")))
     expect(computer.locator("#state")).to_have_text("Connected")
@@ -304,7 +305,7 @@ def test_frozen_browser_goes_offline_and_catches_up_after_resuming(site: Site, w
     write(ana, "antes")
     expect(ana.locator("#here")).not_to_contain_text("luis")  # he may have been here in another test
     notices = record_notices(ana)
-    laptop = site.browser.browser_type.launch(executable_path=chromium_path())
+    laptop = window.browser.browser_type.launch(executable_path=chromium_path())
     luis = enter(site, new_context(laptop, locale="es-CO"), "user luis")
     expect_notice(notices, "luis está aquí")
     write(ana, "visto")
@@ -348,7 +349,7 @@ def test_resending_a_message_with_unknown_outcome_stores_it_once(site: Site, win
 
 
 def test_offline_messages_are_kept_until_sent_or_discarded(site: Site, window: BrowserContext) -> None:
-    luis, offline_context = enter(site, window, "user luis"), new_context(site.browser, locale="es-CO")
+    luis, offline_context = enter(site, window, "user luis"), new_context(window.browser, locale="es-CO")
     ana = enter(site, offline_context, "user ana")
     offline_context.set_offline(offline=True)
     write(ana, "en el túnel")
@@ -475,26 +476,30 @@ def test_presence_in_a_large_group_is_shown_as_a_count_instead_of_names(
     expect(ana.locator("#notice")).to_have_text("Se fueron 12 personas")
 
 
-def test_operators_make_links_that_open_a_session_of_30_days(site: Site, visit: Visitor) -> None:
-    operator = visit("/mensajes")
+def test_operators_make_links_that_open_a_session_of_30_days(browse, visit):
+    operator = browse("/mensajes")
     visit.check_look(operator, "chat-people")
-    operator.get_by_role("searchbox").fill("lui")
-    operator.keyboard.press("Enter")
-    operator.wait_for_url("**/mensajes?q=lui")  # the unfiltered page has the same button
-    with operator.expect_event("load"):
-        operator.get_by_role("button", name="Crear un enlace para luis").click()
-    lead, link_box = (operator.locator(selector).bounding_box() for selector in (".lead", ".note"))
-    assert lead is not None and link_box is not None
+    operator.fill("[type=search]", "lui")
+    operator.press_enter("[type=search]")
+    assert operator.url.endswith("/mensajes?q=lui")
+    operator.click("Crear un enlace para luis")
+    shown = visit.show(operator)
+    lead, link_box = (shown.locator(selector).bounding_box() for selector in (".lead", ".note"))
     assert link_box["y"] - lead["y"] - lead["height"] > 10, "the box of the link touches the text above it"
-    link = operator.locator(".command").inner_text()
+
+    link = operator.text(".command")
     luis = visit(link, signed_in=False)
     expect(luis.locator("#state")).to_have_text("Conectado")
     [session] = [cookie for cookie in luis.context.cookies() if cookie["name"].endswith("-luis")]
     assert session["expires"] - time.time() > 29 * 24 * 3600
-    expect(visit(link, signed_in=False).locator(".error")).to_contain_text("ya se usó")
-    with operator.expect_download() as download:
-        operator.get_by_role("button", name="Descargar un enlace").click()
-    rows = CalamineWorkbook.from_path(download.value.path()).get_sheet_by_index(0).to_python()
+    url, _, code = link.partition("#")
+    second_use = browse(url, signed_in=False)
+    second_use.fill("#code", code)
+    second_use.submit()
+    assert "ya se usó" in second_use.text(".error")
+
+    download = operator.click("Descargar un enlace")
+    rows = CalamineWorkbook.from_filelike(BytesIO(download.content)).get_sheet_by_index(0).to_python()
     assert [row[0] for row in rows[1:]] == ["luis"]
 
 

@@ -3,268 +3,252 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
+from io import BytesIO
 
-from playwright.sync_api import Page, expect
+from playwright.sync_api import expect
 from python_calamine import CalamineWorkbook
-
-from nodes.rooms.clients.operator_client import ask_servers
-from nodes.rooms.wire.schema import DatesRequest
-from nodes.transport.curve import security_of
-from nodes.transport.sockets import context
-from ops.rooms.operator_requests import OPERATOR
-from tests.process.running_cluster import aulario
-from tests.web.site import Site, Visitor
 
 SETTINGS = {"AULARIO_NOW": "2026-08-24"}
 
 
-def preview_and_confirm(page: Page, reason: str) -> None:
-    page.locator("#motivo").fill(reason)
-    page.locator("button.main").click()
-    expect(page.locator("#summary")).to_contain_text("Aún no ha cambiado nada.")
-    page.locator("button.main").click()
-    expect(page.locator("#summary")).to_contain_text("Hecho.")
+def preview(page, reason, *rooms):
+    for room in rooms:
+        page.check(f'[name=elegida][value="{room}"]')
+    page.fill("#motivo", reason)
+    page.submit()
 
 
-def correct(page: Page, room: str, act: str, *chosen: str, reason: str = "inundación") -> None:
+def preview_and_confirm(page, reason, *rooms):
+    preview(page, reason, *rooms)
+    assert "Aún no ha cambiado nada." in page.text("#summary")
+    page.submit()
+    assert "Hecho." in page.text("#summary")
+
+
+def correct(page, room, action, *rooms, reason="inundación"):
     page.goto(f"/aulas?periodo=2030-1&aula={room}")
-    page.get_by_role("link", name=act).click()
-    for chosen_room in chosen:
-        page.locator(f'input[value="{chosen_room}"]').check()
-    preview_and_confirm(page, reason)
+    page.click(action)
+    preview_and_confirm(page, reason, *rooms)
 
 
-def test_rooms_are_moved_swapped_closed_and_reopened(site: Site, visit: Visitor) -> None:
+def test_rooms_are_moved_swapped_closed_and_reopened(site, browse, visit):
     for program, classrooms, labs in (("Biología", 2, 0), ("Física", 1, 1)):
         site.run("request", program, classrooms, labs, "--faculty", 2, "--term", "2030-1")
-    page = visit("/aulas")
-    detail = page.locator("#detail")
+    page, room_url = browse("/aulas"), "/aulas?periodo=2030-1&aula=B02-C05"
     correct(page, "B01-C01", "Mover", "B02-C05")
-    page.goto("/aulas?periodo=2030-1&aula=B02-C05")
-    expect(detail).to_contain_text("Biología")
-    page.get_by_role("link", name="Intercambiar").click()
-    expect(page.locator('[name="elegida"]')).to_have_count(1)  # neither Biología's other room nor a lab
-    correct(page, "B02-C05", "Intercambiar", "B01-C03")
-    page.goto("/aulas?periodo=2030-1&aula=B02-C05")
-    expect(detail).to_contain_text("Física")
-    page.get_by_role("link", name="Cerrar").click()
-    expect(page.locator("button.main")).to_be_in_viewport()
-    visit.check_look(page, "correct")
-    page.locator("fieldset", has_text="B02").get_by_role("button", name="Todo el edificio").click()
-    expect(page.locator("#chosen")).to_contain_text("B02-C01, B02-C02")
-    preview_and_confirm(page, "obras")
-    page.get_by_role("link", name="Ver en el registro").click()
-    expect(page.locator("#moment aside")).to_contain_text("44 aulas quedaron cerradas")
-    page.goto("/aulas?periodo=2030-1&aula=B02-C05")
-    expect(page.locator("#plan a.closed")).to_have_count(44)
-    expect(detail).to_contain_text("obras")
+    page.goto(room_url)
+    assert "Biología" in page.text("#detail")
+    page.click("Intercambiar")
+    assert page.count("[name=elegida]") == 1  # neither Biología's other room nor a lab
+    preview_and_confirm(page, "inundación", "B01-C03")
+    page.goto(room_url)
+    assert "Física" in page.text("#detail")
+
+    page.click("Cerrar")
+    form = visit.show(page)
+    expect(form.locator("button.main")).to_be_in_viewport()
+    visit.check_look(form, "correct")
+    form.locator("fieldset", has_text="B02").get_by_role("button", name="Todo el edificio").click()
+    expect(form.locator("#chosen")).to_contain_text("B02-C01, B02-C02")
+    form.locator("#motivo").fill("obras")
+    for summary in ("Aún no ha cambiado nada.", "Hecho."):
+        form.locator("button.main").click()
+        expect(form.locator("#summary")).to_contain_text(summary)
+    page.goto(form.url)
+    page.click("Ver en el registro")
+    assert "44 aulas quedaron cerradas" in page.text("#moment aside")
+    page.goto(room_url)
+    assert page.count("#plan a.closed") == 44
+    assert "obras" in page.text("#detail")
+
     page.goto("/solicitudes?programa=Física&periodo=2030-1")
-    page.get_by_role("link", name="Física").first.click()
-    expect(page.locator(".story")).to_contain_text("en lugar de B02-C05: obras")
-    expect(page.locator(".given")).not_to_contain_text("B02")
-    explanation = page.locator(".why")
-    expect(explanation.locator("h2")).to_have_text("Por qué recibió B01-C03 B01-L01")
-    page.get_by_role("link", name="Cancelar la reserva").click()
-    page.locator("#motivo").fill("se canceló")
-    page.locator("button.main").click()
-    expect(explanation).to_have_text(
-        [re.compile("Por qué\\s*se canceló"), re.compile("Por qué recibió B01-C03 B01-L01")]
-    )
-    expect(page.locator(".story")).to_contain_text("Operación (local) canceló la reserva: se canceló")
-    expect(page.locator(".given")).to_have_count(0)
+    page.click("Física")
+    assert "en lugar de B02-C05: obras" in page.text(".story")
+    assert "B02" not in page.text(".given")
+    assert page.text(".why h2") == "Por qué recibió B01-C03 B01-L01"
+    page.click("Cancelar la reserva")
+    page.fill("#motivo", "se canceló")
+    page.submit()
+    cancellation, allocation = page.texts(".why")
+    assert re.search(r"Por qué\s*se canceló", cancellation) and "Por qué recibió B01-C03 B01-L01" in allocation
+    assert "Operación (local) canceló la reserva: se canceló" in page.text(".story")
+    assert page.count(".given") == 0
     correct(page, "B02-C05", "Reabrir", reason="terminaron")
-    page.goto("/aulas?periodo=2030-1&aula=B02-C05")
-    expect(detail).to_contain_text("libre")
+    page.goto(room_url)
+    assert "libre" in page.text("#detail")
 
 
-def test_sections_in_shared_rooms_can_be_moved(site: Site, visit: Visitor, tmp_path: Path) -> None:
+def test_sections_in_shared_rooms_can_be_moved(site, browse, visit):
     for group, when in (("01", "Lu 8-10"), ("02", "Ma 8-10")):
         by_hour = ("--when", when, "--group", group, "--seats", 35, "--term", "2030-3")
         site.run("request", "Danza", 1, 0, "--faculty", 2, *by_hour)
-    page = visit("/aulas/corregir?periodo=2030-3&accion=mover&aula=B01-C01")
-    expect(page.locator("main")).to_contain_text("Se mueven los 2.")
-    expect(page.locator("#chosen")).to_be_empty()
+    page = browse("/aulas/corregir?periodo=2030-3&accion=mover&aula=B01-C01")
+    assert "Se mueven los 2." in page.text("main")
     page.goto("/solicitudes?programa=Danza&periodo=2030-3")
-    page.get_by_role("link", name="Danza 02").click()
-    page.get_by_role("link", name="Cambiar de aula").click()
-    expect(page.locator("main li").first).to_contain_text("Danza 02 Ma 8:00–10:00, 35 estudiantes")
+    page.click("Danza 02")
+    page.click("Cambiar de aula")
+    assert "Danza 02 Ma 8:00–10:00, 35 estudiantes" in page.texts("main li")[0]
     preview_and_confirm(page, "ruido")
-    expect(page.locator("#placed tbody td").last).to_have_text(re.compile("^B01-C(?!01)"))
-    page.goto(f"/aulas?periodo=2030-3&aula={page.locator('#placed tbody td').last.inner_text()}")
-    page.get_by_role("link", name="Mover").click()
-    page.locator("label.soft input[value=B01-L01]").check()
-    expect(page.locator("#chosen")).to_have_text("B01-L01: 35 estudiantes, 24 puestos")
-    visit.check_look(page, "move")
-    page.locator('input[value="B02-C05"]').check()
-    expect(page.locator("#chosen")).to_have_text("B02-C05")
-    preview_and_confirm(page, "silla de ruedas")
+    new_room = page.texts("#placed tbody td")[-1]
+    assert re.match("B01-C(?!01)", new_room)
+
+    page.goto(f"/aulas?periodo=2030-3&aula={new_room}")
+    page.click("Mover")
+    form = visit.show(page)
+    expect(form.locator("#chosen")).to_be_empty()
+    form.locator("label.soft input[value=B01-L01]").check()
+    expect(form.locator("#chosen")).to_have_text("B01-L01: 35 estudiantes, 24 puestos")
+    visit.check_look(form, "move")
+    form.locator('input[value="B02-C05"]').check()
+    expect(form.locator("#chosen")).to_have_text("B02-C05")
+    preview_and_confirm(page, "silla de ruedas", "B02-C05")
     page.goto("/aulas?periodo=2030-3&aula=B02-C05")
-    expect(page.locator("#detail .story.at")).to_contain_text("Danza 02")
+    assert "Danza 02" in page.text("#detail .story.at")
     page.goto("/aulas/semana?periodo=2030-3&programa=Danza")
-    expect(page.locator(".meets")).to_have_text([re.compile("B01-C01.*01"), re.compile("B02-C05.*02")])
+    first, second = page.texts(".meets")
+    assert re.search("B01-C01.*01", first) and re.search("B02-C05.*02", second)
     page.goto("/aulas/corregir?periodo=2030-3&accion=cambiar&aula=B02-C05")
-    expect(page.locator(".choices")).to_have_text(re.compile("^\\s*B01-C01 Danza, "))
+    assert page.text(".choices").startswith("B01-C01 Danza, ")
     page.goto("/registro")
-    expect(page.locator("#moment aside")).to_contain_text("Un aula quedó compartida por horas.")
+    assert "Un aula quedó compartida por horas." in page.text("#moment aside")
+
     page.goto("/aulas/corregir?periodo=2030-3&accion=cerrar&aula=B01-C01")
-    expect(page.locator("#groups")).to_have_text("Grupos que tienen clase en estas aulas: 1")
-    page.locator('input[value="B02-C05"]').check()
-    expect(page.locator("#groups b")).to_have_text("2")
-    preview_and_confirm(page, "obras")
-    page.get_by_role("link", name="Ver en el registro").click()
-    expect(page.locator("#moment aside")).to_contain_text(re.compile("Danza 01: .* en lugar de B01-C01"))
-    with page.expect_download() as download:
-        page.get_by_role("link", name="Descargar los cambios de aula").click()
-    download.value.save_as(tmp_path / "moves.xlsx")
-    rows = CalamineWorkbook.from_path(tmp_path / "moves.xlsx").get_sheet_by_index(0).to_python()
-    assert sorted((row[0], row[1], row[4]) for row in rows[1:]) == [
-        ("Danza", "01", "B01-C01"), ("Danza", "02", "B02-C05"),
-    ]  # fmt: skip
+    form = visit.show(page)
+    expect(form.locator("#groups")).to_have_text("Grupos que tienen clase en estas aulas: 1")
+    form.locator('input[value="B02-C05"]').check()
+    expect(form.locator("#groups b")).to_have_text("2")
+    preview_and_confirm(page, "obras", "B02-C05")
+    page.click("Ver en el registro")
+    assert re.search("Danza 01: .* en lugar de B01-C01", page.text("#moment aside"))
+    download = page.click("Descargar los cambios de aula")
+    rows = CalamineWorkbook.from_filelike(BytesIO(download.content)).get_sheet_by_index(0).to_python()
+    moves = sorted((row[0], row[1], row[4]) for row in rows[1:])
+    assert moves == [("Danza", "01", "B01-C01"), ("Danza", "02", "B02-C05")]
 
 
-def test_closing_an_occupied_room_without_moving_explains_the_refusal(site: Site, visit: Visitor) -> None:
+def test_closing_an_occupied_room_without_moving_explains_the_refusal(site, browse):
     site.run("request", "Química", 2, 0, "--faculty", 2, "--term", "2030-2")
-    page = visit("/aulas?periodo=2030-2&q=Química")
-    room = page.locator("#plan a.taken:not(.away)").first.get_attribute("title") or ""
-    page.goto(f"/aulas/corregir?periodo=2030-2&accion=cerrar&aula={room.partition(',')[0]}")
-    page.locator('input[name="mudar"]').uncheck()
-    page.locator("#motivo").fill("obras")
-    page.locator("button.main").click()
-    expect(page.locator(".note")).to_contain_text("Marque «Trasladar a los ocupantes a otras aulas»")
-    expect(page.locator(".note")).to_contain_text("Ocupantes: Química.")
-    expect(page.locator('input[name="mudar"]')).not_to_be_checked()
-    expect(page.locator("#motivo")).to_have_value("obras")
+    page = browse("/aulas?periodo=2030-2&q=Química")
+    room = page.find_all("#plan a.taken:not(.away)")[0]["title"].partition(",")[0]
+    page.goto(f"/aulas/corregir?periodo=2030-2&accion=cerrar&aula={room}")
+    page.uncheck("[name=mudar]")
+    preview(page, "obras")
+    assert "Marque «Trasladar a los ocupantes a otras aulas»" in page.text(".note")
+    assert "Ocupantes: Química." in page.text(".note")
+    assert not page.is_checked("[name=mudar]")
+    assert page.value("#motivo") == "obras"
 
 
-def test_forms_left_open_change_only_the_requests_that_they_displayed(site: Site, visit: Visitor) -> None:
+def test_forms_left_open_change_only_the_requests_that_they_displayed(site, browse, check_look):
     term = "--term", "2030-4"
-
-    def submit(page: Page, *chosen: str) -> None:
-        for room in chosen:
-            page.locator(f'input[value="{room}"]').check()
-        page.locator("#motivo").fill("ruido")
-        page.locator("button.main").click()
-
-    def allocations() -> str:
-        return aulario("allocations", *term, "-o", "csv", "--dir", site.cluster.directory).stdout
-
     for program, rooms in (("Robótica", 2), ("Teatro", 1)):
         site.run("request", program, rooms, 0, "--faculty", 2, *term)
     form = "/aulas/corregir?periodo=2030-4&accion="
-    move, swap, close = (visit(form + act) for act in ("mover&aula=B01-C01", "cambiar&aula=B01-C03", "cerrar"))
-    release = visit("/solicitudes?programa=Robótica&periodo=2030-4")
-    release.get_by_role("link", name="Robótica").first.click()
-    release.get_by_role("link", name="Cancelar la reserva").click()
-    release.locator('input[value="B01-C02"]').uncheck()
-    preview = visit(form + "mover&aula=B01-C01")
-    submit(preview, "B01-C05")
-    expect(preview.locator("#summary")).to_be_visible()
-    close.evaluate("document.querySelector('button.main').removeAttribute('name')")  # applies without a preview
+    move, swap, close = (browse(form + act) for act in ("mover&aula=B01-C01", "cambiar&aula=B01-C03", "cerrar"))
+    release = browse("/solicitudes?programa=Robótica&periodo=2030-4")
+    release.click("Robótica")
+    release.click("Cancelar la reserva")
+    release.uncheck("B01-C02")
+    previewed = browse(form + "mover&aula=B01-C01")
+    preview(previewed, "ruido", "B01-C05")
+    assert previewed.text("#summary")
+    del close.find("button.main").node.attrs["name"]  # applies without a preview
+
     site.run("room", "move", "B01-C01", "B01-C09", *term, "--reason", "obras")
     site.run("request", "Pintura", 1, 0, "--faculty", 2, *term)
-    before = allocations()
+    before = site.run("allocations", *term, "-o", "csv")
     assert re.search("Pintura.*B01-C01", before)
-    for page, *rooms in ((move, "B01-C05"), (swap, "B01-C01"), (close, "B01-C01"), (preview,)):
-        submit(page, *rooms)
-        expect(page.locator("#conflicts td")).to_have_text(["Robótica", "B01-C01 B01-C02", "B01-C02 B01-C09"])
-    visit.check_look(move, "move-conflict")
-    submit(release)
-    expect(release.locator(".note")).to_contain_text("No se cambió nada")
-    assert allocations() == before
+    for page, *rooms in ((move, "B01-C05"), (swap, "B01-C01"), (close, "B01-C01"), (previewed,)):
+        preview(page, "ruido", *rooms)
+        assert page.texts("#conflicts td") == ["Robótica", "B01-C01 B01-C02", "B01-C02 B01-C09"]
+    check_look(move, "move-conflict")
+    preview(release, "ruido")
+    assert "No se cambió nada" in release.text(".note")
+    assert site.run("allocations", *term, "-o", "csv") == before
 
 
-def test_a_closure_of_two_weeks_is_previewed_shortened_and_undone_without_scripts(
-    site: Site, visit: Visitor, tmp_path: Path
-) -> None:
+def test_a_closure_of_two_weeks_is_previewed_shortened_and_undone(site, browse, check_look, tmp_path):
     (tmp_path / "rooms.csv").write_text("Room,Type,Building,Seats\nA1,classroom,A,60\nA2,classroom,A,30\n")
     site.run("term", "open", "2026-9", "--rooms", tmp_path / "rooms.csv", "--yes")
-    dates = DatesRequest("dates", "2026-9", "2026-08-31", "2026-12-18")
-    config = site.cluster.config
-    with context() as sockets:
-        servers = {server.name: server.requests for server in config.servers}
-        ask_servers(servers, dates, 30_000_000, context=sockets, security=security_of(config, OPERATOR))
+    site.run("term", "dates", "2026-9", "2026-08-31", "2026-12-18")
     site.run("request", "Álgebra", 1, 0, "--faculty", 1, "--term", "2026-9", "--seats", 50, "--when", "Lu Mi 8-10")
-    page = visit("/aulas/corregir?periodo=2026-9&accion=cerrar&aula=A1", java_script_enabled=False)
+    page = browse("/aulas/corregir?periodo=2026-9&accion=cerrar&aula=A1")
 
-    def limit(first: str, last: str) -> None:
-        page.locator("#desde").fill(first)
-        page.locator("#hasta").fill(last)
-        page.locator("#motivo").fill("pintura")
-        page.locator("button.main").click()
+    def limit(first, last):
+        page.fill("#desde", first)
+        page.fill("#hasta", last)
+        preview(page, "pintura")
 
-    page.locator(".limits summary").click()
     limit("2026-10-23", "2026-10-12")
-    expect(page.locator(".note")).to_contain_text("2026-10-12, es anterior a la inicial")
+    assert "2026-10-12, es anterior a la inicial" in page.text(".note")
     limit("2026-10-12", "2026-10-23")
-    expect(page.locator("#unplaced td").nth(2)).to_contain_text("12 al 21 de octubre")
-    visit.check_look(visit(page.url), "close-preview")
-    page.locator("button.main").click()
-    undo_closure = page.get_by_role("link", name="Deshacer").get_attribute("href") or ""
-    request = page.get_by_role("link", name="Álgebra").get_attribute("href")
-    page.goto(f"{request}/aula")
-    page.locator("#unplaced select").select_option("A2")
-    page.locator("button.main").click()
-    expect(page.locator("#placed")).to_contain_text("excede la capacidad de A2")
+    assert "12 al 21 de octubre" in page.texts("#unplaced td")[2]
+    check_look(page, "close-preview")
+    page.submit()
+    undo_closure = page.link("Deshacer")["href"]
+    page.goto(page.link("Álgebra")["href"] + "/aula")
+    page.select("#unplaced select", "A2")
+    page.submit()
+    assert "excede la capacidad de A2" in page.text("#placed")
     page.goto(undo_closure)
-    expect(page.get_by_role("alert")).to_contain_text("No se puede deshacer")
+    assert "No se puede deshacer" in page.text("[role=alert]")
+
     page.goto("/aulas?periodo=2026-9&aula=A1")
-    page.get_by_role("link", name="Reabrir").click()
-    page.locator(".limits summary").click()
+    page.click("Reabrir")
     limit("2026-10-19", "2026-10-23")
-    page.get_by_role("button", name="Reabrir y que vuelva el grupo").click()
-    expect(page.locator("#placed td").last).to_contain_text(re.compile("A1, .*19 al 21 de octubre"))
-    page.get_by_role("link", name="Ver en el registro").click()
-    page.get_by_role("link", name="Deshacer").click()
-    page.locator("button.main").click()
-    expect(page.locator("#summary")).to_contain_text("Hecho.")
-    expect(page.locator("#placed td").last).to_contain_text(re.compile("A2, .*19 al 21 de octubre"))
+    page.click("Reabrir y que vuelva el grupo")
+    assert re.search("A1, .*19 al 21 de octubre", page.texts("#placed td")[-1])
+    page.click("Ver en el registro")
+    page.click("Deshacer")
+    page.submit()
+    assert "Hecho." in page.text("#summary")
+    assert re.search("A2, .*19 al 21 de octubre", page.texts("#placed td")[-1])
+
     site.run("request", "Examen", 1, 0, "--faculty", 1, "--term", "2026-9", "--seats", 50, "--when", "Dec 18 8-11")
     page.goto("/aulas?periodo=2026-9&aula=A1")
-    expect(page.locator("#detail")).to_contain_text("Un grupo la usa 4 h a la semana")
+    assert "Un grupo la usa 4 h a la semana" in page.text("#detail")
     page.goto("/aulas/semana?periodo=2026-9&aula=A1&vista=tipica")
-    expect(page.locator(".sheet .lead")).to_contain_text("Un grupo la usa 4 h a la semana")
-    expect(page.locator(".sheet .lead a[href*=corregir]")).to_have_text(["Mover", "Intercambiar", "Cerrar", "Reabrir"])
-    page.locator(".meets a").first.click()
-    page.get_by_role("link", name="Mover esta clase").click()
-    expect(page.locator("#durante")).to_have_value("Lu 8:00–10:00")
+    assert "Un grupo la usa 4 h a la semana" in page.text(".sheet .lead")
+    assert page.texts(".sheet .lead a[href*=corregir]") == ["Mover", "Intercambiar", "Cerrar", "Reabrir"]
+    page.click(page.find_all(".meets a")[0])
+    page.click("Mover esta clase")
+    assert page.value("#durante") == "Lu 8:00–10:00"
 
 
-def test_forms_apply_from_today_in_a_running_term(site: Site, visit: Visitor, tmp_path: Path) -> None:
+def test_forms_apply_from_today_in_a_running_term(site, browse, check_look, tmp_path):
     term = "--term", "2026-8"
     (tmp_path / "rooms.csv").write_text("Room,Type,Building,Seats\nA1,classroom,A,30\nA2,classroom,A,60\n")
     site.run("term", "open", "2026-8", "--rooms", tmp_path / "rooms.csv", "--yes")
     site.run("request", "Coro", 1, 0, "--faculty", 1, *term, "--seats", 20, "--when", "Ma 8-10")
     site.run("term", "dates", "2026-8", "2026-08-03", "2026-08-28")
-    page = visit("/periodos/fechas?periodo=2026-8")
-    page.locator("#pausa").fill("Festivo")
-    page.locator("#inicio").fill("2026-08-11")
-    page.locator("#add-break button").click()
-    expect(page.locator("#effects li")).to_have_text("Coro: ya no se reúne: 11 de agosto, 8:00–10:00, en A1")
+    page = browse("/periodos/fechas?periodo=2026-8")
+    page.fill("#pausa", "Festivo")
+    page.fill("#inicio", "2026-08-11")
+    page.click("Agregar receso")
+    assert page.text("#effects li") == "Coro: ya no se reúne: 11 de agosto, 8:00–10:00, en A1"
 
     page.goto("/solicitudes?programa=Coro&periodo=2026-8")
-    request = page.get_by_role("link", name="Coro").first.get_attribute("href")
+    request = page.link("Coro")["href"]
     page.goto(f"{request}/cambiar")
-    expect(page.locator("#from-today")).to_contain_text("a partir de hoy, 24 de agosto")
-    page.locator("#inscritos").fill("50")
-    page.locator("button.main").click()
-    expect(page.locator("#placed td").last).to_have_text("A2, 25 de agosto")
-    page.locator("button.main").click()
-    expect(page.locator("#summary")).to_contain_text("Hecho.")
+    assert "a partir de hoy, 24 de agosto" in page.text("#from-today")
+    page.fill("#inscritos", "50")
+    page.submit()
+    assert page.texts("#placed td")[-1] == "A2, 25 de agosto"
+    page.submit()
+    assert "Hecho." in page.text("#summary")
 
     page.goto("/aulas/corregir?periodo=2026-8&accion=mover&aula=A1")
-    expect(page.locator(".problem")).to_contain_text("a partir de hoy")
-    page.get_by_label("Aplicar a todo el periodo").check()
-    visit.check_look(page, "move-whole-term")
-    page.locator("#motivo").fill("error")
-    page.locator("button.main").click()
-    expect(page.locator("#placed td").last).to_contain_text("A2, 4 al 18 de agosto")
+    assert "a partir de hoy" in page.text(".problem")
+    check_look(page, "move-whole-term")
+    page.check("Aplicar a todo el periodo")
+    preview(page, "error")
+    assert "A2, 4 al 18 de agosto" in page.texts("#placed td")[-1]
 
     page.goto(f"{request}/liberar")
-    expect(page.locator("#effects li")).to_have_text("ya no se reúne: 25 de agosto, 8:00–10:00, en A2")
-    visit.check_look(page, "release-from-today")
-    page.locator("#motivo").fill("se canceló")
-    page.locator("button.main").click()
-    expect(page.locator(".story")).to_contain_text("se canceló")
-    calendar = aulario("room", "week", "A1", *term, "-o", "ics", "--dir", site.cluster.directory).stdout
+    assert page.text("#effects li") == "ya no se reúne: 25 de agosto, 8:00–10:00, en A2"
+    check_look(page, "release-from-today")
+    page.fill("#motivo", "se canceló")
+    page.submit()
+    assert "se canceló" in page.text(".story")
+    calendar = site.run("room", "week", "A1", *term, "-o", "ics")
     assert re.findall(r"DTSTART:(\d{8})", calendar) == ["20260804", "20260818"]

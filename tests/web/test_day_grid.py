@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import re
-
 import pytest
 from playwright.sync_api import expect
 
@@ -60,20 +58,18 @@ def test_grid_is_one_tab_stop_and_keeps_the_focus_during_a_live_update(site: Sit
     expect(page.locator(".day-grid a:not([tabindex='-1'])")).to_have_count(1)
 
 
-def test_free_room_is_found_without_javascript(visit: Visitor) -> None:
-    page = visit(TUESDAY, java_script_enabled=False)
-    page.get_by_label("Puestos").fill("40")
-    page.get_by_label("Libre desde").fill("14:00")
-    page.get_by_role("button", name="Mostrar").click()
-    expect(page.locator(".is-wanted a")).to_have_attribute(
-        "href", re.compile("aula=A2&fecha=2035-10-23&desde=14:00&hasta=15:00&personas=40")
-    )
+def test_free_room_is_found_without_javascript(browse):
+    page = browse(TUESDAY)
+    page.fill("Puestos", "40")
+    page.fill("Libre desde", "14:00")
+    page.click("Mostrar")
+    assert "aula=A2&fecha=2035-10-23&desde=14:00&hasta=15:00&personas=40" in page.find(".is-wanted a")["href"]
 
 
-def test_week_of_a_closed_room_says_where_its_class_went(visit: Visitor) -> None:
-    page = visit(TUESDAY)
-    page.get_by_role("link", name="B1", exact=True).click()
-    expect(page.locator(".entry.is-changed")).to_contain_text("Trasladada a A2")
-    visit.check_look(page, "dated-week")
-    page.get_by_role("link", name="Semana siguiente").click()
-    expect(page.locator(".entry")).to_have_text([re.compile("Botánica 10:00–12:00")])
+def test_week_of_a_closed_room_says_where_its_class_went(browse, check_look):
+    page = browse(TUESDAY)
+    page.click("B1")
+    assert "Trasladada a A2" in page.text(".entry.is-changed")
+    check_look(page, "dated-week")
+    page.click("Semana siguiente")
+    assert "Botánica 10:00–12:00" in page.text(".entry")

@@ -9,9 +9,10 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from urllib.parse import urlsplit
 
 import pytest
-from playwright.sync_api import expect
+from playwright.sync_api import Browser
 
 from tests.waiting import WITHIN_S
+from tests.web.client import URLENCODED, Upload
 from tests.web.site import Site, Visitor, new_context
 
 BAD = ("", "9" * 10_000, "\x07\x1b[31m", "<script>document.title = 'taken over'</script>", '=HYPERLINK("x")', "-1")
@@ -63,8 +64,8 @@ def other_site(site: Site) -> Iterator[str]:
         thread.join()
 
 
-def test_other_site_cannot_frame_pages_or_post_forms(site: Site, other_site: str) -> None:
-    context = new_context(site.browser, storage_state=site.signed_in)
+def test_other_site_cannot_frame_pages_or_post_forms(site: Site, browser: Browser, other_site: str) -> None:
+    context = new_context(browser, storage_state=site.signed_in)
     page = context.new_page()
     page.goto(other_site)
     assert "Aulario" not in page.frames[1].content()
@@ -83,18 +84,12 @@ def test_only_allowed_host_names_are_served(site: Site, host: str, status: int) 
     connection.close()
 
 
-@pytest.mark.parametrize("body", [
-    "const body = new FormData(); body.set('to', new File(['x'.repeat(16e6)], 'rooms.csv'))",
-    "const body = new URLSearchParams('to=x&'.repeat(5e3))",
-])  # fmt: skip
-def test_oversized_body_is_refused_with_a_message(visit: Visitor, body: str) -> None:
-    page = visit("/aulas")
-    status, text = page.evaluate(f"""async () => {{
-        {body};
-        const answer = await fetch("/idioma", {{ method: "POST", body }});
-        return [answer.status, await answer.text()];
-    }}""")
-    assert (status, "Demasiados datos" in text) == (413, True)
+def test_oversized_body_is_refused_with_a_message(browse):
+    page = browse("/pedir")
+    large_file = page.post("/idioma", {"to": Upload("rooms.csv", b"x" * 16_000_000)})
+    many_fields = page.request("POST", "/idioma", b"to=x&" * 5_000, {"Content-Type": URLENCODED})
+    for response in (large_file, many_fields):
+        assert (response.status, "Demasiados datos" in response.text) == (413, True)
 
 
 @pytest.mark.prove
@@ -114,7 +109,7 @@ def test_invalid_input_in_any_form_field_causes_no_server_error(visit: Visitor) 
 
 
 @pytest.mark.parametrize("path", ["/registro?evento=0", "/registro?evento=x", f"/registro?evento={'9' * 5000}", "/x"])
-def test_not_found_page_has_a_search_field(visit: Visitor, path: str) -> None:
-    page = visit(path)
-    expect(page.get_by_role("searchbox")).to_be_visible()
-    expect(page.locator("h1")).to_contain_text("no existe" if "evento" in path else "Página no encontrada")
+def test_not_found_page_has_a_search_field(browse, path):
+    page = browse(path)
+    assert page.count("main input[type=search]") == 1
+    assert ("no existe" if "evento" in path else "Página no encontrada") in page.text("h1")

@@ -2,26 +2,25 @@
 
 from __future__ import annotations
 
-import random
 import re
+import shutil
 from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import Browser, Page, Route, expect
+from playwright.sync_api import Route, expect
 
 from es.codec import Batch
-from es.log.lmdb_log import LmdbLog
-from ops.config.directory import config_in_force
+from es.log.lmdb_log import DATA_FILE, LmdbLog
 from ops.lab.scratch_directory import free_base_port
 from ops.log.reader import committed, opened
-from ops.web.command import new_link
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import RoomsMachine
 from tests.process.running_cluster import aulario, wait_for
 from tests.unit.ops.log.test_verify import keep, own_history, signed, store
 from tests.unit.rooms.driver import Driver, replays
-from tests.web.site import Site, Visitor, new_context, pages_of
+from tests.web.client import Client
+from tests.web.site import Site, Visitor, pages_of
 
 TERM = "2025-2"
 SETTINGS = {"AULARIO_TERM": TERM}
@@ -36,39 +35,42 @@ def some_events(site: Site) -> None:
     site.run("release", "t2", "--faculty", 1, "--reason", "no students")
 
 
-def room_counts(page: Page) -> tuple[int, int, int]:
+def room_counts(page: Client) -> tuple[int, ...]:
     """Count the free, held and taken rooms on the map."""
-    free, held, taken = (page.locator(f"#moment .room.{state}").count() for state in ("free", "held", "taken"))
-    return free, held, taken
+    return tuple(page.count(f"#moment .room.{state}") for state in ("free", "held", "taken"))
 
 
-def test_room_map_after_any_event_matches_a_replay(site: Site, visit: Visitor) -> None:
-    with opened(site.cluster.config.server("a").data) as log:
+def test_room_map_after_any_event_matches_a_replay(site, browse, visit, tmp_path):
+    # LMDB lets a process open a file only once, and the server has this one open. The cluster is idle.
+    shutil.copy(site.cluster.config.server("a").data / DATA_FILE, tmp_path)
+    with opened(tmp_path) as log:
         batches = list(committed(log))
     replayed = {}
     for batch, machine in zip(batches, replays(RoomsMachine(default_catalog()), batches), strict=True):
         term = machine.inventory.terms.get(TERM)
         if term is not None:
             replayed[batch.last_seq] = tuple(map(sum, zip(term.classrooms()[:3], term.labs()[:3], strict=True)))
+    assert len(replayed) >= 10
+    for seq, counts in replayed.items():
+        assert room_counts(browse(f"/registro?evento={seq}")) == counts, seq
+
     page = visit(f"/registro?evento={batches[-1].last_seq}")
-    slider = page.get_by_role("slider")
-    for seq in random.sample(sorted(replayed), 10):
-        slider.fill(str(seq))
+    for seq in sorted(replayed)[1:4]:
+        page.get_by_role("slider").fill(str(seq))
         expect(page.locator("#place")).to_have_text(re.compile(f"^Evento {seq} de"))
         page.wait_for_url(f"**evento={seq}")
-        wait_for(lambda seq=seq: room_counts(page) == replayed[seq], f"the rooms after event {seq}")
+        for state, count in zip(("free", "held", "taken"), replayed[seq], strict=True):
+            expect(page.locator(f"#moment .room.{state}")).to_have_count(count)
 
 
-def test_event_is_found_by_filter_and_shows_its_changes(visit: Visitor) -> None:
-    page = visit("/registro")
-    page.get_by_label("Tipo de evento").select_option("Reservas canceladas")
-    page.get_by_role("button", name="Filtrar").click()
-    rows = page.locator("#events tbody tr")
-    expect(rows).to_have_count(1)
-    expect(rows).to_contain_text("Programa 2 ya no usa 7 salones y 2 laboratorios")
-    rows.get_by_role("link").click()
-    expect(page.locator("#moment aside")).to_contain_text("9 aulas quedaron libres")
-    assert page.locator(".room.free.changed").count() == 9
+def test_event_is_found_by_filter_and_shows_its_changes(browse):
+    page = browse("/registro")
+    page.select("Tipo de evento", "Reservas canceladas")
+    page.click("Filtrar")
+    assert "Programa 2 ya no usa 7 salones y 2 laboratorios" in page.text("#events tbody tr")
+    page.click(page.find("#events tbody a"))
+    assert "9 aulas quedaron libres" in page.text("#moment aside")
+    assert page.count(".room.free.changed") == 9
 
 
 def test_log_page_showing_the_newest_event_updates_live(site: Site, visit: Visitor) -> None:
@@ -115,7 +117,7 @@ def test_live_update_does_not_cancel_a_form_that_is_being_submitted(site: Site, 
         session_checks[0].continue_()
 
 
-def test_verification_badge_shows_the_range_of_altered_events(browser: Browser, tmp_path: Path) -> None:
+def test_verification_badge_shows_the_range_of_altered_events(tmp_path: Path) -> None:
     """The log is rewritten for another program after the witness has stored a signed checkpoint."""
     assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
     original, altered = (history_of(program) for program in ("Física", "Danza"))
@@ -123,14 +125,10 @@ def test_verification_badge_shows_the_range_of_altered_events(browser: Browser, 
     own_history(tmp_path, signed(tmp_path, original[0]))
     keep(tmp_path / "witness", signed(tmp_path, original[-1]))
     store(tmp_path / "server-a", altered)
-    with pages_of(tmp_path):
-        page = new_context(browser, locale="es-CO").new_page()
-        page.goto(new_link(tmp_path, config_in_force(tmp_path)))
-        page.wait_for_url("**/hoy")
-        page.get_by_role("link", name="Registro").click()
+    with pages_of(tmp_path) as stopped_site:
+        page = stopped_site.browse("/registro")
         between = f"fue alterado entre los eventos {original[0].last_seq + 1} y {original[-1].last_seq}"
-        expect(page.locator("#proof")).to_contain_text(between)
-        page.context.close()
+        wait_for(lambda: page.reload() and between in page.text("#proof"), "the result of the verification")
 
 
 def history_of(program: str) -> Sequence[Batch]:

@@ -7,19 +7,18 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import Browser, Page, expect
+from playwright.sync_api import expect
 
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from ops.config.directory import config_in_force
 from ops.lab.scratch_directory import free_base_port
-from ops.web.command import new_link
 from projections.rooms.domain.catalog import parse_rooms
 from projections.rooms.domain.limits import ROOMS_MAX
 from projections.rooms.machine import RoomsMachine
-from tests.process.running_cluster import aulario
+from tests.process.running_cluster import aulario, wait_for
 from tests.unit.rooms.driver import Driver
-from tests.web.site import new_context, pages_of
+from tests.web.site import Site, Visitor, pages_of
 
 BUILDINGS = 16
 MOST = 1_000
@@ -59,21 +58,15 @@ def university(tmp_path: Path) -> Iterator[University]:
 
 
 @pytest.fixture
-def page(university: University, tmp_path: Path, browser: Browser) -> Iterator[Page]:
-    """Open the room map, with nearly half of the rooms allocated to Física."""
+def site(university: University, tmp_path: Path) -> Iterator[Site]:
+    """Serve the pages, with nearly half of the rooms allocated to Física."""
     university.allocate("Física", MOST)
-    with pages_of(tmp_path):
-        context = new_context(browser, locale="es-CO", viewport={"width": 1280, "height": 960})
-        rooms_page = context.new_page()
-        rooms_page.goto(new_link(tmp_path, config_in_force(tmp_path)))
-        rooms_page.wait_for_url("**/hoy")
-        rooms_page.get_by_role("link", name="Aulas", exact=True).click()
-        rooms_page.wait_for_url("**/aulas")
-        yield rooms_page
-        context.close()
+    with pages_of(tmp_path) as stopped_site:
+        yield stopped_site
 
 
-def test_room_map_works_with_the_maximum_number_of_rooms(university: University, page: Page) -> None:
+def test_room_map_works_with_the_maximum_number_of_rooms(university: University, visit: Visitor) -> None:
+    page = visit("/aulas")
     expect(page.locator("#plan .room.taken")).to_have_count(MOST)
     expect(page.locator("#summary")).to_have_text(re.compile(r"Quedan libres 1\s048 salones"))
     expect(page.locator("[data-state=taken]")).to_have_text(re.compile(r"1\W?000 ocupadas"))
@@ -91,17 +84,18 @@ def test_room_map_works_with_the_maximum_number_of_rooms(university: University,
     assert page.evaluate("document.documentElement.scrollWidth") <= 1280
 
 
-def test_closing_all_rooms_keeps_the_selection_after_a_refusal(university: University, page: Page) -> None:
+def test_closing_all_rooms_keeps_the_selection_after_a_refusal(university: University, site: Site) -> None:
     university.allocate("Química", 600)
-    expect(page.locator("#plan .room.taken")).to_have_count(MOST + 600)
-    page.goto(page.url + "/corregir?accion=cerrar")
-    for building in page.locator("[data-all]").all():
-        building.click()
-    page.locator("#motivo").fill("obras")
-    page.locator("button.main").click()
-    expect(page.locator(".note")).to_contain_text("como máximo 1500 aulas asignadas")
-    page.locator('input[name="mudar"]').uncheck()
-    page.locator("button.main").click()
-    expect(page.locator(".note")).to_contain_text(re.compile("no se conoce el resultado|estas aulas están ocupadas"))
-    expect(page.locator('input[name="elegida"]:checked')).to_have_count(ROOMS_MAX)
+    page = site.browse("/aulas")
+    wait_for(lambda: page.reload() and page.count("#plan .room.taken") == MOST + 600, "the allocations on the map")
+    page.goto("/aulas/corregir?accion=cerrar")
+    for room in page.find_all("[name=elegida]"):
+        room.node.attrs["checked"] = "checked"
+    page.fill("#motivo", "obras")
+    page.submit()
+    assert "como máximo 1500 aulas asignadas" in page.text(".note")
+    page.uncheck("[name=mudar]")
+    page.submit()
+    assert re.search("no se conoce el resultado|estas aulas están ocupadas", page.text(".note"))
+    assert page.count("[name=elegida][checked]") == ROOMS_MAX
     assert len(page.url) < 500

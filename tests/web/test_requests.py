@@ -9,14 +9,11 @@ import pytest
 from playwright.sync_api import expect
 
 from ops.terminal.exit_codes import OK, REFUSED
-from tests.process.running_cluster import aulario
 from tests.process.wire_client import Clients, Dealer, ack, sol, wire_clients
 from tests.process.wire_keys import WireKeys
 from tests.web.site import Site, Visitor
 
-CLUSTER = ("--faculties", 2)
 SETTINGS = {
-    "AULARIO_TIMING_PROFILE": "slow",
     "AULARIO_TIMING_ACK_TIMEOUT_MS": "600000",
     "AULARIO_TERM": "2025-2",
     "AULARIO_TIME_ZONE": "Asia/Kathmandu",
@@ -61,44 +58,38 @@ def test_pending_proposals_are_listed_first(site: Site, visit: Visitor, faculty:
     expect(page.locator(".story li").last).to_contain_text("La facultad las rechazó, y quedaron libres.")
 
 
-def test_page_shows_the_same_times_as_the_terminal_and_names_the_zone(site: Site, visit: Visitor) -> None:
+def test_page_shows_the_same_times_as_the_terminal_and_names_the_zone(site, browse):
     ask(site, "Geografía", 1, "--transaction-id", "clock")
-    explanation = aulario("explain", "clock", "--dir", site.cluster.directory).stdout
-    times = re.findall(r"  ([\d-]+ [\d:]+)  event", explanation)
-    page = visit("/solicitudes?programa=geografia")
-    page.get_by_role("link", name="Geografía").click()
-    expect(page.locator(".story time")).to_have_text([times[0], times[-1]])
-    expect(page.get_by_role("contentinfo")).to_contain_text("Zona horaria: Asia/Kathmandu")
+    times = re.findall(r"  ([\d-]+ [\d:]+)  event", site.run("explain", "clock"))
+    page = browse("/solicitudes?programa=geografia")
+    page.click("Geografía")
+    assert page.texts(".story time") == [times[0], times[-1]]
+    assert "Zona horaria: Asia/Kathmandu" in page.text("footer")
 
 
-def test_requests_are_found_by_program_and_result(site: Site, visit: Visitor) -> None:
+def test_requests_are_found_by_program_and_result(site, browse):
     ask(site, "Música", 1)
     ask(site, "Música", 900)
-    page = visit("/solicitudes?programa=musica&resultado=confirmed")
-    expect(page.locator("#requests tbody tr")).to_contain_text(re.compile(r"B\d\d-C\d\d.* B\d\d-L\d\d\s*reservada"))
-    page = visit("/solicitudes")
-    page.get_by_role("searchbox").fill("musica")
-    page.get_by_role("combobox", name="Resultado").select_option("denegada")
-    page.get_by_role("button", name="Filtrar").click()
-    rows = page.locator("#requests tbody tr")
-    expect(rows).to_have_count(1)
-    expect(rows).to_contain_text("900 salones y 2 laboratorios")
+    page = browse("/solicitudes?programa=musica&resultado=confirmed")
+    assert re.search(r"B\d\d-C\d\d.* B\d\d-L\d\d\s*reservada", page.text("#requests tbody tr"))
+    page.goto("/solicitudes")
+    page.fill("[type=search]", "musica")
+    page.select("Resultado", "denegada")
+    page.click("Filtrar")
+    assert "900 salones y 2 laboratorios" in page.text("#requests tbody tr")
 
 
-def test_a_denial_says_how_many_rooms_were_missing(site: Site, visit: Visitor) -> None:
+def test_a_denial_says_how_many_rooms_were_missing(site, browse):
     ask(site, "Filosofía", 1)
     ask(site, "Derecho", 500, "--transaction-id", "many")
-    page = visit("/solicitudes?programa=derecho")
-    page.get_by_role("link", name="Derecho").click()
-    expect(page.locator("h1")).to_have_text("No había aulas suficientes para Derecho")
-    expect(page.locator(".why").first).to_contain_text(
-        re.compile(r"La solicitud era de 500 salones y 2 laboratorios\. .*: faltaban \d+ aulas")
-    )
-    expect(page.locator("#remedies")).to_contain_text("Solicitar menos aulas")
-    expect(page.locator("#blocked")).to_contain_text("toda la semana")
-    expect(page.locator("#blocked a").first).to_have_attribute("href", re.compile(r"^/solicitudes/\d+$"))
-    page.get_by_text("Detalles técnicos").click()
-    expect(page.locator(".arrows")).to_contain_text(re.compile("SOL.*RES", re.DOTALL))
-    page.get_by_role("link", name="Solicitar de nuevo").click()
-    expect(page.get_by_label("Programa")).to_have_value("Derecho")
-    expect(page.get_by_label("Salones")).to_have_value("500")
+    page = browse("/solicitudes?programa=derecho")
+    page.click("Derecho")
+    assert page.text("h1") == "No había aulas suficientes para Derecho"
+    reason = page.texts(".why")[0]
+    assert re.search(r"La solicitud era de 500 salones y 2 laboratorios\. .*: faltaban \d+ aulas", reason)
+    assert "Solicitar menos aulas" in page.text("#remedies")
+    assert "toda la semana" in page.text("#blocked")
+    assert re.fullmatch(r"/solicitudes/\d+", page.find_all("#blocked a")[0]["href"])
+    assert re.search("SOL.*RES", page.text(".arrows"))
+    page.click("Solicitar de nuevo")
+    assert (page.value("Programa"), page.value("Salones")) == ("Derecho", "500")

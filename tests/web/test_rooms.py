@@ -7,7 +7,7 @@ import re
 from itertools import combinations
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Browser, Page, expect
 
 from tests.web.site import Site, Visitor
 
@@ -48,19 +48,20 @@ def test_selected_room_details_update_live_while_the_map_is_filtered_by_hour(sit
     expect(page.locator("#detail")).to_contain_text("Danza")
 
 
-def test_room_detail_shows_current_and_earlier_holders(visit: Visitor) -> None:
-    page = visit("/aulas")
-    page.get_by_title("B01-C01,").click()
-    detail = page.locator("#detail")
-    expect(detail.locator("dl")).to_contain_text("Química")
-    expect(detail.locator(".why")).to_contain_text("La solicitud era de 7 salones y 2 laboratorios.")
-    expect(detail.locator("ol li")).to_have_text([re.compile("Química.*reservada"), re.compile("Física.*cancelada")])
-    assert page.url.endswith("?aula=B01-C01")
-    detail.get_by_role("link", name="Ver la solicitud").click()
-    expect(page.locator("h1")).to_have_text("Química recibió 9 aulas")
-    page.get_by_text("Detalles técnicos").click()
-    page.get_by_role("link", name=re.compile(r"Evento \d+")).click()
-    expect(page.locator("#moment aside h2")).to_contain_text("para Química")
+def test_room_detail_shows_current_and_earlier_holders(browse, visit):
+    room_map = visit("/aulas")
+    room_map.get_by_title("B01-C01,").click()
+    expect(room_map.locator("#detail dl")).to_contain_text("Química")
+    assert room_map.url.endswith("?aula=B01-C01")
+
+    page = browse(room_map.url)
+    assert "La solicitud era de 7 salones y 2 laboratorios." in page.text("#detail .why")
+    current, earlier = page.texts("#detail ol li")
+    assert re.search("Química.*reservada", current) and re.search("Física.*cancelada", earlier)
+    page.click("Ver la solicitud")
+    assert page.text("h1") == "Química recibió 9 aulas"
+    page.click("Evento ")
+    assert "para Química" in page.text("#moment aside h2")
 
 
 def test_search_and_filter_survive_a_reload(visit: Visitor) -> None:
@@ -100,18 +101,14 @@ def test_room_map_is_one_tab_stop_with_arrow_key_navigation(visit: Visitor) -> N
     expect(page.get_by_role("link", name="Ver como tabla")).to_be_focused()
 
 
-def test_map_table_and_csv_have_the_same_room_counts(visit: Visitor) -> None:
-    page = visit("/aulas")
+def test_map_table_and_csv_have_the_same_room_counts(browse):
+    page = browse("/aulas")
     states = {"free": "libre", "taken": "ocupada"}
-    map_counts = {state: page.locator(f"#plan .{state}").count() for state in states}
-    page.get_by_role("link", name="Ver como tabla").click()
-    rows = page.locator("#rooms tbody tr")
-    expect(rows).to_have_count(sum(map_counts.values()))
-    assert {state: rows.filter(has_text=word).count() for state, word in states.items()} == map_counts
-    with page.expect_download() as file:
-        page.get_by_role("link", name="Descargar CSV").click()
-    lines = file.value.path().read_text(encoding="utf-8-sig").splitlines()
-    assert len(lines) - 1 == sum(map_counts.values())
+    map_counts = {state: page.count(f"#plan .{state}") for state in states}
+    page.click("Ver como tabla")
+    assert page.count("#rooms tbody tr") == sum(map_counts.values()) == 440
+    assert {state: page.count("#rooms tbody tr", word) for state, word in states.items()} == map_counts
+    assert len(page.click("Descargar CSV").text.splitlines()) - 1 == 440
 
 
 def test_the_rooms_of_one_building_can_be_printed(visit: Visitor) -> None:
@@ -122,10 +119,10 @@ def test_the_rooms_of_one_building_can_be_printed(visit: Visitor) -> None:
     expect(page.locator("#rooms tbody tr")).to_have_count(44)
 
 
-def test_states_can_be_told_apart_without_colours(site: Site, visit: Visitor) -> None:
+def test_states_can_be_told_apart_without_colours(browser: Browser, visit: Visitor) -> None:
     page = visit("/aulas")
     page.context.new_cdp_session(page).send("Emulation.setEmulatedVisionDeficiency", {"type": "achromatopsia"})
-    canvas = site.browser.new_page()
+    canvas = browser.new_page()
     cell = page.get_by_title("B01-C20,")
     for theme, forced in (("light", "none"), ("dark", "none"), ("light", "active"), ("dark", "active")):
         page.emulate_media(color_scheme=theme, forced_colors=forced)  # type: ignore[arg-type]

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import json
 import re
 import tomllib
 from collections.abc import Iterator, Mapping
+from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -14,7 +14,6 @@ from playwright.sync_api import expect
 
 import ops
 from ops.terminal.exit_codes import REFUSED
-from tests.process.running_cluster import aulario
 from tests.web.site import Site, Visitor
 
 SCREENS: Final = {
@@ -63,16 +62,16 @@ FIELDS: Final = re.compile(r"{\w+}")
 @pytest.fixture(scope="module", autouse=True)
 def numbers(site: Site) -> Mapping[str, int]:
     """Book one section, and return the numbers of a granted and a denied request."""
-    dir_option = ("--dir", site.cluster.directory)
     by_hour = ("Danza", 1, 0, "--when", "LMi 8-10", "--group", "02", "--seats", 30, "--need", "B02-C01")
     site.run("request", "--faculty", 1, *by_hour)
     request_numbers = {}
     for name, classrooms, code in (("granted", 7, 0), ("denied", 400, REFUSED)):
         site.run("request", "--faculty", 1, "Biología", classrooms, 2, "--transaction-id", name, code=code)
-        request_numbers[name] = json.loads(aulario("explain", name, *dir_option, "-o", "json").stdout)["number"]
+        request_numbers[name] = site.rows("explain", name)[0]["number"]
     return request_numbers
 
 
+@cache
 def texts(language: str) -> Mapping[str, str]:
     """Return every text of a language by its dotted key."""
     tables = tomllib.loads((Path(ops.__file__).parent / f"data/web.{language}.toml").read_text())
@@ -98,9 +97,9 @@ def words(text: str) -> set[str]:
     for language, quick in QUICK.items()
 ])  # fmt: skip
 def test_screen_is_accessible_fits_its_window_and_is_translated(
-    visit: Visitor, numbers: Mapping[str, int], name: str, path: str, language: str
+    site: Site, visit: Visitor, numbers: Mapping[str, int], name: str, path: str, language: str
 ) -> None:
-    page = visit(path.format_map(numbers), language=language, signed_in=name in SCREENS)
+    page = visit.show(site.browse(path.format_map(numbers), language=language, signed_in=name in SCREENS))
     if name in SCREENS:
         expect(page.locator("#live")).to_have_class("state live")
     visit.check_look(page, name)
@@ -116,7 +115,7 @@ def test_screen_is_accessible_fits_its_window_and_is_translated(
 
 
 def test_waiting_page_has_a_manual_retry_button(visit: Visitor) -> None:
-    page = visit("/pedir")
+    page = visit("about:blank")
     page.route("**/waiting.js", lambda route: route.fulfill(content_type="text/javascript", body=""))
     page.goto("/pedir/espera")
     expect(page.get_by_role("button", name="Consultar de nuevo")).to_be_visible()
@@ -130,9 +129,9 @@ def test_texts_have_the_same_keys_and_fields_in_every_language() -> None:
         assert sorted(FIELDS.findall(text)) == sorted(FIELDS.findall(english[key])), key
 
 
-def test_switching_the_language_keeps_the_url(visit: Visitor) -> None:
-    page = visit("/registro?evento=3", language="en")
-    expect(page.locator("h1")).to_have_text("Log")
-    page.get_by_role("button", name="Español").click()
-    expect(page.locator("h1")).to_have_text("Registro")
+def test_switching_the_language_keeps_the_url(browse):
+    page = browse("/registro?evento=3", language="en")
+    assert page.text("h1") == "Log"
+    page.click("Español")
+    assert page.text("h1") == "Registro"
     assert page.url.endswith("/registro?evento=3")

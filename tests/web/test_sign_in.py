@@ -14,7 +14,7 @@ HOW = "Pídalo a un operador de Aulario"
 
 
 def test_sign_in_link_works_once_and_its_code_is_removed_from_the_url(site: Site, visit: Visitor) -> None:
-    link = site.cluster.ready["web"]["url"]
+    link = site.new_link()
     page = visit(link, signed_in=False)
     page.wait_for_url("**/hoy")
     expect(page.locator("#live")).to_have_text("En vivo")
@@ -53,46 +53,43 @@ def test_user_can_sign_in_with_a_link_in_an_open_page_or_by_typing_the_code(site
 
 
 @pytest.mark.parametrize("path", ["/", "/aulas", "/registro?evento=1", "/nada"])
-def test_signed_out_pages_explain_how_to_get_a_link(visit: Visitor, path: str) -> None:
-    page = visit(path, signed_in=False)
-    expect(page.locator("main")).to_contain_text(HOW)
-    expect(page.locator("nav")).to_have_count(0)
-    expect(page.locator(".command")).to_be_hidden()
+def test_signed_out_pages_explain_how_to_get_a_link(browse, path):
+    page = browse(path, signed_in=False)
+    assert HOW in page.text("main")
+    assert page.count("nav") == 0
+    assert page.count(".command") == page.count("details:not([open]) .command")
 
 
-def test_a_session_ends_when_its_key_is_revoked(site: Site, visit: Visitor) -> None:
-    directory = site.cluster.directory
-    assert aulario("keys", "new", "operator:ana", "--dir", directory).returncode == 0
-    page = visit(site.new_link(), signed_in=False)
-    page.wait_for_url("**/hoy")
-    page.goto("about:blank")  # an open page would redirect by itself, and interrupt the navigation below
-    assert aulario("keys", "revoke", "operator:ana", "--dir", directory).returncode == 0
+def test_a_session_ends_when_its_key_is_revoked(site, browse):
+    site.run("keys", "new", "operator:ana")
+    page = browse("/entrar", signed_in=False)
+    page.sign_in(site.new_link())
+    assert page.url.endswith("/hoy")
+    site.run("keys", "revoke", "operator:ana")
     page.goto("/registro")
-    expect(page.locator("main")).to_contain_text(HOW)
-    acts = [json.loads(line) for line in (directory / "web/acts.jsonl").read_text().splitlines()]
+    assert HOW in page.text("main")
+    acts = [json.loads(line) for line in (site.cluster.directory / "web/acts.jsonl").read_text().splitlines()]
     assert (acts[-1]["who"], acts[-1]["act"]) == ("operator:ana", "signed in")
 
 
-def test_link_for_one_principal_grants_only_its_permissions(site: Site, visit: Visitor) -> None:
-    directory = site.cluster.directory
-    process = aulario("web", "link", "--as", "auditor:local", "--dir", directory)
-    page = visit(process.stdout.strip(), signed_in=False)
-    page.wait_for_url("**/hoy")
-    expect(page.locator("header")).to_contain_text("Auditoría")
+def test_link_for_one_principal_grants_only_its_permissions(site, browse):
+    page = browse("/entrar", signed_in=False)
+    page.sign_in(site.run("web", "link", "--as", "auditor:local").strip())
+    assert page.url.endswith("/hoy")
+    assert "Auditoría" in page.text("header")
     page.goto("/pedir")
-    expect(page.locator("main h1")).to_be_visible()
-    expect(page.locator("form[action='/pedir']")).to_have_count(0)
+    assert page.text("main h1")
+    assert page.count("form[action='/pedir']") == 0
 
-    refused = aulario("web", "link", "--as", "auditor:eva", "--dir", directory)
+    refused = aulario("web", "link", "--as", "auditor:eva", "--dir", site.cluster.directory)
     assert refused.returncode != 0 and "auditor:eva" in refused.stderr
 
 
-def test_signing_out_ends_the_session(site: Site, visit: Visitor) -> None:
-    page = visit(site.new_link(), signed_in=False)
-    page.wait_for_url("**/hoy")
-    page.get_by_role("button", name="Salir").click()
+def test_signing_out_ends_the_session(browse):
+    page = browse("/hoy")
+    page.click("Salir")
     page.goto("/aulas")
-    expect(page.locator("main")).to_contain_text(HOW)
+    assert HOW in page.text("main")
 
 
 def test_form_input_survives_session_expiry(site: Site, visit: Visitor) -> None:
@@ -126,13 +123,13 @@ def test_selected_file_survives_sign_in_in_another_tab(site: Site, visit: Visito
     expect(page.locator("h1")).to_contain_text("Un aula para el periodo")
 
 
-def test_without_scripts_expired_session_reports_the_unsent_form_and_returns_to_it(site: Site, visit: Visitor) -> None:
-    page = visit("/pedir", java_script_enabled=False)
-    form = page.url
-    page.get_by_label("Programa").fill("Teatro")
-    page.context.clear_cookies()
-    page.get_by_role("button", name="Solicitar").click()
-    expect(page.get_by_role("alert")).to_contain_text("No se envió nada")
-    page.get_by_label("Código").fill(site.new_link().partition("#")[2])
-    page.keyboard.press("Enter")
-    page.wait_for_url(form)
+def test_without_scripts_expired_session_reports_the_unsent_form_and_returns_to_it(site, browse):
+    page = browse("/pedir")
+    form_url = page.url
+    page.fill("Programa", "Teatro")
+    page.cookies.clear()
+    page.submit()
+    assert "No se envió nada" in page.text("[role=alert]")
+    page.fill("Código", site.new_link().partition("#")[2])
+    page.submit()
+    assert page.url == form_url

@@ -14,6 +14,8 @@ from ops.lab.report.resource_usage import children_of
 from tests.process.running_cluster import aulario, wait_for
 from tests.web.site import Site, Visitor
 
+CLUSTER = ("--faculties", 2, "--profile", "slow")
+
 
 def test_page_shows_the_new_primary_and_one_copy_after_failover(site: Site, visit: Visitor) -> None:
     page, rooms = visit("/sistema"), visit("/aulas")
