@@ -83,6 +83,8 @@ class Cluster(FaultyCluster):
     def __init__(self, directory, seed, machine):
         self._directory, self._machine, self._waiters, self._outage_ends_us = directory, machine, count(), 0
         self.histories = {}
+        self.lost_messages = ()
+        """The types of messages that never reach a server."""
         super().__init__(seed, lambda: [machine], Client(), Timing(), LOSSY_NETWORK)
         self.on_committed = self._feed_read_model
         self.settle()
@@ -110,6 +112,10 @@ class Cluster(FaultyCluster):
             while self.now_us < retry_us and not answers.keys() >= requests.keys():
                 self.run_for(5_000)
         return [answers[waiter] for waiter in requests]
+
+    def submit(self, name, command):
+        """Send a command to one server, and ignore its answer."""
+        self.run_at(name, self._submit, None, NAME, command)
 
     def settle(self):
         """Wait until any outage is over, and both servers have applied every event."""
@@ -145,8 +151,8 @@ class Cluster(FaultyCluster):
             partial(self._crash_and_restart, backup),
             partial(self._crash_and_restart, primary, backup),
             partial(self._replace_disk, backup),
-            partial(self._isolate, primary),
-            partial(self._isolate, primary),
+            partial(self._isolate_while_writing, primary),
+            partial(self._isolate_while_writing, primary),
             partial(self.cut, [(primary, backup)], OUTAGE_US),
             partial(self.leave, primary),
         ]
@@ -162,14 +168,16 @@ class Cluster(FaultyCluster):
         self._crash_and_restart(name)
         self.wipe(name)
 
-    def _isolate(self, name):
-        """Cut off the primary while it writes events, which it must discard once its successor has taken over."""
+    def isolate(self, name):
         others = PEER[name], WITNESS
         self.cut([link for other in others for link in ((name, other), (other, name))], OUTAGE_US)
+
+    def _isolate_while_writing(self, name):
+        """Cut off the primary while it writes events, which it must discard once its successor has taken over."""
+        self.isolate(name)
         for _ in range(self.between(1, 3)):
-            waiter = next(self._waiters)
-            request = Reserve(f"lost {waiter}", 9, "F9", 1, "P1", "never committed", 1, 0, accept=True)
-            self.after(self.between(0, 20_000), self.run_at, name, self._submit, waiter, NAME, request)
+            request = Reserve(f"lost {next(self._waiters)}", 9, "F9", 1, "P1", "never committed", 1, 0, accept=True)
+            self.after(self.between(0, 20_000), self.submit, name, request)
 
     # -- differences from the simulator's servers
 
@@ -188,6 +196,10 @@ class Cluster(FaultyCluster):
             begin=lambda: node.disk.load_snapshot(Fold([self._machine])),
         )
         self._wake(node, node.lives)
+
+    def _deliver(self, name, message, sender):
+        if not isinstance(message, self.lost_messages):
+            super()._deliver(name, message, sender)
 
     def _persist(self, node, effect):
         self.counts["discarded events"] += effect.write.truncate_after is not None

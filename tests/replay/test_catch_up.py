@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 from contextlib import closing
+from dataclasses import replace
 from itertools import count
 from random import Random
 
 import pytest
 
 from es.limits import FETCH_BATCHES_MAX, REPLAY_EVENTS_PER_TURN
+from es.replication.messages import Batches, Frame, Mismatch
 from es.testing.fault_profile import CALM
-from projections.rooms.commands import ACCEPTED, Release, Reserve
+from projections.rooms.commands import ACCEPTED, RaiseAlert, Release, Reserve
 from projections.rooms.machine import RoomsMachine
 from tests.property.bookings.campus import CATALOG, OPERATOR
-from tests.replay.cluster import Cluster
+from tests.replay.cluster import OUTAGE_US, Cluster
 from tests.replay.copies import assert_agree
 
 IDS = map(str, count())
@@ -59,8 +61,38 @@ def test_backup_catches_up_on_more_than_one_fetch_and_takes_over(cluster):
     assert_caught_up(cluster)
 
 
+@pytest.mark.parametrize("uncommitted_events", [1, 2, 3, 5])
+def test_deposed_primary_trusts_no_event_before_it_has_compared_the_logs(cluster, uncommitted_events):
+    cluster.faults, old_primary = CALM, cluster.primary.name
+    book_and_release(cluster, 1)
+    cluster.settle()
+    cluster.isolate(old_primary)
+    for _ in range(uncommitted_events):
+        cluster.submit(old_primary, RaiseAlert("NEVER_COMMITTED", None))
+    cluster.lost_messages = Batches, Mismatch
+    cluster.run_for(2 * OUTAGE_US)
+    # It receives batches and heartbeats while the successor's log becomes as long as its own, and then longer.
+    for _ in range(5):
+        cluster.execute([RaiseAlert("OVERLOAD", None)])
+        cluster.run_for(200_000)
+    cluster.lost_messages = ()
+    assert_caught_up(cluster)
+    assert cluster.counts["discarded events"] == 1
+
+
+def test_backup_fetches_a_lost_batch_without_waiting_for_the_next_one(cluster):
+    cluster.faults = CALM
+    cluster.run_for(OUTAGE_US)  # until the startup has ended
+    cluster.lost_messages = (Frame,)
+    cluster.submit(cluster.primary.name, RaiseAlert("OVERLOAD", None))
+    seq, epoch = cluster.backup.log.head()[:2]
+    cluster.run_for(10_000)
+    assert_caught_up(cluster)
+    assert cluster.backup.log.head()[:2] == (seq + 1, epoch), "the backup was dropped from the in-sync set"
+
+
 def test_servers_agree_after_faults_under_continuous_requests(cluster):
-    random = Random(1)
+    random, cluster.faults = Random(1), replace(cluster.faults, fsync_stall=0.1, fsync_stall_ms_max=100)
     for _ in range(80):
         cluster.inject_fault()
         for _ in range(random.randint(1, 5)):
