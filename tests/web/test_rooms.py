@@ -173,3 +173,12 @@ def test_time_filter_updates_while_typing_and_printed_door_signs_show_times(site
         return own.bottom <= box.bottom + 1 && own.right <= box.right + 1;
     })"""
     assert page.locator(".lines span", has_text=re.compile("–|Grupo")).evaluate_all(is_whole) == [True] * 6
+
+
+def test_open_day_grid_becomes_the_map_after_the_first_request_for_the_whole_week(site, visit):
+    site.run("term", "dates", "2040-1", "2040-01-09", "2040-04-27")
+    page = visit("/aulas?periodo=2040-1")
+    expect(page.locator("#live")).to_have_text("En vivo")
+    expect(page.locator(".day-grid")).to_be_visible()
+    site.run("request", "Danza", 4, 0, "--faculty", 1, "--term", "2040-1")
+    expect(page.locator("#plan .room.taken")).to_have_count(4)

@@ -29,6 +29,7 @@ SCREENS: Final = {
     "requests": "/solicitudes",
     "granted": "/solicitudes/{granted}",
     "denied": "/solicitudes/{denied}",
+    "undated": "/pedir/aula?aula=B02-C01&fecha=2026-10-14",
     "ask": "/pedir",
     "mistaken": "/pedir?id=1&salones=x&laboratorios=x&revisar=1",
     "log": "/registro?evento=7",

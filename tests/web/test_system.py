@@ -18,7 +18,7 @@ CLUSTER = ("--faculties", 2, "--profile", "slow")
 
 
 def test_page_shows_the_new_primary_and_one_copy_after_failover(site: Site, visit: Visitor) -> None:
-    page, rooms = visit("/sistema"), visit("/aulas")
+    page, rooms = visit("/sistema"), visit("/aulas?vista=mapa")
     expect(page.locator("main")).to_contain_text(re.compile(r"El servidor a es el primario desde .*en 2 réplicas"))
     rooms.evaluate("window.isFirst = true")
     site.cluster.kill(site.cluster.active()["pid"])
@@ -38,14 +38,14 @@ def followers(site: Site) -> list[int]:
 
 
 def test_page_shows_stale_data_while_log_readers_are_frozen(site: Site, visit: Visitor) -> None:
-    page = visit("/aulas")
+    page = visit("/aulas?vista=mapa")
     expect(page.locator("#live")).to_have_text("En vivo")
     for pid in followers(site):
         site.cluster.kill(pid, signal.SIGSTOP)
     stale = re.compile(r"Sin actualizar desde las \d\d:\d\d:\d\d")
     expect(page.locator("#live")).to_have_text(stale)
     aulario("request", "--dir", site.cluster.directory, "--faculty", 1, "Danza", 4, 0)
-    new_page = visit("/aulas")
+    new_page = visit("/aulas?vista=mapa")
 
     def show_the_same_time() -> bool:  # a page whose frames are late shows the time of its last frame for a moment
         first, second = (shown.locator("#live").inner_text() for shown in (page, new_page))
@@ -60,7 +60,7 @@ def test_page_shows_stale_data_while_log_readers_are_frozen(site: Site, visit: V
 
 
 def test_web_server_crash_affects_no_request_and_open_pages_reconnect(site: Site, visit: Visitor) -> None:
-    page, web_status = visit("/aulas"), site.cluster.wait_alive(site.url)
+    page, web_status = visit("/aulas?vista=mapa"), site.cluster.wait_alive(site.url)
     expect(page.locator("#live")).to_have_text("En vivo")
     options = ("--dir", site.cluster.directory, "--faculty", 1)
     with ThreadPoolExecutor() as programs:

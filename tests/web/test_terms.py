@@ -116,7 +116,7 @@ def test_term_rooms_can_be_imported_from_a_file(visit, browse):
     expect(page.locator("main tbody tr")).to_have_text([re.compile("Norte.*40–60$"), re.compile("Sur.*24$")])
     visit.check_look(page, "room-list")
     page.get_by_role("button", name="Usar estas aulas").click()
-    expect(page.locator("#plan a.room")).to_have_count(3)
+    expect(page.locator(".room-row")).to_have_count(3)
     expect(page.locator("main")).not_to_contain_text("aulas de muestra")
 
     again = browse("/periodos")
@@ -131,6 +131,7 @@ def test_room_is_reserved_for_the_faculty_named_in_the_list(browse, check_look):
     assert "Línea 3: reservada para Ingeniería" in page.text("main")
     assert "Línea 4: para cualquier facultad, porque ninguna se llama Rectorado" in page.text("main")
     page.click("Usar estas aulas")
+    page.click("Mapa")
     page.click(page.find("#plan a.lab"))
     assert "Reservada paraIngeniería" in page.text("#detail dl")
     check_look(page, "kept-room")

@@ -125,6 +125,8 @@ function replace(fresh) {
   place = fresh.body.dataset.place;
   for (const region of regions()) {
     const next = fresh.getElementById(region.id);
+    // The same address now shows another view, as /aulas does after a term's first request for the whole week.
+    if (!next && "reloadIfGone" in region.dataset) location.reload();
     if (!next || region.outerHTML === next.outerHTML) continue;
     for (const { name, value } of next.attributes) region.setAttribute(name, value);
     replaceContent(region, next);

@@ -18,9 +18,10 @@ from ops.terminal.time_zone import now, today
 from ops.text.refusals import in_words
 from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
-from ops.web.rooms.actions.commands import CommandSender, wait_for_number
+from ops.web.rooms.actions.commands import CommandSender, operator_of, wait_for_number
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.pages import new_request
+from ops.web.rooms.pages import new_request, term_dates
+from ops.web.rooms.pages.first_steps import has_courses
 from ops.web.rooms.views.booking_form import FIELDS, REPETITIONS, BookingForm
 from ops.web.rooms.views.date_fields import DAY_MINUTES, date_or_none, minutes_or_none
 from ops.web.rooms.views.links import BOOKING_PATH, clock_time, day_url, meeting_url, url_with
@@ -28,7 +29,7 @@ from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import ACCEPTED, NOT_FREE
-from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.meeting_times import DAYS
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.overview import nearest_day
@@ -57,6 +58,25 @@ def routes(
                 return term
         return candidates[0]
 
+    def ask_for_dates(request: Request, values: dict[str, str], term: str) -> Response:
+        """Ask for the dates of a term that has none, since without them a booking would apply to every week."""
+        day, weekly_url = date_or_none(values["fecha"]), _general_form_url(values, term, map_builder.catalog(term))
+        is_operator = operator_of(person_of(request)) is not None
+        # Someone who chose no date is not interrupted if the term is already in use, or if they cannot set its dates.
+        if day is None and (not is_operator or has_courses(history, term)):
+            return RedirectResponse(weekly_url, 303)
+        booking_url = url_with(BOOKING_PATH, values | {"periodo": term})
+        return page(
+            request,
+            "rooms/book_undated.html",
+            term=term,
+            room=values["aula"],
+            day=day,
+            is_operator=is_operator,
+            dates_url=url_with(term_dates.PATH, {"periodo": term, "volver": booking_url}),
+            weekly_url=weekly_url,
+        )
+
     async def form(request: Request) -> Response:
         params, translate = request.query_params, texts_in(request)
         values = _values(params)
@@ -64,9 +84,11 @@ def routes(
         calendar, is_closed = map_builder.calendar(term), term in history.terms and history.terms[term].closed_seq
         faculties = new_request.bookable_faculties(person_of(request), config, history)
         # The navigation links here without parameters, also in terms that are allocated by the whole week.
-        is_by_week = not params and (term not in history.terms or map_builder.extent(term) is None)
-        if calendar is None or is_closed or is_by_week or not faculties:
-            return RedirectResponse(_general_form_url(values, term if params else ""), 303)
+        is_by_week = not params and map_builder.is_allocated_by_week(term)
+        if is_closed or is_by_week or not faculties:
+            return RedirectResponse(_general_form_url(values, term if params else "", map_builder.catalog(term)), 303)
+        if calendar is None:
+            return ask_for_dates(request, values, term)
         if not values["id"]:
             # The URL carries the transaction id, so submitting twice creates only one booking.
             return _redirect(BOOKING_PATH, _with_defaults(values, calendar) | {"id": str(uuid4())})
@@ -166,12 +188,13 @@ def _with_defaults(values: dict[str, str], calendar: TermCalendar) -> dict[str, 
     return values | {name: values[name] or default for name, default in defaults.items()}
 
 
-def _general_form_url(values: Mapping[str, str], term: str) -> str:
+def _general_form_url(values: Mapping[str, str], term: str, catalog: Catalog) -> str:
     """Return the URL of the form for numbers of rooms, which also serves terms without dates."""
     day, start, end = date_or_none(values["fecha"]), values["desde"], values["hasta"].replace("00:00", "24:00")
+    is_lab = any(room.id == values["aula"] and room.kind == LAB for room in catalog.offered)
     fields = {
         "periodo": term,
-        "salones": "1" if values["aula"] else "",
+        "laboratorios" if is_lab else "salones": "1" if values["aula"] else "",
         "cuando": f"{DAYS[day.weekday()]} {start}-{end}" if day and start and end else "",
         "puestos": values["personas"],
         "necesita": ", ".join(filter(None, (values["aula"], values["necesita"]))),

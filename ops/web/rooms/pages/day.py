@@ -18,6 +18,7 @@ from nodes.config.cluster import ClusterConfig
 from ops.text.dates import date_in_words
 from ops.text.meeting_times import times_in_words
 from ops.web.rooms.actions.imports import own_faculties
+from ops.web.rooms.pages.first_steps import first_steps
 from ops.web.rooms.views.day_filter import PARAMETERS, DayFilter, day_filter, is_free_during
 from ops.web.rooms.views.links import clock_time
 from ops.web.rooms.views.room_map import RoomMapBuilder
@@ -127,6 +128,7 @@ def day_page(
             {label for room in offered for label in room.labels} | {*search.features}, key=name_sort_key
         ),
         terms=map_builder.terms(),
+        steps=() if audience.is_public else first_steps(person_of(request), history, map_builder, schedule.term),
     )
 
 

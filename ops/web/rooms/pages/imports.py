@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import threading
+from calendar import SATURDAY
 from collections.abc import Mapping, Sequence
-from datetime import date
+from datetime import date, timedelta
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -26,6 +27,7 @@ from ops.rooms.services.term_for_import import corrected_since, term_details
 from ops.rooms.services.write_back import ReadOptions
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
+from ops.terminal.time_zone import today
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import operator_of
@@ -38,6 +40,7 @@ from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.import_columns import REQUEST_FILES, ColumnChooser
 from ops.web.rooms.pages.import_preview import ImportView
 from ops.web.rooms.views.faculty_order import ordered_faculties
+from ops.web.rooms.views.links import day_url
 from ops.web.rooms.views.localization import refused
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, site_of, texts_in
@@ -45,6 +48,7 @@ from ops.web.sessions import person_of
 from projections.rooms.planning.preview import (
     ImportOptions,
 )
+from projections.rooms.queries.overview import nearest_day
 
 PATH: Final = "/pedir/lista"
 
@@ -95,8 +99,9 @@ class _ImportPages:
         self.chooser = ColumnChooser(REQUEST_FILES, self._faculty_choices)
 
     async def form(self, request: Request, status: int = 200, **values: object) -> Response:
+        term = request.query_params.get("periodo", self._map_builder.default_term)
         values = {
-            "error": None, "columns": None, "sheets": (), "first_day": None, "term": self._map_builder.default_term,
+            "error": None, "columns": None, "sheets": (), "first_day": None, "term": term,
             "faculty_id": None, "apart": False, "whole_term": False, "list_name": "",
         } | values  # fmt: skip
         faculties = self._faculty_choices(request)
@@ -191,7 +196,18 @@ class _ImportPages:
         return page(
             request, "rooms/import_preview.html", job=job, is_busy=False, is_operator=operator_of(person) is not None,
             no_keys=", ".join(_forbidden_faculties(job, self._config, person)), **view.values(),
+            schedule_url=self._schedule_url(job.term),
         )  # fmt: skip
+
+    def _schedule_url(self, term: str) -> str:
+        """Return the URL of the day grid on the term's nearest weekday, since a weekend would look empty."""
+        calendar = self._map_builder.calendar(term)
+        day = nearest_day(calendar, today())
+        if day.weekday() >= SATURDAY:
+            monday = day + timedelta(7 - day.weekday())
+            friday = monday - timedelta(3)
+            day = monday if calendar is None or monday in calendar else nearest_day(calendar, friday)
+        return day_url(term, day)
 
     async def send(self, request: Request) -> Response:
         """Preview again with the user's choices, or start sending. Sending continues if the user leaves the page."""

@@ -100,7 +100,7 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
         params = request.query_params
         if "fecha" not in params:
             is_map = params.get("vista") == "mapa" or any(name in params for name in _MAP_PARAMETERS)
-            if is_map or map_builder.extent(requested_term(request, follower.history, map_builder)) is None:
+            if is_map or map_builder.is_allocated_by_week(requested_term(request, follower.history, map_builder)):
                 return map_page(request)
         return day_page(request, follower.history, map_builder, signed_in_audience(request, config))
 
@@ -132,7 +132,7 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
             search_query=_search_query(room_map, map_builder, search),
             detail=detail,
             book_url=_book_url(room_map, detail.cell, search) if detail and may_book else "",
-            has_times=map_builder.extent(room_map.term) is not None,
+            is_default_view=map_builder.is_allocated_by_week(room_map.term),
             grid_day=nearest_day(room_map.calendar, time_zone.today()),
             is_sample=map_builder.has_sample_rooms(room_map.term) and operator_of(person_of(request)) is not None,
             corrections=corrections_of(person_of(request), detail.cell, closed)

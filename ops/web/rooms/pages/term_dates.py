@@ -24,6 +24,8 @@ from ops.web.authentication import UserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CommandSender, operator_of
 from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.pages.first_steps import first_steps
+from ops.web.rooms.views.links import BOOKING_PATH, url_with
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
@@ -63,7 +65,8 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSe
         return page(
             request, "rooms/term_dates.html", 200 if error is None else 400, term=term, calendar=calendar,
             breaks=breaks, error=error, typed=form_values or {}, is_saved="hecho" in request.query_params and not error,
-            effects=effects,
+            effects=effects, steps=first_steps(person_of(request), follower.history, map_builder, term),
+            action=url_with(PATH, {"periodo": term, "volver": _booking_url(request)}),
         )  # fmt: skip
 
     async def save(request: Request) -> Response:
@@ -82,10 +85,18 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSe
         if isinstance(answer, Res):
             refusal = in_words(answer.reason, translate) or translate.table("refused").get(answer.code or "")
             return await show(request, refusal or translate("refused.other", code=answer.code or answer.status), form)
+        if booking_url := _booking_url(request):
+            return RedirectResponse(booking_url, 303)
         event = {"evento": answer.receipt.seq} if answer.receipt else {}
         return RedirectResponse(f"{PATH}?{urlencode({'periodo': term, **event, 'hecho': 1})}", 303)
 
     return [Route(PATH, show), Route(PATH, save, methods=["POST"])]
+
+
+def _booking_url(request: Request) -> str:
+    """Return the URL of the booking form that asked for the dates, or "" if the user came from elsewhere."""
+    url = request.query_params.get("volver", "")
+    return url if url.startswith(f"{BOOKING_PATH}?") else ""
 
 
 def _saved_effects(history: RequestHistory, seq_text: str) -> list[BookingEffect]:

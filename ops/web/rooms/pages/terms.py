@@ -76,7 +76,8 @@ def routes(
     chooser = ColumnChooser(ROOM_FILES)
 
     async def terms(request: Request, status: int = 200, **extra_context: object) -> Response:
-        context = {"error": None, "columns": None, "sheets": (), "typed": ""} | extra_context
+        linked_term = request.query_params.get("periodo", "")
+        context = {"error": None, "columns": None, "sheets": (), "typed": linked_term} | extra_context
         context["files"] = [
             entry for entry in await run_in_threadpool(store.files) if may_download(person_of(request), entry)
         ]

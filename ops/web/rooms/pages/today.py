@@ -21,6 +21,7 @@ from ops.text.translations import Translations
 from ops.web.rooms.actions.commands import operator_of
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.overviews import OverviewCache
+from ops.web.rooms.pages.first_steps import first_steps
 from ops.web.rooms.pages.new_request import bookable_faculties
 from ops.web.rooms.pages.pending_decisions import PAGE_ROWS, decision_groups, own_faculties
 from ops.web.rooms.views.links import free_rooms_url
@@ -88,7 +89,7 @@ def routes(config: ClusterConfig, follower: LogFollower, map_builder: RoomMapBui
             date_name=partial(date_in_words, translate=translate, weekday=True),
             may_book=not overview.is_closed and bool(bookable_faculties(person, config, history)),
             is_operator=operator_of(person) is not None,
-            is_sample=map_builder.has_sample_rooms(overview.term),
+            steps=first_steps(person, history, map_builder, overview.term),
         )
 
     async def free(request: Request) -> Response:

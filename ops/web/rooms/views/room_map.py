@@ -191,6 +191,13 @@ class RoomMapBuilder:
         """Return the extent of a grid that fits all of a term's meetings (see `opening_of`)."""
         return self._extent(term, self._follower.history.seq)
 
+    def is_allocated_by_week(self, term: str) -> bool:
+        """Return whether a term has requests for the whole week, and no meeting times that a calendar could show."""
+        if self.extent(term) is not None:
+            return False
+        all_parameters = self._follower.history.wishes.values
+        return any(request.term == term and not (request.fit and request.fit.hours) for request in all_parameters)
+
     def availability(self, term: str) -> Availability:
         """Return when a term's rooms are free. Those of a term that has not been opened always are."""
         if term not in self._follower.history.terms:

@@ -18,7 +18,6 @@ from ops.text.meeting_times import times_in_words, weeks_in_words
 from ops.text.reasons import translated_reason
 from ops.text.translations import Translations
 from ops.web.rooms.views.links import booking_url, meeting_url, url_with
-from ops.web.rooms.views.week_grid import weekly_request_url
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
 from projections.rooms.domain.term_calendar import Occurrence
@@ -198,8 +197,6 @@ class BlockBuilder:
 
     def book_url(self, room: Room, day: date, start: int, end: int) -> str:
         term = self.schedule.term
-        if self.schedule.calendar is None:
-            return weekly_request_url(term, room, day.weekday(), start, end, self.translate)
         return booking_url(
             term=term, room=room.id, day=day, start=start, end=end, people=self.people, features=self.features
         )

@@ -73,7 +73,8 @@ class Site:
             messages.append(message)
 
         asyncio.run(self.app(scope, asyncio.Queue().get, send))
-        text = b"".join(message.get("body", b"") for message in messages).decode()
+        self.content = b"".join(message.get("body", b"") for message in messages)
+        text = self.content.decode(errors="replace")
         assert messages[0]["status"] == status, text
         self.response_headers = dict(messages[0]["headers"])
         return text

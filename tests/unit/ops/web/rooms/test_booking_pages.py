@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from html import unescape
 
 import pytest
 
@@ -209,7 +210,7 @@ def test_booking_without_meetings_is_shown_as_cancelled_and_needs_no_decision(ca
     url = panel(campus)
     campus.do(select(campus, "02-22 08", later=True).cancel(base(campus)))
     assert "This booking was cancelled." in site.text(url)
-    assert "course" not in site.text("/hoy")
+    assert "To decide" not in site.text("/hoy")
     assert site.classes("A1", "2027-03-15") == []
     number = re.search(r"solicitud=(\d+)", url)[1]
     for path in ("/solicitudes", f"/solicitudes/{number}"):
@@ -230,15 +231,18 @@ def test_changes_are_offered_only_with_the_key_of_the_faculty(campus, site, pers
     site.get(panel(campus, step="/horario"), 200 if offers_changes else 403)
 
 
-def test_navigation_opens_the_short_form_only_in_a_term_with_meeting_times(campus, site, tmp_path):
+def test_navigation_opens_the_short_form_unless_the_term_is_allocated_by_the_week(campus, site, tmp_path):
     assert '<a href="/pedir/aula"' in site.get("/hoy")
     assert site.redirect("/pedir/aula").startswith("/pedir/aula?fecha=2027-03-10&desde=10:00&hasta=11:00&id=")
-    (tmp_path / "empty").mkdir()
-    assert Site(Campus(), tmp_path / "empty").redirect("/pedir/aula") == "/pedir"
+    (tmp_path / "weekly").mkdir()
+    weekly_site = Site(Campus(), tmp_path / "weekly")
+    weekly_site.campus.book("all-week", hours=())
+    assert weekly_site.redirect("/pedir/aula") == "/pedir"
 
 
-def test_link_to_a_term_without_dates_fills_in_the_general_form(campus, site):
+def test_term_without_dates_links_to_the_filled_in_general_form(campus, site):
     campus.do(OpenTerm("open", "fall", (Room("J1", "classroom", "J", 30),), OPERATOR))
-    url = site.redirect("/pedir/aula?periodo=fall&aula=J1&fecha=2027-03-16&desde=14:00&hasta=15:00")
+    html = site.get("/pedir/aula?periodo=fall&aula=J1&fecha=2027-03-16&desde=14:00&hasta=15:00")
+    url = unescape(re.search(r'href="([^"]+)">Request a room for every week', html)[1])
     assert "necesita=J1" in url
     assert "Every week: Tue 14:00–15:00" in site.text(f"{url.replace('+', ' ')}&id=1")

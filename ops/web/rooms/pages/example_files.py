@@ -1,0 +1,48 @@
+"""/ejemplos: example lists of rooms and courses in the reader's language, which can be imported as they are."""
+
+from __future__ import annotations
+
+import csv
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Final
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import BaseRoute, Route
+
+from nodes.config.cluster import ClusterConfig
+from ops.web.rooms.views.downloads import EXPORTS, file_of
+from ops.web.server import download, texts_in
+
+_FOLDER: Final = Path(__file__).parents[3] / "data/examples"
+_LISTS: Final = {"aulas": "rooms", "cursos": "courses"}
+"""The names of the files in `ops/data/examples`, by their names in a URL."""
+
+
+def routes(config: ClusterConfig) -> Sequence[BaseRoute]:
+    """Return the route of the example files."""
+
+    @download
+    def example(request: Request) -> Response:
+        name, translate = _LISTS.get(request.path_params["name"]), texts_in(request)
+        if name is None or request.path_params["format"] not in EXPORTS:
+            raise HTTPException(404)
+        path = _FOLDER / f"{name}.{translate.language}.csv"
+        headings, *rows = csv.reader(path.read_text(encoding="utf-8").splitlines())
+        if name == "courses":
+            _name_faculties(rows, config.faculty_names())
+        typed_rows = []
+        for row in rows:
+            typed_rows.append([int(cell) if cell.isdecimal() else cell for cell in row])
+        return file_of(translate(f"examples.file_names.{name}"), request.url.path, headings, typed_rows)
+
+    return [Route("/ejemplos/{name}.{format}", example)]
+
+
+def _name_faculties(rows: Sequence[list[str]], faculties: Mapping[int, str]) -> None:
+    """Replace the faculty id in each row's first cell with its name. The first faculty stands in for missing ones."""
+    first_name = next(iter(faculties.values()), "")
+    for row in rows:
+        row[0] = faculties.get(int(row[0]), first_name)

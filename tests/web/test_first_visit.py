@@ -1,0 +1,43 @@
+"""From a new cluster to a full calendar, with the example files."""
+
+from __future__ import annotations
+
+from tests.web.client import Upload
+from tests.web.in_process import in_process_cluster
+from tests.web.site import Site
+
+SUNDAY = "2026-10-11"
+
+
+def test_first_steps_lead_from_a_trial_booking_to_a_full_calendar(tmp_path):
+    with in_process_cluster(tmp_path, settings={"AULARIO_NOW": SUNDAY}) as cluster:
+        page = Site(cluster).browse("/hoy", language="en")
+        rooms = page.click("Download example rooms as CSV")
+        courses = page.click("Download example courses as CSV")
+
+        page.click("Import rooms")
+        page.upload("#archivo", Upload(rooms.filename, rooms.content))
+        page.submit()
+        page.submit()
+
+        page.click(page.find('.day-grid a[href*="aula=A-101"][href*="desde=14:00"]'))
+        page.fill("First day", "2026-08-03")
+        page.fill("Last day", "2026-11-28")
+        page.submit()
+        assert (page.text("h1"), page.value("#fecha")) == ("Book A-101", SUNDAY)
+        page.fill("#titulo", "Trial")
+        page.submit()
+
+        page.goto("/hoy")
+        page.click("Import courses")
+        page.upload("#archivo", Upload(courses.filename, courses.content))
+        page.submit()
+        assert "All 73 sections get a room" in page.text("#progress")
+        assert not page.count(".warning")
+        page.submit()
+
+        page.click("Show the calendar")
+        assert page.text("h1") == "Monday, October 12"
+        assert page.count(".day-grid .is-weekly") == courses.text.count(",Mon")
+        page.goto("/hoy")
+        assert not page.count("#first-steps")
