@@ -8,7 +8,17 @@ from io import BytesIO
 from playwright.sync_api import expect
 from python_calamine import CalamineWorkbook
 
+from nodes.rooms.catalog_file import catalog_text
+from projections.rooms.domain.catalog import default_catalog
+
 SETTINGS = {"AULARIO_NOW": "2026-08-24"}
+
+
+def open_small_term(site, term, tmp_path):
+    """Open a term with the first rooms of two sample buildings, because axe is slow on a form with 440 rooms."""
+    rooms = [room for room in default_catalog().single if re.fullmatch("B0[12]-[CL]0.", room.id)]
+    (tmp_path / "rooms.csv").write_text(catalog_text(rooms), encoding="utf-8")
+    site.run("term", "open", term, "--rooms", tmp_path / "rooms.csv", "--yes")
 
 
 def preview(page, reason, *rooms):
@@ -78,7 +88,8 @@ def test_rooms_are_moved_swapped_closed_and_reopened(site, browse, visit):
     assert "libre" in page.text("#detail")
 
 
-def test_sections_in_shared_rooms_can_be_moved(site, browse, visit):
+def test_sections_in_shared_rooms_can_be_moved(site, browse, visit, tmp_path):
+    open_small_term(site, "2030-3", tmp_path)
     for group, when in (("01", "Lu 8-10"), ("02", "Ma 8-10")):
         by_hour = ("--when", when, "--group", group, "--seats", 35, "--term", "2030-3")
         site.run("request", "Danza", 1, 0, "--faculty", 2, *by_hour)
@@ -139,7 +150,8 @@ def test_closing_an_occupied_room_without_moving_explains_the_refusal(site, brow
     assert page.value("#motivo") == "obras"
 
 
-def test_forms_left_open_change_only_the_requests_that_they_displayed(site, browse, check_look):
+def test_forms_left_open_change_only_the_requests_that_they_displayed(site, browse, check_look, tmp_path):
+    open_small_term(site, "2030-4", tmp_path)
     term = "--term", "2030-4"
     for program, rooms in (("Robótica", 2), ("Teatro", 1)):
         site.run("request", program, rooms, 0, "--faculty", 2, *term)
