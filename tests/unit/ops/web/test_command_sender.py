@@ -2,15 +2,16 @@ import asyncio
 
 import pytest
 
+from nodes.config.cluster import one_host
 from ops.web.rooms.actions.commands import AT_ONCE, CommandSender
 
 
-def test_commands_that_fail_free_their_slots():
+def test_commands_that_fail_free_their_slots(tmp_path):
     def fail(_sockets):
         raise OSError("too many open files")
 
     async def scenario():
-        sender = CommandSender(None, None, wait_s=30)
+        sender = CommandSender(one_host(tmp_path, cluster_id="campus", faculties=1), None, wait_s=30)
         for key in range(AT_ONCE + 1):
             with pytest.raises(OSError, match="too many open files"):
                 await sender._send_once(key, fail, lambda: None)
