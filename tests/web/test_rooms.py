@@ -180,5 +180,5 @@ def test_open_day_grid_becomes_the_map_after_the_first_request_for_the_whole_wee
     page = visit("/aulas?periodo=2040-1")
     expect(page.locator("#live")).to_have_text("En vivo")
     expect(page.locator(".day-grid")).to_be_visible()
-    site.run("request", "Danza", 4, 0, "--faculty", 1, "--term", "2040-1")
-    expect(page.locator("#plan .room.taken")).to_have_count(4)
+    site.run("request", "Danza", 1, 0, "--faculty", 1, "--term", "2040-1", "--need", "B10-C30")
+    expect(page.locator("#plan .room.taken")).to_have_count(1)

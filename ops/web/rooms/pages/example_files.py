@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import csv
 from collections.abc import Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Final
 
-from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
@@ -22,13 +22,10 @@ _LISTS: Final = {"aulas": "rooms", "cursos": "courses"}
 
 
 def routes(config: ClusterConfig) -> Sequence[BaseRoute]:
-    """Return the route of the example files."""
+    """Return the routes of the example files."""
 
-    @download
-    def example(request: Request) -> Response:
-        name, translate = _LISTS.get(request.path_params["name"]), texts_in(request)
-        if name is None or request.path_params["format"] not in EXPORTS:
-            raise HTTPException(404)
+    def example(name: str, request: Request) -> Response:
+        translate = texts_in(request)
         path = _FOLDER / f"{name}.{translate.language}.csv"
         headings, *rows = csv.reader(path.read_text(encoding="utf-8").splitlines())
         if name == "courses":
@@ -38,7 +35,11 @@ def routes(config: ClusterConfig) -> Sequence[BaseRoute]:
             typed_rows.append([int(cell) if cell.isdecimal() else cell for cell in row])
         return file_of(translate(f"examples.file_names.{name}"), request.url.path, headings, typed_rows)
 
-    return [Route("/ejemplos/{name}.{format}", example)]
+    return [
+        Route(f"/ejemplos/{url_name}.{suffix}", download(partial(example, name)))
+        for url_name, name in _LISTS.items()
+        for suffix in EXPORTS
+    ]
 
 
 def _name_faculties(rows: Sequence[list[str]], faculties: Mapping[int, str]) -> None:
