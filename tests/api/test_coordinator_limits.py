@@ -283,7 +283,7 @@ def test_no_route_lets_a_coordinator_change_another_facultys_booking(api, writer
         "seq": [scene[name] for name in ("amendment", "swap", "closure")],
         "key": [scene[name] for name in ("preview_key", "import_key", "rooms_key")],
     }
-    seq, any_values = writer.last_seq(), {"code": ["x"], "name": ["x"]}
+    seq, any_values = writer.last_seq(), {"code": ["x"], "name": ["x"], "format": ["csv"]}
     for method, path in page_routes(api.directory):
         for url in urls_of(path, any_values | parameters):
             if method == "GET":
