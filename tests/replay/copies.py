@@ -81,6 +81,7 @@ def _summary(copy):
     # Probes sample the occupancy. These attributes, which the digest omits, show a difference at any other time.
     for term in copy.machine.inventory.terms.values():
         summary[f"free rooms of {term.name}"] = term.free, term.timetable.rooms, term.timetable._spans
+        summary[f"weeks of {term.name}"] = {slot: rooms for slot, rooms in term.timetable._any_week.items() if rooms}
     # Not `to_plain`, because an attribute that a snapshot omits must count as a difference.
     for name, value in vars(copy.history).items():
         summary[f"the read model's {name}"] = vars(value) if isinstance(value, InternedValues) else value

@@ -37,15 +37,16 @@ ENDINGS = {
 
 
 class Probe(NamedTuple):
-    """A command, the expected values of `outcome`, and the time and quotas with which to decide it."""
+    """A command, the expected values of `outcome`, and the time and configuration with which to decide it."""
 
     command: Any
     expected: dict[str, Any]
     now_us: int = 0
     quotas: Quotas = Quotas()
+    terms: frozenset[str] | None = None
 
     def decide(self, machine):
-        configured = _machine_with(self.quotas)
+        configured = _machine_with(self.quotas, self.terms)
         configured.inventory = machine.inventory
         return configured.decide(self.command, self.now_us)
 
@@ -65,8 +66,8 @@ class Probe(NamedTuple):
 
 
 @cache
-def _machine_with(quotas):
-    return RoomsMachine(CATALOG, bounds=quotas)
+def _machine_with(quotas, terms):
+    return RoomsMachine(CATALOG, bounds=quotas, terms=terms)
 
 
 def probes_for(history, exchanges, random):
@@ -133,6 +134,11 @@ def _term_probes(history, term):
     holds = sum(not history.answered[row] for row in rows)
     totals = {"classrooms": rooms["classroom"], "labs": rooms["lab"], "holds": holds}
     yield Probe(CloseTerm(term.name, OPERATOR), totals)
+
+    # The configuration need not name a term whose rooms an operator has supplied.
+    is_listed = term.relisted_seqs or is_operator(notes[term.opened_seq].actor)
+    code = commands.NOT_ENOUGH_ROOMS if is_listed else commands.UNKNOWN_TERM
+    yield Probe(_request(term.name, classrooms=1_000), {"code": code}, terms=frozenset())
 
     freed_seqs = [history.ended[row] for row in rows if RESULTS[history.result[row]] != "denied"]
     freed_seqs += [seq for seq, note in notes.items() if note.type != "AlertRaised"]

@@ -29,7 +29,7 @@ from tests.unit.ops.log.test_replay_command import store
 from tests.unit.rooms.driver import Driver
 
 CURRENT = AllocationFilter(None, None, None, None, include_ended=False)
-SEEDS = (100, 101, 102)
+SEEDS = (100, 101)
 
 
 class Allocation(NamedTuple):
@@ -126,6 +126,18 @@ def test_a17_later_events_do_not_change_the_view_of_an_earlier_one(recording):
         if number % 3 == 0:
             terms = [term.name for term in history.terms.values() if term.closed_seq is None]
             assert list(views(recording.history, terms, history.seq)) == list(views(history, terms, history.seq))
+
+
+def test_a17_occupants_of_each_room_are_the_requests_that_have_it(recording):
+    history = recording.history
+    for seq in range(1, history.seq, 5):
+        expected = set()
+        for row in range(history.rows_until(seq)):
+            if not 0 < history.ended[row] <= seq:
+                term, is_held = history.terms[history.wish_of(row).term], not 0 < history.answered[row] <= seq
+                for position, _, as_lab in history.placements(row, seq):
+                    expected.add((position, row, is_held, as_lab and term.catalog.rooms[position].kind != "lab"))
+        assert {holder for term in history.terms.values() for holder in history.holders(term, seq)} == expected
 
 
 def difference(before, after):

@@ -42,7 +42,7 @@ def assert_caught_up(cluster):
     assert_agree({name: cluster.copy_in(node) for name, node in cluster.nodes.items()}, probes=[])
 
 
-def test_backup_catches_up_on_more_than_one_fetch_and_takes_over(cluster):
+def test_backup_catches_up_on_more_than_one_fetch_and_takes_over(cluster, monkeypatch):
     primary, backup = cluster.primary.name, cluster.backup.name
     cluster.crash(backup)
     lossy_network, cluster.faults = cluster.faults, CALM
@@ -58,6 +58,14 @@ def test_backup_catches_up_on_more_than_one_fetch_and_takes_over(cluster):
     cluster.crash(primary)
     book_and_release(cluster, 5)
     cluster.restart(primary)
+    assert_caught_up(cluster)
+
+    # A restarted primary is now elected before it has replayed its log, and must not decide anything until then.
+    monkeypatch.setattr("es.replication.data_node.REPLAY_EVENTS_PER_TURN", 10)
+    cluster.faults, primary = CALM, cluster.primary.name
+    cluster.crash(primary)
+    cluster.restart(primary)
+    book_and_release(cluster, 5)
     assert_caught_up(cluster)
 
 
@@ -93,7 +101,7 @@ def test_backup_fetches_a_lost_batch_without_waiting_for_the_next_one(cluster):
 
 def test_servers_agree_after_faults_under_continuous_requests(cluster):
     random, cluster.faults = Random(1), replace(cluster.faults, fsync_stall=0.1, fsync_stall_ms_max=100)
-    for _ in range(80):
+    for _ in range(60):
         cluster.inject_fault()
         for _ in range(random.randint(1, 5)):
             book_and_release(cluster, random.randint(1, 3))

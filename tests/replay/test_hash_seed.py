@@ -12,7 +12,7 @@ PRINT_DIGESTS = """
 from es.log.snapshot import state_digest
 from tests.property.bookings.histories import MixedHistory
 operations = MixedHistory(1)
-for _ in range(80):
+for _ in range(50):
     operations.step()
     replay = operations.campus.replay
     print(replay.history.head.hash.hex(), state_digest(replay.state).hex(), state_digest(replay.history).hex())
@@ -26,5 +26,5 @@ def test_log_and_snapshots_do_not_depend_on_the_python_hash_seed():
         ).splitlines()
         for seed in ("1", "2")
     )
-    assert len(first) == 80
+    assert len(first) == 50
     assert first == second

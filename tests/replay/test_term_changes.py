@@ -58,6 +58,9 @@ OCCUPY_EVERY_ROOM = [
     request("taken", None),
     request("some weeks", MONDAY._replace(weeks=weeks_of(["3"]))),
     request("other term", term="other"),
+    request("other term", Requirements(hours=hours_of(["WE 08:00-10:00"])), "other", accept=False)._replace(
+        transaction_id="held in other term"
+    ),
     request("moved from"),
     correction("move", changes=(Change(1, "moved from", "moved from", "moved to"),), first="2026-09-21"),
     request("amended"),

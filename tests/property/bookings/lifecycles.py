@@ -117,10 +117,12 @@ class Lifecycles:
         faculty_id, transaction_id = request.key
         actor, reason = self._choice([OPERATOR, f"faculty:{faculty_id}"]), self._campus.new_id()
         since = self._choice(["", *DAYS]) if self._campus.calendar(request.command.term) else ""
-        by_import = self._random.random() < 0.2
+        by_import = self._random.random() < 0.5
         _, seq = self._send(commands.Release(transaction_id, faculty_id, actor, reason, since, by_import=by_import))
         if seq:
             request.result, request.release_reason = "released", reason
+            release = self._history.dated_releases.get(self._history.subjects[seq - 1])
+            assert bool(release and release.by_import) == by_import
         return seq
 
     def open_term(self):
