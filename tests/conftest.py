@@ -43,6 +43,9 @@ if "TMPDIR" not in os.environ and MEMORY.is_dir():
     if disk.f_bavail * disk.f_frsize >= ENOUGH_BYTES and not disk.f_flag & os.ST_NOEXEC:
         os.environ["TMPDIR"] = tempfile.tempdir = str(MEMORY)
 
+# Simulations and property tests allocate millions of short-lived objects, and make few reference cycles.
+gc.set_threshold(20_000)
+
 
 def pytest_sessionstart() -> None:
     # Hypothesis also draws literals from whichever modules are imported, so the test order would change the examples.

@@ -14,6 +14,8 @@ from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, met
 from tests.process.verdict import Journal, events_of
 from tests.process.wire_client import ENCODINGS, LATER, Clients, ack, new_id, sol
 
+pytestmark = pytest.mark.timing
+
 CLUSTER = ("--faculties", 4, "--restart")  # default timings: the backup must be faster than the restart
 PATTERNS = ("async", "lbb")
 

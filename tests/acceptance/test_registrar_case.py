@@ -6,6 +6,8 @@ import json
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from tests.process.running_cluster import RunningCluster, aulario
 from tests.process.verdict import Journal, events_of, export
 from tests.process.wire_client import JSON, Clients, new_id
@@ -42,6 +44,7 @@ def every_room(result: dict[str, Any]) -> set[str]:
     return {*result["aulas"], *result["laboratorios"], *result["moviles"]}
 
 
+@pytest.mark.timing
 def test_a12_release_and_term_close_apply_once_across_failovers(
     running: RunningCluster, clients: Clients, journal: Journal, term: str
 ) -> None:

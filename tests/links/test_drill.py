@@ -21,6 +21,7 @@ from tests.process.running_cluster import WITHIN_S, aulario, spawn, wait_for
 ERROR_COUNTERS = ("lost", "duplicates", "unknown", "stale_results", "contradictions", "violations")
 
 
+@pytest.mark.timing
 def test_partition_drill_reports_timings_and_loses_nothing() -> None:
     process = aulario("drill", "partition", "--seed", 7, "-o", "json")
     assert process.returncode == 0, process.stderr

@@ -30,6 +30,8 @@ from tests.api.client import running_api
 from tests.process.running_cluster import POLL_S, metrics, wait_for
 from tests.waiting import WITHIN_S
 
+pytestmark = pytest.mark.timing
+
 TOLERANCE_S = 0.3
 ROUNDING = 1.05
 """The page's latencies have two significant digits."""

@@ -18,6 +18,8 @@ from pathlib import Path
 from typing import IO, Any
 from urllib.request import urlopen
 
+import pytest
+
 from nodes.config.cluster import BASE_PORTS
 from ops.cluster.status_polling import fetch_status, unreadiness
 from ops.config.directory import prepare, read_processes
@@ -316,6 +318,7 @@ def lines_up_to(stream: IO[str], ending: str) -> list[str]:
     return without_events(written).splitlines()
 
 
+@pytest.mark.timing
 def test_demo_loses_and_duplicates_nothing_when_the_primary_is_killed(tmp_path: Path) -> None:
     process = aulario("demo", "--seed", 7, "--dir", tmp_path, "-o", "json")
     assert process.returncode == 0, process.stderr

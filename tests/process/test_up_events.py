@@ -49,6 +49,7 @@ class Console:
                 return match
 
 
+@pytest.mark.timing
 def test_frozen_primary_is_reported_with_the_duration_that_an_observer_measures(tmp_path):
     with up(tmp_path, "--base-port", str(free_base_port()), "--faculties", "0") as (process, ready):
         console = Console(process.stderr.fileno())
@@ -97,6 +98,7 @@ def test_alert_and_switchover_are_printed_once_and_not_after_a_restart(tmp_path)
         assert [line for line in console.lines[:-1] if "alert" in line or "switchover" in line] == []
 
 
+@pytest.mark.timing
 def test_outage_of_all_servers_is_reported_with_its_true_length(tmp_path):
     with up(tmp_path, "--base-port", str(free_base_port()), "--faculties", "0") as (process, ready):
         console = Console(process.stderr.fileno())

@@ -7,13 +7,13 @@ import pytest
 from es.testing.directed_schedules import DIRECTED
 from es.testing.random_schedule import COMMANDS_MIN, FAULTS_MIN
 from es.testing.scripted_scenario import play
+from ops.lab.sim import suite
 from ops.lab.sim.process_pool import open_pool
 from ops.lab.sim.suite import (
     FACULTIES,
     LEDGER,
     LOADS,
     ONE_ROUND_TRIP_LOADS,
-    SEEDS_PER_TASK,
     SeededSchedule,
     run_parallel,
     run_schedule,
@@ -81,8 +81,9 @@ def test_different_seed_or_draw_gives_a_different_trace() -> None:
     assert len(traces) == 3
 
 
-def test_parallel_run_gives_the_same_totals_as_a_single_process() -> None:
-    seeds = range(SEEDS_PER_TASK + 3)
+def test_parallel_run_gives_the_same_totals_as_a_single_process(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(suite, "SEEDS_PER_TASK", 2)
+    seeds = range(5)  # two full tasks and a partial one
     totals_by_job_count = []
     for jobs in (1, 2):
         with open_pool(jobs) as pool:

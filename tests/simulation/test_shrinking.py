@@ -11,9 +11,11 @@ from click.testing import CliRunner
 
 from es.testing.fault_profile import RATES
 from ops.cli import cli
+from ops.lab.sim import command
 from ops.lab.sim.shrink import ScheduleRun, ShrinkResult, shrink, watch
 from ops.lab.sim.suite import LEDGER, SeededSchedule, run_schedule
 from tests.simulation.known_schedules import FOUND_AT
+from tests.simulation.test_sim_command import outcome, sim
 
 MULTI_FAULT_MUTANT = "late promise"
 MUTANTS = (MULTI_FAULT_MUTANT, "going alone without the witness")
@@ -42,6 +44,24 @@ def test_shrunk_schedule_violates_the_same_invariant_with_fewer_faults(mutant: s
     assert shrunk_run.trace[-1] == f"VIOLATION {shrunk_run.failure.sentence}"
     assert result.runs <= 100
     assert watch(shrunk_run.schedule, mutant) == shrunk_run
+
+
+def test_command_prints_the_shrunk_violation_with_a_replay_command(monkeypatch: pytest.MonkeyPatch) -> None:
+    mutant = MUTANTS[1]
+    schedule = failing(mutant)
+    # The test above needs the same search, which takes seconds.
+    monkeypatch.setattr(command, "shrink", lambda *arguments: {(schedule, mutant): shrunk_once(mutant)}[arguments])
+    options = f"--load {schedule.load} --seed {schedule.seed}"
+    result = sim(*options.split(), "--mutant", mutant, "-o", "json")
+    (failure,) = outcome(result)["failures"]
+    details = outcome(result)["details"]
+    assert result.exit_code == 1
+    assert failure["what"].startswith(f"{schedule}: I4: ")
+    assert failure["replay"].startswith(f"aulario sim {options} --without ")
+    assert failure["replay"].endswith(f'--trace --mutant "{mutant}"')
+    assert details["shrunk"]["to_faults"] < details["shrunk"]["from_faults"]
+    assert details["trace"][-1].startswith("VIOLATION I4: ")
+    assert "looking for fewer faults" in result.stderr
 
 
 @pytest.mark.prove

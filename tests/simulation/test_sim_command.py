@@ -66,30 +66,13 @@ def test_coverage_is_refused_where_it_is_not_collected() -> None:
 
 
 def test_text_output_lists_uncovered_pairs_and_ends_with_no_violation() -> None:
-    result = sim("--seeds", "2", "--coverage")
+    result = sim("--seeds", "1", "--coverage")
     assert result.exit_code == 0
-    assert result.stdout.startswith(f"{2 * len(LOADS)} schedules in ")
+    assert result.stdout.startswith(f"{len(LOADS)} schedules in ")
     assert "\ntransitions " in result.stdout
     assert "pairs never covered:\n" in result.stdout
     assert result.stdout.endswith("\nno violation\n")
     assert result.stderr == ""
-
-
-def test_violation_is_shrunk_and_printed_with_a_replay_command() -> None:
-    mutant = "going alone without the witness"
-    schedule = FOUND_AT[mutant]
-    assert isinstance(schedule, SeededSchedule)
-    options = f"--load {schedule.load} --seed {schedule.seed}"
-    result = sim(*options.split(), "--mutant", mutant, "-o", "json")
-    (failure,) = outcome(result)["failures"]
-    details = outcome(result)["details"]
-    assert result.exit_code == 1
-    assert failure["what"].startswith(f"{schedule}: I4: ")
-    assert failure["replay"].startswith(f"aulario sim {options} --without ")
-    assert failure["replay"].endswith(f'--trace --mutant "{mutant}"')
-    assert details["shrunk"]["to_faults"] < details["shrunk"]["from_faults"]
-    assert details["trace"][-1].startswith("VIOLATION I4: ")
-    assert "looking for fewer faults" in result.stderr
 
 
 def test_failing_directed_schedule_is_printed_with_its_script() -> None:
