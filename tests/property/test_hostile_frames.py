@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import tracemalloc
 from collections import deque
+from contextlib import contextmanager, suppress
 from typing import Any
 
 import msgpack
 import pytest
-from hypothesis import given, settings
+from hypothesis import Phase, find, given, settings
+from hypothesis.errors import NoSuchExample
 
 from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage
 from nodes.transport.encoding import SINGLE_BYTES_MAX
@@ -17,11 +19,18 @@ from tests.property.hostile_frames import check_cost, client_frames, crafted, fr
 from tests.property.limits import limit_broken
 
 
-@pytest.fixture
+@pytest.fixture(scope="module")
+def crafted_frames() -> list[bytes]:
+    return list(crafted())
+
+
+@contextmanager
 def tracing_memory() -> Any:
     tracemalloc.start()
-    yield
-    tracemalloc.stop()
+    try:
+        yield
+    finally:
+        tracemalloc.stop()
 
 
 @settings(max_examples=300)
@@ -32,23 +41,26 @@ def test_fuzzed_frame_is_rejected_or_decodes_to_a_valid_message(frame: bytes) ->
 
 
 @pytest.mark.parametrize("decoder", DECODERS, ids=lambda decoder: decoder.name)
-def test_crafted_frame_is_handled_with_bounded_work_and_memory(decoder: Decoder, tracing_memory: None) -> None:
-    for frame in crafted():
+def test_crafted_frame_is_handled_with_bounded_work_and_memory(decoder: Decoder, crafted_frames: list[bytes]) -> None:
+    for frame in crafted_frames:
         check(decoder, frame)
-        check_cost(decoder, frame)
+    with tracing_memory():
+        for frame in crafted_frames:
+            check_cost(decoder, frame)
 
 
 def test_generators_produce_a_valid_frame_for_every_decoder() -> None:
     """Otherwise the fuzzing would only exercise the check of the first byte."""
-    accepting_decoders = set()
+    waiting_decoders = set(DECODERS)
 
-    @settings(max_examples=600, derandomize=True, database=None)
-    @given(client_frames | node_frames | heartbeat_frames)
-    def gather(frame: bytes) -> None:
-        accepting_decoders.update(decoder.name for decoder in DECODERS if _accepts(decoder, frame))
+    def is_last_missing_frame(frame: bytes) -> bool:
+        waiting_decoders.difference_update([decoder for decoder in waiting_decoders if _accepts(decoder, frame)])
+        return not waiting_decoders
 
-    gather()
-    assert accepting_decoders == {decoder.name for decoder in DECODERS}
+    search = settings(max_examples=600, derandomize=True, database=None, phases=[Phase.generate])
+    with suppress(NoSuchExample):
+        find(client_frames | node_frames | heartbeat_frames, is_last_missing_frame, settings=search)
+    assert [decoder.name for decoder in waiting_decoders] == []
 
 
 def _accepts(decoder: Decoder, frame: bytes) -> bool:
@@ -73,10 +85,10 @@ def _quadratic_decoder(frame: bytes) -> object:
 
 
 @pytest.mark.parametrize("expensive_decode", [_preallocating_decoder, _quadratic_decoder])
-def test_cost_check_detects_an_expensive_decoder(expensive_decode: Any, tracing_memory: None) -> None:
+def test_cost_check_detects_an_expensive_decoder(expensive_decode: Any, crafted_frames: list[bytes]) -> None:
     decoder = Decoder("control", expensive_decode, lambda frame, value: None)
-    with pytest.raises(AssertionError, match="control "):
-        deque(check_cost(decoder, frame) for frame in crafted())
+    with tracing_memory(), pytest.raises(AssertionError, match="control "):
+        deque(check_cost(decoder, frame) for frame in crafted_frames)
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from hypothesis import assume, example, given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from es.machine import ReadResult
@@ -20,14 +20,20 @@ ANY_INT = st.integers() | st.integers(-1, 5)
 
 
 @settings(max_examples=150, deadline=None)
-@given(STEPS)
-def test_random_history_passes_the_audit_checker(steps: list[Any]) -> None:
-    assert check_rooms(play(steps).batches) == []
+@given(STEPS, COMMANDS)
+@example([], Reserve("a", 1, "F", 1, "P", "2025-2", 0, 1, fit=Requirements()))
+def test_rules_hold_in_a_random_history(steps: list[Any], command: Any) -> None:
+    """The checks share each history, because generating it takes longer than all of them."""
+    driver = play(steps)
+    assert check_rooms(driver.batches) == []
+    check_decide_and_due_do_not_change_the_state(driver, command)
+    if not isinstance(command, RaiseAlert):
+        check_repeated_command_writes_nothing_and_gets_the_same_answer(driver, command)
+    check_accepted_results_are_in_the_log_with_their_rooms(steps)
+    check_proposal_is_held_until_its_deadline_and_no_longer(steps)
 
 
-@settings(max_examples=100, deadline=None)
-@given(STEPS)
-def test_every_accepted_result_is_in_the_log_with_its_rooms(steps: list[Any]) -> None:
+def check_accepted_results_are_in_the_log_with_their_rooms(steps: list[Any]) -> None:
     driver = Driver(machine())
     receipts = []
     for step in steps:
@@ -48,13 +54,8 @@ def test_every_accepted_result_is_in_the_log_with_its_rooms(steps: list[Any]) ->
 ENDINGS = ("Confirmed", "Rejected", "Expired", "Denied")
 
 
-@settings(max_examples=100, deadline=None)
-@given(STEPS, COMMANDS)
-@example([], Reserve("a", 1, "F", 1, "P", "2025-2", 0, 1, fit=Requirements()))
-def test_repeated_command_writes_nothing_and_gets_the_same_answer(steps: list[Any], command: Any) -> None:
-    driver = play(steps)
+def check_repeated_command_writes_nothing_and_gets_the_same_answer(driver: Driver, command: Any) -> None:
     driver.expire()
-    assume(not isinstance(command, RaiseAlert))
     first = driver.decide(command)
     batch_count = len(driver.batches)
     retry = driver.decide(command)
@@ -67,15 +68,27 @@ def test_repeated_command_writes_nothing_and_gets_the_same_answer(steps: list[An
     assert len(driver.batches) == batch_count
 
 
-@settings(max_examples=100, deadline=None)
-@given(STEPS, COMMANDS)
-def test_decide_and_due_do_not_change_the_state(steps: list[Any], command: Any) -> None:
-    driver = play(steps)
+def check_decide_and_due_do_not_change_the_state(driver: Driver, command: Any) -> None:
     state_before = driver.machine.to_plain()
     driver.machine.decide(command, driver.now_us)
     driver.machine.due(driver.now_us, 2)
     driver.machine.next_deadline()
     assert driver.machine.to_plain() == state_before
+
+
+def check_proposal_is_held_until_its_deadline_and_no_longer(steps: list[Any]) -> None:
+    driver = Driver(machine())
+    for step in steps:
+        if not isinstance(step, Reserve):
+            continue
+        driver.now_us += 100
+        answer = driver.do(step)
+        if isinstance(answer, Proposal):
+            late = driver.machine.decide(Answer(step.transaction_id, step.faculty_id, True), answer.deadline_us)
+            in_time = driver.machine.decide(Answer(step.transaction_id, step.faculty_id, True), answer.deadline_us - 1)
+            assert isinstance(late.answer, Result)
+            assert late.answer.code == commands.ACK_TIMEOUT
+            assert in_time.answer.classrooms == answer.classrooms
 
 
 @settings(max_examples=300, deadline=None)
@@ -89,20 +102,3 @@ def test_decide_and_due_do_not_change_the_state(steps: list[Any], command: Any) 
 def test_arbitrary_field_values_never_raise_or_break_encoding(steps: list[Any], command: Any) -> None:
     driver = play(steps[:8])
     driver.do(command)
-
-
-@settings(max_examples=100, deadline=None)
-@given(STEPS)
-def test_a_proposal_is_held_until_its_deadline_and_no_longer(steps: list[Any]) -> None:
-    driver = Driver(machine())
-    for step in steps:
-        if not isinstance(step, Reserve):
-            continue
-        driver.now_us += 100
-        answer = driver.do(step)
-        if isinstance(answer, Proposal):
-            late = driver.machine.decide(Answer(step.transaction_id, step.faculty_id, True), answer.deadline_us)
-            in_time = driver.machine.decide(Answer(step.transaction_id, step.faculty_id, True), answer.deadline_us - 1)
-            assert isinstance(late.answer, Result)
-            assert late.answer.code == commands.ACK_TIMEOUT
-            assert in_time.answer.classrooms == answer.classrooms

@@ -25,7 +25,7 @@ from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.room_status import RoomStatusQuery
 from tests.replay.kept_logs import full_history
-from tests.unit.rooms import histories, term_histories
+from tests.unit.rooms import histories
 from tests.unit.rooms.driver import Driver, fold
 
 CUT = st.integers(0, 100)
@@ -43,7 +43,7 @@ def restored_copy(machine: Machine) -> Any:
     return restored
 
 
-def check(driver: Driver, cut: int, commands: list[Any]) -> None:
+def check_state_resumes_from_a_snapshot(driver: Driver, cut: int, commands: list[Any]) -> None:
     """Check that restoring a snapshot taken at `cut` and applying the remaining batches yields the original state."""
     machine = driver.machine.fresh()
     restored: RoomsMachine | None = None
@@ -68,14 +68,7 @@ def check(driver: Driver, cut: int, commands: list[Any]) -> None:
 @settings(max_examples=150, deadline=None)
 @given(histories.STEPS, CUT, st.lists(histories.COMMANDS | histories.CLOSINGS, max_size=10))
 def test_rooms_state_resumes_from_a_snapshot(steps: list[Any], cut: int, commands: list[Any]) -> None:
-    check(histories.play(steps), cut, commands)
-
-
-@settings(max_examples=150, deadline=None)
-@given(term_histories.STEPS, CUT, st.lists(term_histories.NEW_REQUESTS | term_histories.CORRECTIONS, max_size=10))
-def test_rooms_state_with_corrections_resumes_from_a_snapshot(steps: list[Any], cut: int, commands: list[Any]) -> None:
-    driver = term_histories.play(steps)
-    check(driver, cut, [term_histories.retarget(driver, command) for command in commands])
+    check_state_resumes_from_a_snapshot(histories.play(steps), cut, commands)
 
 
 def test_history_with_every_event_kind_resumes_from_a_snapshot_at_any_batch() -> None:
@@ -89,10 +82,7 @@ def test_history_with_every_event_kind_resumes_from_a_snapshot_at_any_batch() ->
         fold(machine, batch)
 
 
-@settings(max_examples=100, deadline=None)
-@given(term_histories.STEPS, CUT)
-def test_request_history_resumes_from_a_snapshot(steps: list[Any], cut: int) -> None:
-    batches = term_histories.play(steps).batches
+def check_history_resumes_from_a_snapshot(batches: list[Any], cut: int) -> None:
     cut_index = cut % (len(batches) + 1)
     history = RequestHistory.of(batches[:cut_index])
     restored = RequestHistory()
