@@ -11,6 +11,7 @@ from projections.rooms.commands import Amendment
 from projections.rooms.domain.catalog import SEATS_MAX
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.origin import Origin, digest, stated_times
+from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
@@ -163,6 +164,8 @@ class ListComparison:
         return RowComparison(request)
 
     def _compare(self, row: ListRow) -> RowComparison:
+        if self._options.replaces is False and (earlier_booking := _booked_as_read_earlier(row)):
+            return RowComparison(row.request, earlier_booking)
         if row.candidates:
             return self._conflict(row, Conflict.AMBIGUOUS, row.candidates)
         if row.former:
@@ -424,6 +427,20 @@ class ListComparison:
         open_denials = self._context.history.open_denials
         is_denial = booking.has_origin and booking.outcome.ending == DENIED
         return is_denial and (open_denials is None or booking.outcome.seq in open_denials)
+
+
+def _booked_as_read_earlier(row: ListRow) -> TermBooking | None:
+    """Return the booking that has a row's id but other times, if the row's meetings are all booked already.
+
+    An earlier release read the row differently (see `nodes.imports.released_ids`), so it needs no further room.
+    """
+    bookings = [booking for booking in (row.booking, *row.candidates) if booking and booking.is_active]
+    if Times.of(row.origin.times.hours) - union(Times.of(booking.origin.times.hours) for booking in bookings):
+        return None
+    for booking in bookings:
+        if booking.request.key == row.request.key and booking.origin.times.hours != row.origin.times.hours:
+            return booking
+    return None
 
 
 def _with_origin(request: ImportedRequest, requirements: Requirements, origin: Origin) -> ImportedRequest:

@@ -146,3 +146,12 @@ def test_section_that_is_now_read_differently_keeps_its_id(rows, meetings):
 def test_parallel_class_keeps_its_id_if_its_twin_is_skipped():
     text = "Course,Hours,Room\nArt,Mo 8-10,{}\nArt,Mo 8-10,A-1\n"
     assert read(text.format("Online")).requests == read(text.format("A-2")).requests[1:]
+
+
+@pytest.mark.parametrize(("rows", "meetings"), [entry[:2] for entry in REREAD_LISTS])
+def test_list_of_an_earlier_release_gets_no_further_room_if_changed_rows_are_added(rows, meetings):
+    registrar = Registrar()
+    for transaction_id, requirements in released_requests(*meetings):
+        registrar._reserve(transaction_id, (0, "", 1, "Art", 1, 0), requirements)
+    registrar.send(rows_of(rows), HEADER, replaces=False)
+    assert len(registrar.rooms()) == len(meetings) + 1
