@@ -66,9 +66,9 @@ def test_coverage_is_refused_where_it_is_not_collected() -> None:
 
 
 def test_text_output_lists_uncovered_pairs_and_ends_with_no_violation() -> None:
-    result = sim("--seeds", "1", "--coverage")
+    result = sim("--seeds", "2", "--coverage")
     assert result.exit_code == 0
-    assert result.stdout.startswith(f"{len(LOADS)} schedules in ")
+    assert result.stdout.startswith(f"{2 * len(LOADS)} schedules in ")
     assert "\ntransitions " in result.stdout
     assert "pairs never covered:\n" in result.stdout
     assert result.stdout.endswith("\nno violation\n")
