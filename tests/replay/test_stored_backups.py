@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from ops.log.backup_directory import TIME
 from ops.web.calendar_feeds import find_feed, list_feeds
 from tests.replay.stored_cluster import unpacked
 from tests.unit.ops.command import aulario
@@ -14,6 +15,9 @@ ARCHIVE = Path(__file__).with_name("backup-format-1.tar.xz")
 """A backup of the stored cluster, made before backups had a `web.json`."""
 
 WEB_FORMAT_1 = Path(__file__).with_name("backup-web-format-1.json")
+TIME_FORMAT_1 = Path(__file__).with_name("backup-time-format-1")
+"""A backup's time: 2040-01-01 00:00 UTC."""
+
 FEED_CODE = "d4330c79dd3baa0136e3a6277ef7080f"
 
 
@@ -32,6 +36,12 @@ def test_backup_without_calendar_feeds_is_restored_with_a_notice(backup, tmp_pat
     assert list_feeds(tmp_path / "new") == []
     allocations = aulario("allocations", tmp_path / "new/server-a", "--all", "-o", "json")
     assert allocations.stdout == unpacked(tmp_path / "original").allocations
+
+
+def test_time_in_format_1_is_shown_by_an_audit(backup):
+    shutil.copy(TIME_FORMAT_1, backup / TIME)
+    replayed = aulario("replay", backup, environ={"TZ": "UTC"})
+    assert "the backup was made at 2040-01-01 00:00:00 UTC" in replayed.stdout + replayed.stderr
 
 
 def test_feeds_and_tokens_in_format_1_are_restored_and_listed(backup, tmp_path):
