@@ -44,6 +44,11 @@ _DAY_OR_YEAR: Final = re.compile(r"\D+ \d\d? ?- ?\d\d")
 """`Oct 12-26`, which is more likely a range of days than October 12, 2026."""
 
 _RANGE_SEPARATOR: Final = re.compile(r"\.\.+|[-\u2010-\u2015\u2212]|\b(?:to|through|until|al?|hasta|bis|au)\b", re.I)
+_OPEN_RANGE: Final = re.compile(
+    r"\b(?:from|since|start(?:s|ing)?|begin(?:s|ning)?|after|onwards?|until|till|through|thru|end(?:s|ing)|before|"
+    r"except|desde|partir|hasta|excepto|salvo|ab|bis|depuis|jusqu)\b|(?:[-\u2010-\u2015]|\.\.)$",
+    re.IGNORECASE,
+)
 _RANGE_CHARS_MAX: Final = 100
 _SOME_YEAR: Final = 2000
 
@@ -66,6 +71,11 @@ def split_range(cell: str) -> Sequence[str]:
             if all(map(_looks_like_date, days)):
                 return days
     return (cell,)
+
+
+def is_open_range(cell: str) -> bool:
+    """Return whether a cell's date limits a period, as in `until Oct 13`, instead of naming the day of a meeting."""
+    return _OPEN_RANGE.search(split_time(cell)[0]) is not None
 
 
 def _looks_like_date(cell: str) -> bool:

@@ -34,6 +34,9 @@ _UNDECIDED: Final = (
 )
 _IS_CANCELLED: Final = re.compile(rf"(?:(?:{_QUALIFIERS}) )?(?:{_CANCELLED})(?: (?:{_QUALIFIERS}))?")
 _IS_ONLINE: Final = re.compile(rf"(?:(?:{_QUALIFIERS}) )*(?:{_ONLINE})(?: (?:{_QUALIFIERS}|{_ONLINE}))*")
+_IS_EQUIPMENT: Final = re.compile(r"internet|web|zoom|(?!no ).*\b(?:room|aula|sala|salon)\b.*")
+"""In a note, `Internet` or `Zoom room` may describe the room that the section needs."""
+
 _HAS_NO_TIME: Final = re.compile(rf"\b(?:{_UNDECIDED}|{_ONLINE}|{_CANCELLED})\b")
 _IS_UNDECIDED: Final = re.compile(_UNDECIDED)
 
@@ -73,7 +76,8 @@ class _RoomlessClues:
         self._table, self._room_finder = table, rooms
         self._rooms = sorted({*table.extra_indexes(ROOM), *room_columns(table)})
         self._places = sorted({*self._rooms, *table.extra_indexes(BUILDING), *building_columns(table)})
-        self._descriptions = [*self._places, *table.extra_indexes(NOTE)]
+        self._notes = table.extra_indexes(NOTE)
+        self._descriptions = [*self._places, *self._notes]
         self._flags = []
         for index in table.column_indexes(IGNORED):
             words = set(words_in(table.columns[index].title)) - _TITLE_QUALIFIERS
@@ -96,6 +100,8 @@ class _RoomlessClues:
         if any(self._names_real_room(row, index) for index in self._rooms):
             return None
         for index, text in texts.items():
+            if index in self._notes and _IS_EQUIPMENT.fullmatch(text):
+                continue
             if _IS_ONLINE.fullmatch(text):
                 return Diagnostic("online", (self._table.title(index), shortened(cell_at(row, index))))
         return None

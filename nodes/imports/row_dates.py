@@ -9,7 +9,7 @@ from typing import Final
 
 from nodes.imports.cells import is_placeholder
 from nodes.imports.columns import FROM, HOURS, UNTIL, by_cells, cell_at, field_for_title
-from nodes.imports.date_parser import DateParser, split_range, split_time
+from nodes.imports.date_parser import DateParser, is_open_range, split_range, split_time
 from nodes.imports.files.tables import Row
 from nodes.imports.request_rows import DATES, GROUP, PROGRAM, SECTIONS
 from nodes.imports.table_detection import DetectedTable
@@ -89,4 +89,8 @@ class RowDates:
             days = split_range(cell := cell_at(row, index))
             if days[1:] and self._parser.read(days[1]) < self._parser.read(days[0]):
                 raise TimeParseError("reversed_dates", cell)
-        return {self._parser.read(cell): cell for cell in self.cells(row)}
+        cells = self.cells(row)
+        dates = {self._parser.read(cell): cell for cell in cells}
+        if len(cells) == 1 and is_open_range(cells[0]):
+            raise TimeParseError("open_range", cells[0])
+        return dates

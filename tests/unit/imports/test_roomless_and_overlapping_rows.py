@@ -41,6 +41,8 @@ def notes(imported):
         ("Sala,Modalidad", ",En línea", "online"),
         ("Location,Instruction Mode", "Main Campus,Fully Online", "online"),
         ("Room,Status", "No room needed,", "online"),
+        ("Room,Notes", ",No room needed", "online"),
+        ("Room,Notes", ",Online via Zoom", "online"),
     ],
 )
 def test_row_that_needs_no_room_is_skipped_with_a_note(titles, cells, code):
@@ -60,6 +62,10 @@ def test_row_that_needs_no_room_is_skipped_with_a_note(titles, cells, code):
         ("Room,Notes", ",cancelled on Mondays in May"),
         ("Room,Exam Format", ",Online"),
         ("Room,Status", "Aula Virtual,"),
+        ("Room,Notes", ",Internet"),
+        ("Location,Notes", "Auditorium,Zoom"),
+        ("Room,Notes", ",Distance learning room"),
+        ("Sala,Observaciones", ",Aula virtual"),
     ],
 )
 def test_row_that_may_need_a_room_gets_one(titles, cells):
