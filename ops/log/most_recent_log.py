@@ -102,7 +102,10 @@ def _cluster_directory(data_dir: Path, default: Path) -> Path:
         with opened(data_dir) as log:
             return log.identity.cluster_id
 
-    cluster_id = from_child(data_dir, read_cluster_id)
+    try:
+        cluster_id = from_child(data_dir, read_cluster_id)
+    except LogError:  # the command reports it, and `log verify` names the damage more precisely
+        return data_dir
     for directory in (default, data_dir.resolve().parent):
         with suppress(ConfigError):
             if config_in_force(directory.absolute()).cluster_id == cluster_id:

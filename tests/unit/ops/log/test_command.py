@@ -129,6 +129,8 @@ def test_truncated_log_makes_every_command_exit_4_with_one_line(history: Path) -
         )
         assert damaged.stderr.startswith(prefixes), command
         assert damaged.stderr.count("\n") == 1
+        if command[:2] == ("log", "verify"):  # it checks the storage pages before it reads any event
+            assert "truncated" in damaged.stderr.rpartition("is damaged")[2]
 
 
 @pytest.mark.parametrize("command", ["allocations", "room list", "log export", "audit check"])
