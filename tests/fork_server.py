@@ -109,7 +109,8 @@ def supervise_command(connection: socket.socket) -> None:
         with suppress(OSError):
             while number := connection.recv(16):
                 os.kill(pid, int(number))
-        os.kill(pid, signal.SIGKILL)
+        with suppress(ProcessLookupError):  # the client also disconnects after the command has exited
+            os.kill(pid, signal.SIGKILL)
 
     threading.Thread(target=forward_signals, daemon=True).start()
     connection.send(b"%d" % os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
