@@ -7,6 +7,7 @@ import json
 import re
 import signal
 import subprocess
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -24,7 +25,6 @@ from ops.cluster.status_polling import fetch_status
 from ops.config.directory import prepare
 from ops.lab.scratch_directory import free_base_port
 from projections.chat.group_membership import CreateGroup, Join, Leave
-from tests.fork_server import command_prefix
 from tests.process.running_chat import Guest, Party, RunningChat, party, running_chat, until
 from tests.process.running_cluster import aulario, environ, wait_for
 from tests.unit.ops.command import REPOSITORY, json_lines
@@ -105,7 +105,7 @@ def test_resending_after_an_unknown_outcome_stores_the_message_once(chat: Runnin
 @contextmanager
 def terminal(chat: RunningChat, name: str) -> Iterator[subprocess.Popen[str]]:
     """Run `aulario chat user` without typing anything."""
-    command = [*command_prefix(), "chat", "user", name, "--dir", str(chat.directory)]
+    command = [sys.executable, "-m", "ops.cli", "chat", "user", name, "--dir", str(chat.directory)]
     with subprocess.Popen(
         command, cwd=REPOSITORY, env=environ(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
     ) as process:
