@@ -23,12 +23,12 @@ from projections.rooms.commands import (
     Reserve,
     SetTermDates,
 )
-from projections.rooms.domain.catalog import Room
+from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.meeting_times import hours_of, weeks_of
 from projections.rooms.domain.requirements import Requirements
 from tests.property.bookings.campus import OPERATOR, Campus
 from tests.replay.copies import Copy, assert_agree
-from tests.replay.probes import probes_for
+from tests.replay.probes import Probe, probes_for
 
 MONDAY = Requirements(hours=hours_of(["MO 08:00-10:00"]))
 USED_ROOMS = ["held", "held all week", "taken", "some weeks", "moved from", "moved to", "amended", "other term"]
@@ -116,3 +116,38 @@ def test_copies_agree_after_a_change_to_a_term_with_every_kind_of_occupant(chang
         copies = {"a replay": replay, "a new snapshot": replay.restored(), "an older snapshot": restored_before}
         for _ in range(4 if command in change else 1):  # the probes are a random sample
             assert_agree(copies, probes_for(campus.history, campus.exchanges, random))
+
+
+def assert_copies_decide(commands, probes):
+    """Log the commands, then check the probes against a replay and a snapshot."""
+    campus = Campus(date(2026, 9, 23))
+    for command in commands:
+        answer, seq = campus.send(command)
+        assert seq, answer
+    replay = Copy(campus.replay.state, campus.history)
+    assert_agree({"a replay": replay, "a snapshot": replay.restored()}, probes)
+
+
+def test_releasing_some_weeks_of_a_room_keeps_its_other_weeks_taken():
+    early, late = (MONDAY._replace(weeks=weeks_of([weeks])) for weeks in ("1-7", "8-14"))
+    commands = [
+        OpenTerm("open", "main", room_list(["A"]), OPERATOR),
+        request("A", early)._replace(transaction_id="early"),
+        request("A", late)._replace(transaction_id="late"),
+        Release("early", 1, OPERATOR, "test"),
+    ]
+    probes = [
+        Probe(request("A", early), {"classrooms": ("A",)}),
+        Probe(request("A", late), {"classrooms": ()}),
+        Probe(request("A", MONDAY), {"classrooms": ()}),
+    ]
+    assert_copies_decide(commands, probes)
+
+
+def test_room_of_two_faculties_stays_open_to_both_and_to_no_other():
+    room = Room("A", "classroom", "A", 40)._replace(kept_for=(OwningFaculty(1, "F"), OwningFaculty(2, "G")))
+    probes = [
+        Probe(request("A")._replace(faculty_id=faculty_id), {"classrooms": rooms})
+        for faculty_id, rooms in ((1, ("A",)), (2, ("A",)), (3, ()))
+    ]
+    assert_copies_decide([OpenTerm("open", "main", (room,), OPERATOR)], probes)
