@@ -219,6 +219,8 @@ class Cluster(FaultyCluster):
         if node.replica is not None and node.replica.following is not None:
             state = node.replica.node
             assert state.fold.seq <= max(state.commit_seq, self.checker.committed_seq), "a backup applied too much"
+            durable = state.chain.durable
+            assert state.chain.hash_at(durable.seq) == durable.hash, "a backup counts discarded events as durable"
 
 
 class ReplicatedCampus(Campus):
