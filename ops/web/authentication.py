@@ -62,6 +62,11 @@ class SignedInUser(NamedTuple):
         """The name under which the person's actions are recorded."""
         return self.name or (self.invitation.name if self.invitation else str(self.principal))
 
+    @property
+    def grant_id(self) -> str | None:
+        """The id of the person's link or token. A console session and a proxy's user have none."""
+        return self.invitation.id[:10] if self.invitation else None
+
     def may_be(self, identity: Principal) -> bool:
         """Return whether this person may act as the identity `identity`.
 
