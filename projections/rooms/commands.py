@@ -1,6 +1,7 @@
 """The commands of the rooms application and their replies.
 
 Replies identify rooms by id rather than by catalog position, so they can be encoded without access to the state.
+A command's `attribution` is logged with its events (`events.with_attribution`).
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from enum import StrEnum
 from typing import Any, Final, NamedTuple, TypeAlias
 
+from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import Hours, Span, Weeks
 from projections.rooms.domain.periods import Period
@@ -79,7 +81,7 @@ class DetailedReason(str):
         return reason
 
 
-@added_fields("planned", "accept", later=[("planned_only",)])
+@added_fields("planned", "accept", later=[("planned_only",), ("attribution", "default_term", "by_name")])
 class Reserve(NamedTuple):
     """Ask the server to propose rooms and hold them until the faculty answers.
 
@@ -90,6 +92,8 @@ class Reserve(NamedTuple):
     - `planned`: the id of the room to choose, provided that it is free and suitable (`policies.planned`)
     - `accept`: accept the proposal in advance, so that the server confirms the rooms in the same decision
     - `planned_only`: refuse the request, without an event, instead of choosing a room other than `planned`
+    - `default_term`: the sender named no term, so the current term replaces `term` if one was chosen
+    - `by_name`: the primary finds the id of `program`, and ignores `program_id`
     """
 
     transaction_id: str
@@ -107,6 +111,9 @@ class Reserve(NamedTuple):
     planned: str | None = None
     accept: bool = False
     planned_only: bool = False
+    attribution: Attribution | None = None
+    default_term: bool = False
+    by_name: bool = False
 
     def asks_like(self, other: Reserve | None) -> bool:
         """Return whether `other` is the same request, ignoring the options and what `Requirements.identity` omits."""
@@ -127,15 +134,17 @@ def _sent_identity(requirements: Requirements) -> tuple[Any, ...]:
 _FIT_INDEX: Final = Reserve._fields.index("fit")
 
 
+@added_fields("attribution")
 class Answer(NamedTuple):
     """Accept or reject proposed rooms. Without `faculty_id`, the transaction id must be unique across faculties."""
 
     transaction_id: str
     faculty_id: int | None
     accept: bool
+    attribution: Attribution | None = None
 
 
-@added_fields("since", "first", "by_import")
+@added_fields("since", "first", "by_import", later=[("attribution",)])
 class Release(NamedTuple):
     """Release confirmed rooms (requirement A12). `reason` is required unless the actor is the faculty itself.
 
@@ -151,8 +160,10 @@ class Release(NamedTuple):
     since: str = ""
     first: str = ""
     by_import: bool = False
+    attribution: Attribution | None = None
 
 
+@added_fields("attribution")
 class CloseTerm(NamedTuple):
     """Close a term, ending its holds and discarding its transactions.
 
@@ -161,9 +172,10 @@ class CloseTerm(NamedTuple):
 
     term: str
     actor: str
+    attribution: Attribution | None = None
 
 
-@added_fields("keeps_allocations")
+@added_fields("keeps_allocations", later=[("attribution",)])
 class OpenTerm(NamedTuple):
     """Open a term with these rooms, or replace the rooms of an open term.
 
@@ -177,6 +189,7 @@ class OpenTerm(NamedTuple):
     actor: str
     renamed: tuple[tuple[str, str], ...] = ()
     keeps_allocations: bool = False
+    attribution: Attribution | None = None
 
 
 class Change(NamedTuple):
@@ -191,6 +204,7 @@ class Change(NamedTuple):
     to: str | None
 
 
+@added_fields("attribution")
 class Correct(NamedTuple):
     """Move, close and reopen rooms of an open term in one atomic step."""
 
@@ -201,6 +215,7 @@ class Correct(NamedTuple):
     closes: tuple[str, ...] = ()
     reopens: tuple[str, ...] = ()
     changes: tuple[Change, ...] = ()
+    attribution: Attribution | None = None
 
 
 class PlacementChange(NamedTuple):
@@ -272,7 +287,7 @@ class RoomPeriod(NamedTuple):
     weeks: Weeks = 0
 
 
-@added_fields("since", "first", "last", "dismisses")
+@added_fields("since", "first", "last", "dismisses", later=[("attribution",)])
 class CorrectPlacements(NamedTuple):
     """A `Correct` that can be limited to dates and hours, and can amend requests.
 
@@ -302,6 +317,7 @@ class CorrectPlacements(NamedTuple):
     first: str = ""
     last: str = ""
     dismisses: tuple[tuple[int, str], ...] = ()
+    attribution: Attribution | None = None
 
     @property
     def is_plain(self) -> bool:
@@ -312,6 +328,7 @@ class CorrectPlacements(NamedTuple):
         return is_whole and not (has_days or self.amendments or self.allow_unplaced or self.closures or self.dismisses)
 
 
+@added_fields("attribution")
 class SetTermDates(NamedTuple):
     """Set or change the dates of a term, opening it if necessary. Dates are YYYY-MM-DD; None keeps a date.
 
@@ -325,6 +342,7 @@ class SetTermDates(NamedTuple):
     last: str | None = None
     pauses: tuple[tuple[str, str, str], ...] = ()
     drops: tuple[str, ...] = ()
+    attribution: Attribution | None = None
 
 
 class RaiseAlert(NamedTuple):

@@ -95,8 +95,8 @@ def check_proposal_is_held_until_its_deadline_and_no_longer(steps: list[Any]) ->
 @given(
     STEPS,
     st.builds(Reserve, ANY_TEXT, ANY_INT, ANY_TEXT, ANY_INT, ANY_TEXT, ANY_TEXT, ANY_INT, ANY_INT, st.booleans())
-    | st.builds(Answer, ANY_TEXT, ANY_INT | st.none(), st.booleans())
-    | st.builds(Release, ANY_TEXT, ANY_INT, ANY_TEXT, ANY_TEXT)
+    | st.builds(Answer, ANY_TEXT, ANY_INT | st.none(), st.booleans(), st.none())
+    | st.builds(Release, ANY_TEXT, ANY_INT, ANY_TEXT, ANY_TEXT, attribution=st.none())
     | st.builds(commands.CloseTerm, ANY_TEXT, ANY_TEXT),
 )
 def test_arbitrary_field_values_never_raise_or_break_encoding(steps: list[Any], command: Any) -> None:

@@ -44,6 +44,7 @@ from projections.rooms.commands import (
     Reserve,
     RoomPeriod,
 )
+from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
@@ -78,6 +79,10 @@ _REQUIREMENTS_INDEX: Final = {
 _DAYS_INDEX: Final = {tag: message._fields.index("days") for tag, message in _TAGS.items() if "days" in message._fields}
 """Index of a reply's last field, `days`, which the tuple leaves out unless it is set."""
 
+_ATTRIBUTION_INDEX: Final = {
+    tag: message._fields.index("attribution") for tag, message in _TAGS.items() if "attribution" in message._fields
+}
+
 _TAG_OF: Final = {message: tag for tag, message in _TAGS.items()}
 
 pack = msgpack.Packer(use_bin_type=True).pack
@@ -104,6 +109,9 @@ def untagged(tagged_message: tuple[Any, ...]) -> Any:
         fields[index] = Requirements.from_stored(fields[index])
     if len(fields) - 1 == _DAYS_INDEX.get(tag):
         fields[-1] = Days(*fields[-1])
+    index = _ATTRIBUTION_INDEX.get(tag)
+    if index is not None and index < len(fields) and fields[index] is not None:
+        fields[index] = Attribution(*fields[index])
     if tag == "res" and type(fields[3]) is tuple:
         fields[3] = DetailedReason.of(*fields[3])
     if tag == "res" and fields[7] is not None:

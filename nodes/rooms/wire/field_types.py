@@ -21,12 +21,14 @@ from nodes.rooms.wire.fields import (
     is_text,
     or_null,
     read,
+    record,
     value_that,
     write,
 )
 from nodes.rooms.wire.messages import STATUSES
 from nodes.transport.encoding import DEPTH_MAX
 from projections.rooms.commands import Change, DetailedReason
+from projections.rooms.domain.attribution import CHANNELS, Attribution
 from projections.rooms.domain.catalog import OwningFaculty, Room, kept_rooms, room_fault
 from projections.rooms.domain.limits import (
     CHANGES_MAX,
@@ -119,6 +121,25 @@ def _read_confirm(value: Any) -> bool:
 
 
 CONFIRM: Final = FieldType(_read_confirm, {True: "ACCEPT", False: "REJECT"}.get)
+
+
+def _check_attribution(attribution: Attribution, _fields: Mapping[str, Any]) -> None:
+    if attribution.names_person and not (attribution.name and attribution.via):
+        raise FieldError("autor", "a person or token needs both a name (nombre) and a channel (via)")
+
+
+_CHANNEL: Final = value_that("text", f"must be one of {', '.join(CHANNELS)}", lambda value: value in CHANNELS)
+ATTRIBUTION: Final = record(declare(
+    Attribution, None,
+    Field("nombre", "name", NAME, ""),
+    Field("via", "via", _CHANNEL, ""),
+    Field("acceso", "grant_id", NAME, ""),
+    Field("importacion", "import_id", NAME, ""),
+    Field("deshace", "undone_import_id", NAME, ""),
+    Field("huella", "request_digest", NAME, ""),
+    Field("rol", "role", NAME, ""),
+    rule=_check_attribution,
+))._replace(words="map")  # fmt: skip
 
 
 # --- The reason of a RES: English text, with an optional code (`motivo`) and values (`valores`)

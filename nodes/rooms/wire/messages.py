@@ -26,6 +26,7 @@ from projections.rooms.commands import (
     RoomPeriod,
 )
 from projections.rooms.decisions.field_validation import spoken
+from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
 from projections.rooms.domain.periods import Period
@@ -52,7 +53,7 @@ FORBIDDEN: Final = "FORBIDDEN"
 """The code of INVALID for a request that the client's key is not authorized to make."""
 
 
-@added_fields("planned", later=[("planned_only",)])
+@added_fields("planned", later=[("planned_only",), ("attribution",)])
 class ProgramRequest(NamedTuple):
     """A program's request to its faculty.
 
@@ -70,6 +71,7 @@ class ProgramRequest(NamedTuple):
     checks: bool = False
     planned: str | None = None
     planned_only: bool = False
+    attribution: Attribution | None = None
 
 
 class Receipt(NamedTuple):
@@ -108,7 +110,7 @@ class Res(NamedTuple):
     days: Days | None = None
 
 
-@added_fields("since", "first", "by_import")
+@added_fields("since", "first", "by_import", later=[("attribution",)])
 class ReleaseRequest(NamedTuple):
     """A request to release a transaction's confirmed rooms (wire type LIB).
 
@@ -121,13 +123,16 @@ class ReleaseRequest(NamedTuple):
     since: str = ""
     first: str = ""
     by_import: bool = False
+    attribution: Attribution | None = None
 
 
+@added_fields("attribution")
 class CloseRequest(NamedTuple):
     """A request to close a term (wire type CIE). Its transaction id only matches the reply to it, and is not stored."""
 
     transaction_id: str
     term: str
+    attribution: Attribution | None = None
 
 
 class TermClosedReply(NamedTuple):
@@ -141,7 +146,7 @@ class TermClosedReply(NamedTuple):
     receipt: Receipt
 
 
-@added_fields("keeps_allocations")
+@added_fields("keeps_allocations", later=[("attribution",)])
 class OpenRequest(NamedTuple):
     """A request to open a term with these rooms, or to replace the rooms of an open term (wire type ABR).
 
@@ -153,8 +158,10 @@ class OpenRequest(NamedTuple):
     rooms: tuple[Room, ...]
     renamed: tuple[tuple[str, str], ...] = ()
     keeps_allocations: bool = False
+    attribution: Attribution | None = None
 
 
+@added_fields("attribution")
 class CorrectRequest(NamedTuple):
     """A request to move, release, close or reopen rooms of a term (wire type CAM).
 
@@ -167,9 +174,10 @@ class CorrectRequest(NamedTuple):
     closes: tuple[str, ...] = ()
     reopens: tuple[str, ...] = ()
     changes: tuple[Change, ...] = ()
+    attribution: Attribution | None = None
 
 
-@added_fields("since", "first", "last", "dismisses")
+@added_fields("since", "first", "last", "dismisses", later=[("attribution",)])
 class PlacementsRequest(NamedTuple):
     """A correction that can be limited to dates and hours, and can amend requests (wire type COR).
 
@@ -192,8 +200,10 @@ class PlacementsRequest(NamedTuple):
     first: str = ""
     last: str = ""
     dismisses: tuple[tuple[int, str], ...] = ()
+    attribution: Attribution | None = None
 
 
+@added_fields("attribution")
 class DatesRequest(NamedTuple):
     """A request to set the dates of a term (wire type FEC). See `projections.rooms.commands.SetTermDates`."""
 
@@ -203,6 +213,7 @@ class DatesRequest(NamedTuple):
     last: str | None = None
     pauses: tuple[tuple[str, str, str], ...] = ()
     drops: tuple[str, ...] = ()
+    attribution: Attribution | None = None
 
 
 @added_fields("days")

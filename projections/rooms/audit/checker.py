@@ -244,6 +244,8 @@ class RoomsChecker:
             self.seq = batch.first_seq + entry.offset
             if entry.application == NAME:
                 record = record_of(entry)
+                if entry.version > events.ATTRIBUTED:
+                    entry = entry._replace(version=entry.version - events.ATTRIBUTED)
                 try:
                     self._apply(record, entry, batch)
                 except (KeyError, IndexError) as error:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from datetime import date, timedelta
-from typing import Final
 
 from es.machine import Accepted, Decision, ReadResult
 from es.name_validation import is_name
@@ -20,8 +19,6 @@ from projections.rooms.state import outcomes
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import ClosedTermTotals, Term
 from projections.rooms.state.write_model import WriteModel
-
-_RELEASED_FIELDS: Final = Release._fields.index("since")
 
 
 def release(state: WriteModel, command: Release, today: date | None = None) -> Decision:
@@ -49,7 +46,7 @@ def release(state: WriteModel, command: Release, today: date | None = None) -> D
     if not is_name(command.reason) and (needs_reason or command.reason):
         return ReadResult(bad_name_result(command.transaction_id, "reason", command.reason))
     released_event = events.Released(command.faculty_id, command.reason)
-    if len(command) > _RELEASED_FIELDS:
+    if command.since or command.first or command.by_import:
         try:
             released_event = _dated_release(state.term_numbered(outcome.term), outcome, command, today)
         except InvalidDates as error:

@@ -115,7 +115,7 @@ class _Correction:
 
     def __init__(self, state: WriteModel, term: Term, command: Correct | CorrectPlacements) -> None:
         self._state, self._term, self._catalog = state, term, term.catalog
-        self._command = CorrectPlacements(*command)
+        self._command = CorrectPlacements(**command._asdict())
         # A correction that `Correct` can express gets one new room for each change, as its senders expect.
         self._may_split = not self._command._replace(since="").is_plain
         limit = CHANGES_MAX if isinstance(command, Correct) else PLACEMENT_CHANGES_MAX

@@ -273,7 +273,7 @@ class RequestHistory:
         self.result[row] = _ENDINGS[entry.type]
         if type(record) is events.Released:
             self._release[row] = self._releases.number(ReleaseRecord(entry.actor, record.reason))
-            if entry.version > 1:
+            if record.at is not None or record.by_import:
                 self.dated_releases[row] = record
         else:
             self.answered[row] = self.seq

@@ -32,13 +32,13 @@ def preview_change(
     machine: RoomsMachine, command: Correct | CorrectPlacements | Release | SetTermDates, today: date | None = None
 ) -> ChangePreview:
     """Decide a command without changing `machine`."""
-    decision, state = machine.decide(command, now_us=0), machine.inventory
+    decision, state = machine.decide(command._replace(attribution=None), now_us=0), machine.inventory
     states = dict(_changed_bookings(state, decision.events[-1])) if isinstance(decision, Accepted) else {}
     effects = {
         key: effect_between(old_booking, new_booking, today) for key, (old_booking, new_booking) in states.items()
     }
     if isinstance(command, Correct | CorrectPlacements) and isinstance(decision.answer, TermChangeResult):
-        correction = CorrectPlacements(*command)
+        correction = CorrectPlacements(**command._asdict())
         is_retry = state.act(command.actor, request_id_of(command.transaction_id)) is not None
         for entry in () if is_retry else (*correction.changes, *correction.amendments):
             if (key := (entry[0], request_id_of(entry[1]))) not in effects:

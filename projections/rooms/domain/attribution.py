@@ -1,0 +1,46 @@
+"""Who made a request, and the import or API call that it belongs to."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+LINK: Final = "link"
+TOKEN: Final = "token"
+PROXY: Final = "proxy"
+CONSOLE: Final = "console"
+COMMAND: Final = "command"
+CHANNELS: Final = (LINK, TOKEN, PROXY, CONSOLE, COMMAND)
+"""How a person was identified: by a sign-in link, an API token, a proxy, the console's link or a command's account."""
+
+
+class Attribution(NamedTuple):
+    """The origin of a command, which the log stores with its events. It never affects how a retry is answered.
+
+    - `name`: the name of the grant or user. It is empty, like `via`, if only the sender's key is known
+    - `via`: one of CHANNELS
+    - `grant_id`: the sign-in link or API token that the sender acts for
+    - `import_id`: the id that the events of one import share
+    - `undone_import_id`: the import that the command undoes
+    - `request_digest`: a digest of the API call that asked for a correction, to tell its retry from another call
+    - `role`: the principal as which a web interface acts, such as `faculty:3`. It is logged only as the event's actor
+    """
+
+    name: str = ""
+    via: str = ""
+    grant_id: str = ""
+    import_id: str = ""
+    undone_import_id: str = ""
+    request_digest: str = ""
+    role: str = ""
+
+    @property
+    def names_person(self) -> bool:
+        """Whether it claims a person or token, which only the key of an operator or web interface may do."""
+        return bool(self.name or self.via or self.grant_id or self.role)
+
+    def stored(self) -> tuple[str, ...]:
+        """Return the fields that are logged, without the empty ones at the end."""
+        length = self._fields.index("role")
+        while length and not self[length - 1]:
+            length -= 1
+        return self[:length]
