@@ -437,6 +437,8 @@ def _servers(value: object, root: Path, base_port: int | None) -> tuple[ServerCo
         values = _resolve_data_path(checked_table(table, f"servers[{i}].", SERVER), root)
         if "name" not in values:
             raise ConfigError(f"servers[{i}].name", "is missing")
+        if "web_socket" in values:
+            values["web_socket"] = root / values["web_socket"]
         servers.append(replace(default_server(i, values["name"], root, base_port), **values))
     return tuple(servers)
 

@@ -69,6 +69,12 @@ def _integer(value: object) -> int:
     return value
 
 
+def _port(value: object) -> int:
+    if type(value) is not int or not 1 <= value <= PORT_MAX:
+        raise ValueError(f"must be a port from 1 to {PORT_MAX}")
+    return value
+
+
 def _flag(value: object) -> bool:
     if type(value) is not bool:
         raise ValueError("must be true or false")
@@ -341,6 +347,14 @@ SERVER: Mapping[str, ConfigKey] = {
     "repair": _zmq("receives acknowledgements and repair requests from the other servers"),
     "http": _HTTP,
     "data": ConfigKey(_path, _PATH, "directory of the log"),
+    "web_http": ConfigKey(
+        _HTTP.check,
+        _HTTP.values,
+        "metrics, health and status of the web interface on this server's machine; if set, `aulario status --wait` "
+        "waits for that interface",
+    ),
+    "web_port": ConfigKey(_port, f"1 to {PORT_MAX}", "the port of that interface's pages and API, on 127.0.0.1"),
+    "web_socket": ConfigKey(_socket, "path of a Unix socket", "replaces `web.socket` for that interface"),
 }
 WITNESS: Mapping[str, ConfigKey] = {
     "endpoint": _zmq("receives requests from the servers"),

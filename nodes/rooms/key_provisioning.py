@@ -9,12 +9,18 @@ from nodes.config.cluster import ClusterConfig
 from nodes.keys.key_management import LOCAL, make_missing, nodes_of, not_let_in
 from nodes.keys.keys_lock import changing
 from nodes.keys.public_keys import file_name
-from nodes.rooms.principals import Principal, faculty, program
+from nodes.rooms.principals import Principal, faculty, program, web
 
 
 def principals_of(config: ClusterConfig) -> tuple[Principal, ...]:
     """Return all principals of a cluster: its processes, each faculty's programs, and the local CLI users."""
-    return (*processes_of(config), *(program(entry.id) for entry in config.faculties), *LOCAL)
+    programs = (program(entry.id) for entry in config.faculties)
+    return (*processes_of(config), *web_principals(config), *programs, *LOCAL)
+
+
+def web_principals(config: ClusterConfig) -> tuple[Principal, ...]:
+    """Return the principals of the web interfaces, one for each server's machine."""
+    return tuple(web(server.name) for server in config.servers)
 
 
 def ensure_keys(config: ClusterConfig, extra: Iterable[Principal] = ()) -> None:

@@ -1,6 +1,6 @@
 """The principals of a room allocation cluster.
 
-    server:a   witness   faculty:3   program:3/17   program:3/*   operator:ana   auditor:eva
+    server:a   witness   faculty:3   program:3/17   program:3/*   web:a   operator:ana   auditor:eva
 
 `program:3/*` is for a faculty's coordinators: it may act for any program of faculty 3, but not for other faculties.
 """
@@ -9,11 +9,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from es.name_validation import ID_MAX
+from es.name_validation import ID_MAX, is_plain
 from nodes.keys import principals
 from nodes.keys.principals import NODES, PEOPLE, WITNESS, Kinds, Principal, PrincipalKind, server
 
-__all__ = ["KINDS", "WITNESS", "Principal", "faculty", "principal", "program", "program_id_of", "server"]
+__all__ = ["KINDS", "WITNESS", "Principal", "faculty", "principal", "program", "program_id_of", "server", "web"]
 
 EVERY_PROGRAM: Final = "*"
 
@@ -31,6 +31,11 @@ def faculty(faculty_id: int) -> Principal:
 def program(faculty_id: int, program_id: int | None = None) -> Principal:
     """Return the principal of one program, or of all the faculty's programs if `program_id` is None."""
     return Principal("program", f"{faculty_id}/{EVERY_PROGRAM if program_id is None else program_id}")
+
+
+def web(server_name: str) -> Principal:
+    """Return the principal of the web interface on a server's machine."""
+    return Principal("web", server_name)
 
 
 def program_id_of(peer: Principal) -> int | None:
@@ -53,5 +58,6 @@ KINDS: Final[Kinds] = {
     **NODES,
     "faculty": PrincipalKind(_is_id, "faculty:ID"),
     "program": PrincipalKind(_is_program, "program:FACULTY/ID or program:FACULTY/*"),
+    "web": PrincipalKind(is_plain, "web:SERVER"),
     **PEOPLE,
 }

@@ -12,7 +12,12 @@ from nodes.config.cluster import ServerConfig
 
 def is_here(server: ServerConfig) -> bool:
     """Return whether a server belongs on this machine: its data directory exists here, or its address is local."""
-    return server.data.exists() or _is_local(_host(server))
+    return server.data.exists() or is_local(server)
+
+
+def is_local(server: ServerConfig) -> bool:
+    """Return whether a server's address belongs to this machine."""
+    return _is_local(_host(server))
 
 
 def log_elsewhere(server: ServerConfig) -> str | None:

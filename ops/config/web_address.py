@@ -1,18 +1,28 @@
-"""The address of a cluster's web interface."""
+"""The address of the web interface on this machine."""
 
 from __future__ import annotations
 
-from nodes.config.cluster import BASE_PORTS, HOST, ClusterConfig
+from nodes.config.cluster import ClusterConfig
+from nodes.config.web_interfaces import WebInterfaceConfig, web_interface
 
-PORT = 9680
-"""Default web port. A cluster with a base port uses the second-to-last port of its range instead."""
+
+def local_interface(config: ClusterConfig, server_name: str | None = None) -> WebInterfaceConfig:
+    """Return the web interface of the named server, or else of the first server on this machine. Raises ConfigError."""
+    if server_name is not None:
+        return web_interface(config, config.server(server_name))
+    from ops.config.local_servers import is_local  # imports LMDB, which most commands do not need
+
+    # A released installation may have left an unused copy of the other server's directory, so check both.
+    stored_here = [server for server in config.servers if server.data.exists()] or list(config.servers)
+    server = next((server for server in stored_here if is_local(server)), stored_here[0])
+    return web_interface(config, server)
 
 
 def listen_port(config: ClusterConfig) -> int:
-    """Return the port of a cluster's web interface."""
-    return PORT if config.base_port is None else config.base_port + BASE_PORTS - 2
+    """Return the port of this machine's web interface."""
+    return local_interface(config).port
 
 
 def page_url(config: ClusterConfig) -> str:
-    """Return the base URL of a cluster's web interface."""
-    return f"http://{HOST}:{listen_port(config)}"
+    """Return the base URL of this machine's web interface."""
+    return local_interface(config).url

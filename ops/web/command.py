@@ -15,7 +15,7 @@ from ops.cluster.keys import named_principal
 from ops.cluster.listen_address import IpAddress, host_and_port, is_exposed, listen_option, listening
 from ops.cluster.sign_in_codes import link_command, new_code
 from ops.config.directory import config_in_force
-from ops.config.web_address import listen_port, page_url
+from ops.config.web_address import listen_port, local_interface, page_url
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions, configuration, directory_option, parent_option
 from ops.terminal.output import JSON, TABLE, output_option, print_rows, printable
@@ -51,9 +51,12 @@ def web_warning(config: ClusterConfig, address: IpAddress | None) -> str:
 @click.group(invoke_without_command=True)
 @directory_option
 @listen_option("--listen", "Also listen on this IP address, unencrypted; 0.0.0.0 means all (default: only 127.0.0.1).")
+@click.option("--server", metavar="NAME", help="Use this server's web settings and key (default: the server here).")
 @parent_option
 @click.pass_context
-def web(context: click.Context, directory: Path, listen: IpAddress | None, parent: int | None) -> None:
+def web(
+    context: click.Context, directory: Path, listen: IpAddress | None, server: str | None, parent: int | None
+) -> None:
     """Serve a cluster's web interface until Ctrl-C, by default only to browsers on this machine.
 
     `aulario up` starts it automatically. The pages show data from the logs of the servers on this machine.
@@ -68,20 +71,21 @@ def web(context: click.Context, directory: Path, listen: IpAddress | None, paren
         return
     directory = directory.absolute()
     config = configuration(directory, None)
+    interface = local_interface(config, server)
     os.nice(NICENESS)
     from nodes.process.parent_death import die_with_parent
     from ops.web.process import serve
 
-    with listening("the web server", listen, listen_port(config)) as listeners:
+    with listening("the web server", listen, interface.port) as listeners:
         if is_exposed(listen):
             echo(web_warning(config, listen), err=True)
         if parent is not None:  # `up` prints the address itself
             die_with_parent(parent)
         elif sys.stdout.isatty():
-            click.echo(f"rooms: {new_link(directory, config)}")
+            click.echo(f"rooms: {interface.url}/entrar#{new_code(directory, '')}")
         else:  # keep sign-in links out of log files
-            click.echo(f"rooms: {page_url(config)}/entrar; `{link_command(directory)}` prints a sign-in link")
-        serve(directory, config, listeners)
+            click.echo(f"rooms: {interface.url}/entrar; `{link_command(directory)}` prints a sign-in link")
+        serve(directory, config, listeners, interface)
 
 
 @web.command()

@@ -16,6 +16,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from es.durable_files import naming
 from nodes.config.cluster import CHAT, ClusterConfig
+from nodes.config.web_interfaces import WebInterfaceConfig
 from ops.cluster.faculties.watcher import FacultyWatcher
 from ops.cluster.launcher import interrupt_on_signals
 from ops.config.directory import is_cluster
@@ -111,14 +112,16 @@ def _with_current_faculties(app: ASGIApp, watcher: FacultyWatcher) -> ASGIApp:
     return refreshing
 
 
-def serve(directory: Path, config: ClusterConfig, listeners: list[socket.socket]) -> None:
+def serve(
+    directory: Path, config: ClusterConfig, listeners: list[socket.socket], interface: WebInterfaceConfig
+) -> None:
     """Serve requests until SIGTERM or Ctrl-C. Raises ConfigError, OSError or KeysError."""
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     interrupt_on_signals()  # uvicorn re-raises the signal that stopped it
     app, hub = build(_parts(directory, config), UserSessions(config, directory), config.web.hosts)
     app = _with_current_faculties(app, FacultyWatcher(config, directory))
-    if config.web.socket is not None:
-        listeners = [*listeners, _listen_for_proxy(config.web.socket)]
+    if interface.socket is not None:
+        listeners = [*listeners, _listen_for_proxy(interface.socket)]
     settings = uvicorn.Config(
         app, log_config=None, access_log=False, server_header=False, proxy_headers=False,
         ws="websockets-sansio", ws_per_message_deflate=False, ws_max_size=MESSAGE_BYTES_MAX,

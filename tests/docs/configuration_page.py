@@ -22,6 +22,8 @@ DEFAULT: Final = load(None, {}, {}, root=ROOT)
 TIMING_RANGE: Final = schema.TIMING["grace_ms"].values
 """The range of all timing values, which the page states once above their table."""
 
+_WEB_DEFAULTS: Final = {"web_http": "the host of `http`, port 9681", "web_port": "`9680`", "web_socket": ""}
+
 
 def rewritten(page: str) -> str:
     """Return the page with each table regenerated from the schema. Raises KeyError for an unknown table."""
@@ -68,7 +70,7 @@ def _limits() -> str:
 
 
 def _servers() -> str:
-    return _part(DEFAULT.servers[0], schema.SERVER, name="", data="`server-NAME`")
+    return _part(DEFAULT.servers[0], schema.SERVER, name="", data="`server-NAME`", **_WEB_DEFAULTS)
 
 
 def _witness() -> str:

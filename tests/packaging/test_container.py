@@ -15,12 +15,12 @@ import click
 import pytest
 from packaging.requirements import Requirement
 
+from nodes.config.web_interfaces import PAGES_PORT as WEB_PORT
 from ops.cli import cli
 from ops.cluster.prometheus import command as prometheus
 from ops.cluster.prometheus.rules import RULE_FILES, rules_yml
 from ops.cluster.supervisor import STOP_WITHIN_S
 from ops.config.directory import prepare
-from ops.config.web_address import PORT as WEB_PORT
 from tests.waiting import WITHIN_S
 
 ROOT = Path(__file__).parents[2]

@@ -37,7 +37,7 @@ from ops.cluster.listen_address import listening
 from ops.cluster.status_polling import fetch_status, observe, unreadiness
 from ops.config.application_lookup import principals_of
 from ops.config.directory import log_directory, prepare, run_directory, term_on, write_running_config
-from ops.config.web_address import listen_port, page_url
+from ops.config.web_address import listen_port, local_interface, page_url
 from ops.lab.scratch_directory import free_base_port
 from ops.terminal.time_zone import configured_zone, show_times_in
 from ops.web import process as web
@@ -226,5 +226,5 @@ def _web_server(directory: Path, config: ClusterConfig) -> Iterator[None]:
         contexts = stack.enter_context(ExitStack())
         patch.setattr(commands, "context", lambda: contexts.enter_context(sockets.context()))
         listeners = stack.enter_context(listening("the web server", None, listen_port(config)))
-        stack.enter_context(_thread(lambda: web.serve(directory, config, listeners), started))
+        stack.enter_context(_thread(lambda: web.serve(directory, config, listeners, local_interface(config)), started))
         yield

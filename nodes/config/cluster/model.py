@@ -148,7 +148,10 @@ class RateLimits:
 
 @dataclass(frozen=True, slots=True)
 class ServerConfig:
-    """Configuration of one server: five ZeroMQ endpoints, an HTTP endpoint and a data directory."""
+    """Configuration of one server: five ZeroMQ endpoints, an HTTP endpoint and a data directory.
+
+    The `web_` settings are for the web interface on its machine; see `nodes.config.web_interfaces` for their defaults.
+    """
 
     name: str
     requests: str
@@ -158,6 +161,9 @@ class ServerConfig:
     repair: str
     http: str
     data: Path
+    web_http: str | None = None
+    web_port: int | None = None
+    web_socket: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -149,7 +149,7 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
         assert isinstance(result.answer, TermChangeResult), "a refusal is raised"
         return CorrectionResult(None, _applied_changes(result.answer.changes), effect_records(result.effects), None)
     record = partial(call.record, "corrected a term", term=command.term, id=parameters.id, reason=command.reason)
-    answer = await api.commands.settle(operator, request, record)
+    answer = await api.commands.settle(operator, request, record, call.person)
     if isinstance(answer, Res) and answer.code == NO_SUCH_ROOM:
         raise ApiError(404, reason_of(answer) or "unknown room", code=NO_SUCH_ROOM, field="room")
     reply = definite(answer)

@@ -78,7 +78,7 @@ async def release_rooms(call: Call, parameters: ReleaseParameters) -> ReleaseRes
         effects, receipt, note = (await preview(api, command)).effects, None, None
     else:
         record = partial(call.record, "released rooms", transaction=transaction_id, reason=reason)
-        reply = definite(await api.commands.settle(principal, request := request_of(command), record))
+        reply = definite(await api.commands.settle(principal, request := request_of(command), record, call.person))
         assert isinstance(reply, Res | TermChangeReply), "only a CIE is answered with CER"
         receipt, note = receipt_of(reply.receipt), ignored_day_note(request, reply)
         await wait_until_readable(api, receipt.seq if receipt else 0)

@@ -118,7 +118,7 @@ async def request_rooms(call: Call, parameters: RequestPath, body: RoomRequest) 
     if _awaits_answer(api, faculty_id, transaction_id):  # the faculty would accept the hold on the program's behalf
         raise ApiError(409, "this id was already used with hold; send an answer instead", code=CONFLICT)
     record = partial(call.record, "asked for rooms", faculty=faculty_id, transaction=transaction_id)
-    response = definite(await api.commands.ask(faculty_id, request, record))
+    response = definite(await api.commands.ask(faculty_id, request, record, call.person))
     if response.status == ACCEPTED:
         response = response._replace(reason=ignored_note(request, response))
     return await _result(api, faculty_id, response)
@@ -133,7 +133,7 @@ async def answer_hold(call: Call, parameters: RequestPath, body: HoldAnswer) -> 
     call.require(principals.faculty(faculty_id))
     record = partial(call.record, "answered a proposal", transaction=transaction_id, accept=body.accept)
     response = definite(
-        await call.api.commands.decide(faculty_id, Answer(transaction_id, faculty_id, body.accept), record)
+        await call.api.commands.decide(faculty_id, Answer(transaction_id, faculty_id, body.accept), record, call.person)
     )
     assert isinstance(response, Res), "an answer ends a proposal"
     return await _result(call.api, faculty_id, response)
@@ -203,7 +203,7 @@ async def _hold(call: Call, faculty_id: int, request: ProgramRequest) -> Request
         raise ApiError(409, detail, field="hold")
     reserve = hold_request(api.config, faculty_id, program_id, request)
     record = partial(call.record, "had rooms held", faculty=faculty_id, transaction=reserve.transaction_id)
-    reply = await api.commands.decide(faculty_id, reserve, record)
+    reply = await api.commands.decide(faculty_id, reserve, record, call.person)
     if not isinstance(reply, Proposal):
         return await _result(api, faculty_id, definite(reply))
     if await wait_for_number(api.follower, faculty_id, reply.transaction_id, held=True) is None:

@@ -124,7 +124,9 @@ class CommandSender:
         self._allow_list: AllowListWatcher | None = None
         self._in_flight: dict[Hashable, asyncio.Future[Any]] = {}
 
-    async def ask(self, faculty_id: int, request: ProgramRequest, on_start: Callable[[], None]) -> Res | None:
+    async def ask(
+        self, faculty_id: int, request: ProgramRequest, on_start: Callable[[], None], person: SignedInUser | None
+    ) -> Res | None:
         """Send a program's request to its faculty and return the result.
 
         None means that the result is not known yet; retry with the same transaction id. `on_start` is called before the
@@ -140,7 +142,7 @@ class CommandSender:
         return await self._send_once((faculty_id, request), send, on_start)
 
     async def settle(
-        self, principal: Principal, request: RegistrarRequest, on_start: Callable[[], None]
+        self, principal: Principal, request: RegistrarRequest, on_start: Callable[[], None], person: SignedInUser | None
     ) -> RegistrarAnswer | None:
         """Send an administrative command to the servers as `principal`, and return the reply or None, like `ask`.
 
@@ -159,7 +161,7 @@ class CommandSender:
         return answer
 
     async def decide(
-        self, faculty_id: int, request: Reserve | Answer, on_start: Callable[[], None]
+        self, faculty_id: int, request: Reserve | Answer, on_start: Callable[[], None], person: SignedInUser | None
     ) -> Proposal | Res | None:
         """Ask the servers for a room proposal, or accept or reject one, on behalf of a faculty.
 

@@ -140,7 +140,7 @@ def routes(
             return RedirectResponse(url_with(BOOKING_PATH, values | {"revisar": "1"}) + fragment, 303)
         sessions: UserSessions = request.state.people
         note = partial(sessions.note, person, "asked for rooms", faculty=faculty_id, transaction=values["id"])
-        response = await sender.ask(faculty_id, booking.request(term), note)
+        response = await sender.ask(faculty_id, booking.request(term), note, person)
         if response is None or response.status == UNKNOWN:
             return _redirect(WAITING, values)
         if response.status != ACCEPTED:

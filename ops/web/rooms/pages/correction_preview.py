@@ -142,7 +142,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
             sessions.note, person, action, term=command.term, subject=pending_correction.origin.subject, reason=reason
         )
         pending_correction.is_sent, message = True, correction_request(command)
-        answer = await sender.settle(principal(command.actor), message, note)
+        answer = await sender.settle(principal(command.actor), message, note, person)
         if isinstance(answer, TermChangeReply):
             pending_correction.command, pending_correction.result_seq = (
                 command,

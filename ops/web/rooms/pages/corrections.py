@@ -197,7 +197,7 @@ def routes(
         person, action = person_of(request), f"corrected a term: {action_name}"
         assert person is not None, "checked by _require_permission"
         note = partial(sessions.note, person, action, term=command.term, rooms=rooms, reason=command.reason)
-        answer = await sender.settle(principal(command.actor), correction_request(command), note)
+        answer = await sender.settle(principal(command.actor), correction_request(command), note, person)
         if answer is None:
             return refused_at(f"{url}&{urlencode({'id': command.transaction_id})}", None, texts_in(request))
         if isinstance(answer, Res):

@@ -66,7 +66,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
         key = lifecycle.faculty_id, lifecycle.transaction_id
         command = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), reason, dismisses=(key,))
         note = partial(site_of(request).people.note, person, "dismissed a request", transaction=key[1], reason=reason)
-        answer = await sender.settle(actor, correction_request(command), note)
+        answer = await sender.settle(actor, correction_request(command), note, person)
         if isinstance(answer, TermChangeReply):
             return RedirectResponse(_return_url(request, lifecycle), 303)
         assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"

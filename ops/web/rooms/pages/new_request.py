@@ -140,7 +140,7 @@ def routes(
         program_request = _request(values, time_input, values["periodo"] or None, map_builder.calendar(term_in(values)))
         sessions: UserSessions = request.state.people
         note = partial(sessions.note, person, "asked for rooms", faculty=faculty_id, transaction=values["id"])
-        response = await command_sender.ask(faculty_id, program_request, note)
+        response = await command_sender.ask(faculty_id, program_request, note, person)
         if response is None or response.status == UNKNOWN:
             return _redirect(WAITING, values)
         if response.status not in (ACCEPTED, DENIED, CANCELED):
@@ -173,7 +173,7 @@ def routes(
         reserve = hold_request(config, faculty_id, program_id, program_request)
         sessions: UserSessions = request.state.people
         note = partial(sessions.note, person, "had rooms held", faculty=faculty_id, transaction=values["id"])
-        answer = await command_sender.decide(faculty_id, reserve, note)
+        answer = await command_sender.decide(faculty_id, reserve, note, person)
         if isinstance(answer, Res) and answer.status not in (ACCEPTED, DENIED, CANCELED):
             refusal = {"rechazo": answer.code or "", "detalle": in_words(answer.reason, texts_in(request))}
             return _redirect(PATH, values | {"id": str(uuid4())} | refusal)

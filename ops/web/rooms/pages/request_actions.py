@@ -102,7 +102,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
         key = lifecycle.faculty_id, lifecycle.transaction_id
         command = release_command(base, key, booking_of(lifecycle), form_scope(form), rooms)
         retry_url = f"{url}&id={quote(base.transaction_id)}" if rooms else url
-        answer = await sender.settle(principal, request_of(command), note)
+        answer = await sender.settle(principal, request_of(command), note, person)
         if isinstance(answer, TermChangeReply) or (isinstance(answer, Res) and answer.code == RELEASED):
             return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
         assert answer is None or isinstance(answer, Res), "only a CIE is answered with CER"
@@ -119,7 +119,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
             sessions.note, person, "answered a proposal", transaction=lifecycle.transaction_id, accept=accept
         )
         reply = await sender.decide(
-            lifecycle.faculty_id, Answer(lifecycle.transaction_id, lifecycle.faculty_id, accept), note
+            lifecycle.faculty_id, Answer(lifecycle.transaction_id, lifecycle.faculty_id, accept), note, person
         )
         if isinstance(reply, Res) and reply.receipt is not None:
             await follower.reads(reply.receipt.seq)

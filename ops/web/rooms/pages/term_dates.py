@@ -79,7 +79,9 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, sender: CommandSe
         except InvalidDates as error:
             return await show(request, _problem(error, translate), form)
         sessions: UserSessions = request.state.people
-        answer = await sender.settle(operator, change, partial(sessions.note, person, "set term dates", term=term))
+        answer = await sender.settle(
+            operator, change, partial(sessions.note, person, "set term dates", term=term), person
+        )
         if answer is None:
             return await show(request, translate("terms.unknown"), form)
         if isinstance(answer, Res):

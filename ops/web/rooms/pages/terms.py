@@ -148,7 +148,7 @@ def routes(
         command = OpenRequest(upload.transaction_id, upload.term, rooms, renamed_rooms, keeps_allocations=not displayed)
         sessions: UserSessions = request.state.people
         note = partial(sessions.note, person, "gave a term its rooms", term=command.term)
-        answer = await sender.settle(operator, command, note)
+        answer = await sender.settle(operator, command, note, person)
         if answer is None or isinstance(answer, Res):
             return refused_at(request.url.path, answer, texts_in(request))
         return RedirectResponse(f"/aulas?periodo={upload.term}", 303)
@@ -174,7 +174,9 @@ def routes(
             return RedirectResponse(str(url.include_query_params(mal=1)), 303)
         sessions: UserSessions = request.state.people
         command = CloseRequest(str(form.get("id", "")) or str(uuid4()), name)
-        answer = await sender.settle(operator, command, partial(sessions.note, person, "closed a term", term=name))
+        answer = await sender.settle(
+            operator, command, partial(sessions.note, person, "closed a term", term=name), person
+        )
         if answer is None or isinstance(answer, Res):
             return refused_at(str(url), answer, texts_in(request))
         return RedirectResponse(PATH, 303)
