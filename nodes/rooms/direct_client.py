@@ -1,0 +1,262 @@
+"""Send requests for rooms straight to the primary, for any faculty, under the key of a web interface or an operator.
+
+A background thread runs one `FacultyCore` for each faculty in use, so retries and failovers work as in a faculty
+process. Each has its own connections, because a reply names only its transaction, and two faculties may use one id.
+"""
+
+from __future__ import annotations
+
+import os
+from collections import Counter, deque
+from concurrent.futures import Future
+from functools import partial
+from threading import Thread
+from typing import Final, NamedTuple
+from uuid import uuid4
+
+import zmq
+
+from es.replication.clock_reading import ClockReading
+from nodes.config.cluster import ClusterConfig
+from nodes.process.histogram import LEG_BOUNDS_US, Histogram
+from nodes.process.loop import Loop, drain, read_clock
+from nodes.replication.heartbeat_format import NODE_TOPIC, ServerHeartbeat, decode_node_beat
+from nodes.rooms import principals, wire
+from nodes.rooms.faculty.core import FacultyCore, FacultySettings
+from nodes.rooms.faculty.effects import AbandonTransaction, AnswerProgram, Effect, RecordLatency, SubmitToServer
+from nodes.rooms.faculty.program_registry import ProgramRegistry
+from nodes.rooms.faculty.recent_latencies import RecentLatencies
+from nodes.rooms.faculty.server_connections import PersistentConnections
+from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage, ProgramRequest, Res
+from nodes.transport import sockets
+from nodes.transport.curve import CurveSecurity, security_of
+from nodes.transport.reconnect_watchdog import Reconnector
+from nodes.transport.sockets import Socket, send_parts
+from projections.rooms.commands import Reserve
+
+MAINTENANCE_US: Final = 250_000
+IDLE_US: Final = 30_000_000
+"""A faculty's connections are closed after this long without a request."""
+
+POSITIONS_MAX: Final = 1_000
+
+
+class LogPosition(NamedTuple):
+    """The end of a primary's log, and when its heartbeat arrived (µs since boot)."""
+
+    seq: int
+    boot_us: int
+
+
+class _NoProgramIds(ProgramRegistry):
+    """A registry that assigns no ids, because the primary resolves the programs' names."""
+
+    def id_of(self, name: str) -> int:
+        return 0
+
+
+class _DirectCore(FacultyCore):
+    def _build_reserve(self, transaction_id: str, program_id: int, request: ProgramRequest) -> Reserve:
+        return super()._build_reserve(transaction_id, program_id, request)._replace(by_name=True)
+
+
+class DirectClient:
+    """A client of the servers that runs until `close`. Raises KeysError if `principal` has no key here.
+
+    `submit` and `close` may be called from any thread, and other threads may read the public attributes.
+    """
+
+    def __init__(self, config: ClusterConfig, principal: principals.Principal) -> None:
+        self.config = config
+        self.security = security_of(config, principal)
+        self.results: Counter[tuple[int, str]] = Counter()
+        """The number of results by faculty id and status."""
+        self.latencies = Histogram(LEG_BOUNDS_US)
+        self.recent_latencies = RecentLatencies()
+        self.positions: deque[LogPosition] = deque(maxlen=POSITIONS_MAX)
+        """The latest heartbeats of a primary, oldest first."""
+        self.heartbeats: dict[str, tuple[ServerHeartbeat, ClockReading]] = {}
+        self.loop, self.context = Loop(), sockets.context()
+        self.reconnector = Reconnector(self.loop, self.context)
+        self._silence_us = config.timing.hb_interval_ms * config.timing.hb_liveness * 1_000
+        self._channels: dict[int, _FacultyChannel] = {}
+        self._subscriptions: list[Socket] = []
+        self._inbox: deque[tuple[int, ProgramRequest, Future[Res]]] = deque()
+        self._wakeup = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
+        self._maintenance_due_us = 0
+        self._thread = Thread(target=self._run, name="direct client", daemon=True)
+        self._thread.start()
+
+    def submit(self, faculty_id: int, request: ProgramRequest) -> Future[Res]:
+        """Send a request. Its result arrives within `answer_ms`, with the status UNKNOWN if necessary."""
+        result: Future[Res] = Future()
+        result.set_running_or_notify_cancel()  # the request may be executed even if its caller stops waiting
+        self._inbox.append((faculty_id, request, result))
+        os.eventfd_write(self._wakeup, 1)
+        return result
+
+    def close(self) -> None:
+        """End the requests in flight, and release all sockets."""
+        self.loop.stop()
+        self._thread.join()
+        self.loop.close()
+        os.close(self._wakeup)
+
+    @property
+    def in_flight(self) -> int:
+        return sum(channel.core.in_flight for channel in list(self._channels.values()))
+
+    def live_heartbeats(self) -> list[ServerHeartbeat]:
+        """Return the latest heartbeat of each server that is not silent."""
+        oldest_us = read_clock().boot_us - self._silence_us
+        return [heartbeat for heartbeat, at in list(self.heartbeats.values()) if at.boot_us > oldest_us]
+
+    @property
+    def follows(self) -> str | None:
+        """The name of the primary, or None while none is known."""
+        active = [heartbeat for heartbeat in self.live_heartbeats() if heartbeat.active]
+        return max(active, key=lambda heartbeat: heartbeat.epoch).node if active else None
+
+    # -- Methods that run in the client's thread
+
+    def _run(self) -> None:
+        self.loop.register(self._wakeup, self._start_requests)
+        self._subscribe()
+        while not self.loop.is_stopping:
+            self.loop.turn(self)
+        self._disconnect(self.loop.clock())
+        self.context.term()
+
+    def deadline(self) -> int:
+        deadlines = [channel.core.deadline() for channel in self._channels.values()]
+        return min([self._maintenance_due_us, *filter(None, deadlines)])
+
+    def on_turn(self, now: ClockReading) -> None:
+        for channel in self._channels.values():
+            channel.execute(channel.core.tick(now))
+            channel.flush()
+        if now.boot_us >= self._maintenance_due_us:
+            self._maintain_connections(now)
+
+    def _maintain_connections(self, now: ClockReading) -> None:
+        self._maintenance_due_us = now.boot_us + MAINTENANCE_US
+        self.reconnector.tick(now)
+        if isinstance(self.security, CurveSecurity) and self.security.refresh().must_reopen:
+            self._disconnect(now)
+            self._subscribe()
+        for faculty_id, channel in list(self._channels.items()):
+            if not channel.core.in_flight and now.boot_us > channel.used_us + IDLE_US:
+                self._channels.pop(faculty_id).close(now)
+
+    def _start_requests(self, now: ClockReading) -> None:
+        os.eventfd_read(self._wakeup)
+        while self._inbox:
+            faculty_id, request, result = self._inbox.popleft()
+            if faculty_id not in self._channels:
+                self._channels[faculty_id] = _FacultyChannel(self, self._settings(faculty_id))
+            channel = self._channels[faculty_id]
+            channel.used_us = now.boot_us
+            channel.execute(channel.core.on_request(result, request, now))
+
+    def _settings(self, faculty_id: int) -> FacultySettings:
+        config = self.config
+        return FacultySettings(
+            faculty_id=faculty_id,
+            name=config.faculty_names()[faculty_id],
+            term=config.term,
+            servers={server.name: server.requests for server in config.servers},
+            retry_us=config.timing.retry_ms * 1_000,
+            answer_us=config.timing.answer_ms * 1_000,
+            silence_us=self._silence_us,
+            one_round_trip=True,
+        )
+
+    def _subscribe(self) -> None:
+        for server in self.config.servers:
+            peer = principals.server(server.name)
+            socket = sockets.heartbeat_sub(self.context, server.heartbeats, NODE_TOPIC, peer, self.security)
+            self.loop.register(socket, partial(self._on_heartbeats, server.name, socket))
+            self.reconnector.keep(socket)
+            self._subscriptions.append(socket)
+
+    def _on_heartbeats(self, server: str, socket: Socket, now: ClockReading) -> None:
+        heartbeats = [decode_node_beat(frames[0]) for frames in drain(socket)]
+        heartbeat = heartbeats[-1] if heartbeats else None
+        if heartbeat is None or heartbeat.node != server:  # a server may only report about itself
+            return
+        self.heartbeats[server] = heartbeat, now
+        if heartbeat.active:
+            self.positions.append(LogPosition(heartbeat.seq, now.boot_us))
+        for channel in self._channels.values():
+            channel.execute(channel.core.on_beat(heartbeat, now))
+
+    def _disconnect(self, now: ClockReading) -> None:
+        while self._channels:
+            self._channels.popitem()[1].close(now)
+        while self._subscriptions:
+            self.close_socket(self._subscriptions.pop())
+
+    def close_socket(self, socket: Socket) -> None:
+        self.loop.unregister(socket)
+        self.reconnector.drop(socket)
+        socket.close()
+
+
+class _FacultyChannel(PersistentConnections):
+    """One faculty's core, and its connection to each server."""
+
+    def __init__(self, client: DirectClient, settings: FacultySettings) -> None:
+        super().__init__()
+        self._client, self._faculty_id = client, settings.faculty_id
+        self.used_us = 0
+        self.core = _DirectCore(settings, _NoProgramIds(), lambda: str(uuid4()))
+        for heartbeat, arrival in sorted(client.heartbeats.values(), key=lambda entry: entry[1].boot_us):
+            self.core.on_beat(heartbeat, arrival)
+        self._dealers: dict[str, Socket] = {}
+        for server, endpoint in settings.servers.items():
+            dealer = sockets.request_dealer(client.context, endpoint, principals.server(server), client.security)
+            self._dealers[server] = dealer
+            client.reconnector.keep(dealer)
+            self._listen(server)
+
+    def send(self, server: str, payload: bytes) -> bool:
+        try:
+            send_parts(self._dealers[server], b"", payload)
+        except zmq.Again:  # also while it is still connecting
+            self._listen(server, until_writable=True)
+            return False
+        return True
+
+    def execute(self, effects: list[Effect]) -> None:
+        client = self._client
+        for effect in effects:
+            match effect:
+                case SubmitToServer():
+                    self.submit(*effect)
+                case AbandonTransaction(transaction_id):
+                    self.abandon(transaction_id)
+                case AnswerProgram(Future() as result, response):
+                    client.results[self._faculty_id, response.status] += 1
+                    result.set_result(response)
+                case RecordLatency(leg="program"):
+                    client.latencies.observe(effect.us)
+                    client.recent_latencies.observe(effect.us, effect.ended_us)
+
+    def close(self, now: ClockReading) -> None:
+        self.execute(self.core.end(now))
+        for dealer in self._dealers.values():
+            self._client.close_socket(dealer)
+
+    def _listen(self, server: str, *, until_writable: bool = False) -> None:
+        on_ready = partial(self._on_ready, server)
+        self._client.loop.register(self._dealers[server], on_ready, until_writable=until_writable)
+
+    def _on_ready(self, server: str, now: ClockReading) -> None:
+        dealer = self._dealers[server]
+        if server in self.full and int(dealer.get(zmq.EVENTS)) & zmq.POLLOUT:
+            self.full.remove(server)
+            self._listen(server)
+        for frames in drain(dealer):
+            for message in wire.decode_answers(frames[-1]).messages:
+                if not isinstance(message, DroppedMessage | InvalidMessage):
+                    self.execute(self.core.on_server_message(server, message, now))
