@@ -144,6 +144,28 @@ groups:
           description: "Its programs cannot request rooms. Other faculties are not affected."
           runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#facultymissing"
 
+      - alert: NoWebInterface
+        expr: |
+          max by (cluster) (cluster_instance:aulario_web_ready:seen) < 1
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: "No web interface of cluster {{ $labels.cluster }} is ready"
+          description: "Pages, the API and calendar feeds are unavailable."
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#nowebinterface"
+
+      - alert: WebInterfaceMissing
+        expr: |
+          cluster_instance:aulario_web_ready:seen < 1 and on (cluster) cluster_instance:aulario_web_ready:seen == 1
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} of cluster {{ $labels.cluster }} is down or not ready"
+          description: "Another web interface serves its users."
+          runbook_url: "{{ $externalLabels.aulario_source }}docs/operate/troubleshooting.md#webinterfacemissing"
+
       - alert: EngineMissing
         expr: |
           rsm_engine_up == 0 unless on (cluster, instance) up == 0

@@ -316,6 +316,50 @@ tests:
       - alertname: WitnessMissing
         eval_time: 90s
         exp_alerts: []
+  - name: "WebInterfaceMissing and NoWebInterface: one stops, the other falls behind; a cluster that runs none is fine"
+    interval: 15s
+    input_series:
+      - series: 'up{cluster="c", instance="web-a", job="aulario-web"}'
+        values: "1+0x3 0+0x40 1+0x4"
+      - series: 'aulario_web_ready{cluster="c", instance="web-a", job="aulario-web"}'
+        values: "1+0x3 stale _x40 1+0x4"
+      - series: 'up{cluster="c", instance="web-b", job="aulario-web"}'
+        values: "1+0x50"
+      - series: 'aulario_web_ready{cluster="c", instance="web-b", job="aulario-web"}'
+        values: "1+0x35 0+0x8 1+0x4"
+      - series: 'up{cluster="other", instance="web-a", job="aulario-web"}'
+        values: "0+0x50"
+    alert_rule_test:
+      - alertname: WebInterfaceMissing
+        eval_time: 75s
+        exp_alerts: []
+      - alertname: WebInterfaceMissing
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              instance: "web-a"
+              severity: "warning"
+            exp_annotations:
+              description: "Another web interface serves its users."
+              runbook_url: "docs/operate/troubleshooting.md#webinterfacemissing"
+              summary: "web-a of cluster c is down or not ready"
+      - alertname: NoWebInterface
+        eval_time: 8m
+        exp_alerts: []
+      - alertname: NoWebInterface
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels:
+              cluster: "c"
+              severity: "critical"
+            exp_annotations:
+              description: "Pages, the API and calendar feeds are unavailable."
+              runbook_url: "docs/operate/troubleshooting.md#nowebinterface"
+              summary: "No web interface of cluster c is ready"
+      - alertname: NoWebInterface
+        eval_time: 12m
+        exp_alerts: []
   - name: "FacultyMissing and NoFaculty: one faculty stops, then the other, then both return"
     interval: 15s
     input_series:

@@ -76,6 +76,13 @@ scrape_configs:
         labels:
           cluster: "aulario"
           instance: "faculty-10"
+  - job_name: "aulario-web"
+    static_configs:
+      - targets:
+          - "127.0.0.1:9681"
+        labels:
+          cluster: "aulario"
+          instance: "web-a"
 alerting:
   alertmanagers:
     - static_configs:

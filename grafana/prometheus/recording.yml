@@ -91,6 +91,14 @@ groups:
           max by (cluster, instance) (chat_messages)
           or cluster_instance:chat_messages:last and on (cluster, instance) up
 
+      # Each web interface: 1 if it is ready, 0 if not, and -1 if it no longer responds. One that has never responded
+      # is absent, because a cluster need not run any.
+      - record: cluster_instance:aulario_web_ready:seen
+        expr: |
+          max by (cluster, instance) (aulario_web_ready unless on (cluster, instance) up == 0)
+          or max by (cluster, instance) (up{job="aulario-web"} == 0) - 1
+            and on (cluster, instance) cluster_instance:aulario_web_ready:seen
+
       # 99th percentile of the time of one durable log write.
       - record: cluster_instance:rsm_fsync_seconds:p99_5m
         expr: |
@@ -102,11 +110,12 @@ groups:
           sum by (cluster, phase) (increase(rsm_failover_seconds_sum[10m]))
           / sum by (cluster, phase) (increase(rsm_failover_seconds_count[10m]))
 
-      # 99th percentile of the latency of each leg, measured at the faculties.
+      # 99th percentile of the latency of each leg, measured at the faculties and web interfaces.
       - record: cluster_leg_pattern:aulario_request_seconds:p99_5m
         expr: |
           histogram_quantile(
-            0.99, sum by (cluster, leg, pattern, le) (rate(aulario_request_seconds_bucket{job="aulario-faculty"}[5m]))
+            0.99,
+            sum by (cluster, leg, pattern, le) (rate(aulario_request_seconds_bucket{job=~"aulario-(faculty|web)"}[5m]))
           )
 
       # Share of requests slower than the objective of 0.5 s, which must be a bucket bound (LEG_BOUNDS_US).
@@ -124,7 +133,7 @@ groups:
       # Results returned to programs, per second.
       - record: cluster_status_pattern:aulario_results:rate1m
         expr: |
-          sum by (cluster, status, pattern) (rate(aulario_results_total{job="aulario-faculty"}[1m]))
+          sum by (cluster, status, pattern) (rate(aulario_results_total{job=~"aulario-(faculty|web)"}[1m]))
 
       # Requests that servers refused with BUSY, per second.
       - record: cluster:aulario_busy:rate1m

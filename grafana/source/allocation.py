@@ -23,7 +23,7 @@ from grafana.source.panels import (
     stat,
 )
 from grafana.source.promql import CLUSTER, FACULTIES, SERVERS, WINDOW, current, events, peak, quantiles, while_up
-from grafana.source.shared import FIRING_ALERTS, NO_REQUESTS, NO_REQUESTS_TILE, STATUS_COLORS
+from grafana.source.shared import FIRING_ALERTS, NO_REQUESTS, NO_REQUESTS_TILE, REQUESTERS, STATUS_COLORS
 
 
 def _rooms(matchers: str, by: str = "cluster, term") -> str:
@@ -55,9 +55,9 @@ def _proposal_leg(leg: str, title: str, description: str, matchers: str) -> Pane
 
 def _throughput(title: str, label: str, legend: str, names: str | None = None, width: int = 12) -> Panel:
     """Plot results per second by `label`. `names` is an info metric that adds a `name` to the series that have one."""
-    rates = f"sum by (cluster, {label}) (rate(aulario_results_total{{{FACULTIES}}}{WINDOW}))"
+    rates = f"sum by (cluster, {label}) (rate(aulario_results_total{{{REQUESTERS}}}{WINDOW}))"
     if names is not None:
-        last_known = f"last_over_time({names}{{{FACULTIES}}}{WINDOW})"  # a rate outlasts a failed scrape
+        last_known = f"last_over_time({names}{{{REQUESTERS}}}{WINDOW})"  # a rate outlasts a failed scrape
         on, info = f"on (cluster, {label})", f"topk by (cluster, {label}) (1, {last_known})"
         rates = f"{rates} * {on} group_left (name) {info} or {on} {rates}"
     query = Query(rates, legend)
@@ -83,36 +83,36 @@ def _rooms_by_state(kind: str, title: str) -> Panel:
 
 
 _NO_ROOMS: Final = "Appears when a primary has an open term"
-_NO_FACULTY_TILE: Final = "Needs a running faculty"
+_NO_FACULTY_TILE: Final = "Needs a faculty or web interface"
 
 _OVERVIEW: Final = (
     stat(
         "Results", "Results returned to programs per second, over the last minute.", REQUEST_RATE,
-        while_up(f"sum by (cluster) (cluster_status_pattern:aulario_results:rate1m{{{CLUSTER}}})", FACULTIES),
+        while_up(f"sum by (cluster) (cluster_status_pattern:aulario_results:rate1m{{{CLUSTER}}})", REQUESTERS),
         no_data=_NO_FACULTY_TILE,
     ),
     stat(
         "Granted", "Share of the results in the selected time that were ACCEPTED.", SHARE,
-        _results_in_range(f'{FACULTIES}, status="ACCEPTED"') + f" / {_results_in_range(FACULTIES)}",
+        _results_in_range(f'{REQUESTERS}, status="ACCEPTED"') + f" / {_results_in_range(REQUESTERS)}",
         Limit(None, FAIR), Limit(0.8, GOOD), no_data=NO_REQUESTS_TILE,
     ),
     stat(
         "Slow requests", "Share slower than half a second, over the last five minutes. The objective is 1%.", SHARE,
-        while_up(f"cluster:aulario_slow:ratio_5m{{{CLUSTER}}}", FACULTIES),
+        while_up(f"cluster:aulario_slow:ratio_5m{{{CLUSTER}}}", REQUESTERS),
         Limit(None, GOOD), Limit(0.01, FAIR), Limit(0.144, BAD), no_data=NO_REQUESTS_TILE,
     ),
     stat(
-        "In progress", "Transactions that faculties have started and not finished.", COUNT,
-        f"sum by (cluster) ({current('aulario_inflight', FACULTIES)})", Limit(None, GOOD), Limit(5_000, FAIR),
+        "In progress", "Transactions that faculties and web interfaces have started and not finished.", COUNT,
+        f"sum by (cluster) ({current('aulario_inflight', REQUESTERS)})", Limit(None, GOOD), Limit(5_000, FAIR),
         no_data=_NO_FACULTY_TILE,
     ),
     _free_rooms("classroom", "Free classrooms"),
     FIRING_ALERTS._replace(width=16),
     _free_rooms("lab", "Free labs"),
-    _leg("program", "Whole request", "From a program's request to its result, at the faculty.", FACULTIES),
+    _leg("program", "Whole request", "From a request to its result, at the faculty or web interface.", REQUESTERS),
     Panel(
         "Results by status", "Results returned to programs, per step.", COUNT,
-        (Query(f"sum by (cluster, status) ({events('aulario_results_total', FACULTIES)})", "{{status}}"),),
+        (Query(f"sum by (cluster, status) ({events('aulario_results_total', REQUESTERS)})", "{{status}}"),),
         kind=Kind.BARS, ranked=True, colors=STATUS_COLORS,
     ),
     _rooms_by_state("classroom", "Classrooms"),

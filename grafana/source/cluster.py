@@ -45,6 +45,7 @@ from grafana.source.shared import (
     MEMORY,
     NO_REQUESTS,
     NO_REQUESTS_TILE,
+    REQUESTERS,
     STATUS_COLORS,
     process_usage,
 )
@@ -68,9 +69,9 @@ def _failover_seconds(window: str, phases: str = "detect|promote") -> str:
 
 def _latency(percent: int, window: str) -> str:
     """Estimate a percentile of the time to answer a program, or in a messenger the time to publish."""
-    requests = quantile(percent, "aulario_request_seconds", f'{FACULTIES}, leg="program"', window=window)
+    requests = quantile(percent, "aulario_request_seconds", f'{REQUESTERS}, leg="program"', window=window)
     messages = quantile(percent, "chat_publish_seconds", CLUSTER, window=window)
-    return f"{while_up(requests, FACULTIES)} or {while_up(messages, SERVERS)}"
+    return f"{while_up(requests, REQUESTERS)} or {while_up(messages, SERVERS)}"
 
 
 def _latency_tile(percent: int, title: str) -> Panel:
@@ -87,7 +88,8 @@ def _by_process(title: str, description: str, unit: str, expr: str, *limits: Lim
 
 
 _IN_RANGE: Final = f"({_failover_times('$__range')} > time() - $__range_s)"
-_FAILED: Final = f'{FACULTIES}, status=~"UNAVAILABLE|UNKNOWN"'
+_FAILED: Final = f'{REQUESTERS}, status=~"UNAVAILABLE|UNKNOWN"'
+_WEB_STATE: Final = f"cluster_instance:aulario_web_ready:seen{{{CLUSTER}}}"
 _WITHOUT_SERVER: Final = f'{{{FACULTIES}, phase="without_server"}}{WINDOW}'
 
 _OVERVIEW: Final = (
@@ -120,8 +122,11 @@ _OVERVIEW: Final = (
         Limit(None, GOOD), Limit(1, FAIR), Limit(5, BAD),
     ),
     stat(
-        "Processes down", "Did not respond to the last scrape. Lock services are left out: only one of two runs.",
-        COUNT, f'sum by (cluster) (1 - up{{{PROCESSES}, job!="aulario-lock"}})', Limit(None, GOOD), Limit(1, BAD),
+        "Processes down",
+        "Did not respond to the last scrape. Lock services are left out, since only one of two runs, and so are web "
+        "interfaces that have never responded.", COUNT,
+        f'sum by (cluster) (1 - up{{{PROCESSES}, job!~"aulario-(lock|web)"}} or ({_WEB_STATE} == bool -1))',
+        Limit(None, GOOD), Limit(1, BAD),
     ),
     FIRING_ALERTS._replace(width=16),
     Panel(
@@ -210,7 +215,7 @@ _REPLICATION: Final = Row(
 )  # fmt: skip
 
 _CONNECTIONS: Final = Row(
-    "Witness and faculties",
+    "Witness, faculties and web interfaces",
     (
         Panel(
             "Witness and faculties",
@@ -244,6 +249,12 @@ _CONNECTIONS: Final = Row(
                 ),
             ),
             kind=Kind.POINTS, no_data="Appears after a failover or switchover", height=10,
+        ),
+        Panel(
+            "Web interfaces", "Whether each responded and was level with a primary; the worst state in each step.",
+            COUNT, (Query(f"min_over_time({_WEB_STATE}{WINDOW})", _PROCESS),),
+            kind=Kind.TIMELINE, width=24, no_data="Appears when Prometheus reaches a web interface",
+            states={-1: State("down", BAD), 0: State("not ready", FAIR), 1: State("ready", GOOD)},
         ),
     ),
 )  # fmt: skip

@@ -9,6 +9,9 @@ from typing import Final
 from grafana.source.panels import BAD, BYTES, COUNT, FAIR, GOOD, MISSING, NEUTRAL, Kind, Limit, Panel, Query
 from grafana.source.promql import CLUSTER, FACULTIES, PROCESSES, events, firing, peak
 
+REQUESTERS: Final = f'{CLUSTER}, job=~"aulario-(faculty|web)"'
+"""The processes that send requests for rooms to the servers."""
+
 STATUS_COLORS: Final = {
     "ACCEPTED": GOOD, "DENIED": FAIR, "CANCELED": NEUTRAL, "INVALID": "purple", "UNAVAILABLE": "orange", "UNKNOWN": BAD,
 }  # fmt: skip

@@ -11,7 +11,7 @@ from collections import Counter, deque
 from concurrent.futures import Future
 from functools import partial
 from threading import Thread
-from typing import Final, NamedTuple
+from typing import Final
 from uuid import uuid4
 
 import zmq
@@ -38,14 +38,8 @@ MAINTENANCE_US: Final = 250_000
 IDLE_US: Final = 30_000_000
 """A faculty's connections are closed after this long without a request."""
 
-POSITIONS_MAX: Final = 1_000
-
-
-class LogPosition(NamedTuple):
-    """The end of a primary's log, and when its heartbeat arrived (µs since boot)."""
-
-    seq: int
-    boot_us: int
+POSITIONS_MAX: Final = 100
+"""How many of the primary's log positions are kept, at most one for each MAINTENANCE_US."""
 
 
 class _NoProgramIds(ProgramRegistry):
@@ -73,8 +67,7 @@ class DirectClient:
         """The number of results by faculty id and status."""
         self.latencies = Histogram(LEG_BOUNDS_US)
         self.recent_latencies = RecentLatencies()
-        self.positions: deque[LogPosition] = deque(maxlen=POSITIONS_MAX)
-        """The latest heartbeats of a primary, oldest first."""
+        self._positions: deque[tuple[int, int]] = deque(maxlen=POSITIONS_MAX)
         self.heartbeats: dict[str, tuple[ServerHeartbeat, ClockReading]] = {}
         self.loop, self.context = Loop(), sockets.context()
         self.reconnector = Reconnector(self.loop, self.context)
@@ -116,6 +109,10 @@ class DirectClient:
         """The name of the primary, or None while none is known."""
         active = [heartbeat for heartbeat in self.live_heartbeats() if heartbeat.active]
         return max(active, key=lambda heartbeat: heartbeat.epoch).node if active else None
+
+    def first_position_after(self, boot_us: int) -> int | None:
+        """Return the last event of a primary's log in its first heartbeat after `boot_us`, or None if there is none."""
+        return next((seq for arrived_us, seq in self._positions.copy() if arrived_us > boot_us), None)
 
     # -- Methods that run in the client's thread
 
@@ -163,7 +160,7 @@ class DirectClient:
         return FacultySettings(
             faculty_id=faculty_id,
             name=config.faculty_names()[faculty_id],
-            term=config.term,
+            term=config.current_term,
             servers={server.name: server.requests for server in config.servers},
             retry_us=config.timing.retry_ms * 1_000,
             answer_us=config.timing.answer_ms * 1_000,
@@ -185,8 +182,8 @@ class DirectClient:
         if heartbeat is None or heartbeat.node != server:  # a server may only report about itself
             return
         self.heartbeats[server] = heartbeat, now
-        if heartbeat.active:
-            self.positions.append(LogPosition(heartbeat.seq, now.boot_us))
+        if heartbeat.active and (not self._positions or now.boot_us >= self._positions[-1][0] + MAINTENANCE_US):
+            self._positions.append((now.boot_us, heartbeat.seq))
         for channel in self._channels.values():
             channel.execute(channel.core.on_beat(heartbeat, now))
 

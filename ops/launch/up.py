@@ -169,7 +169,7 @@ def up(
     ):
         for name in cluster.absent:
             _report_exit(cluster, name, restart=restart)
-        _start_companions(cluster, directory, metrics_listen, chat=chat, observe=observe, restart=restart)
+        _start_companions(cluster, directory, metrics_listen, chat=chat, observe=observe, restart=restart, web=has_web)
         if config.application == ROOMS:
             cluster.ready["term"] = _term_status(config)
         if has_web:
@@ -276,6 +276,7 @@ def _start_companions(
     chat: bool,
     observe: bool,
     restart: bool,
+    web: bool,
 ) -> None:
     """Start the chat, Prometheus and the metrics gateway, as far as they were requested."""
     if chat:
@@ -283,7 +284,7 @@ def _start_companions(
 
         start_chat(cluster, directory, restart=restart)
     if observe:
-        start_prometheus(cluster, directory, chat=chat)
+        start_prometheus(cluster, directory, chat=chat, web=web)
     if metrics_address is not None:
         start_metrics(cluster, directory, metrics_address, chat=chat)
 
@@ -317,9 +318,11 @@ def _announce_ready(cluster: RunningCluster, directory: Path, output: str) -> No
         warn(f"the ready line was lost: {error}; the cluster runs")
 
 
-def start_prometheus(cluster: RunningCluster, directory: Path, *, chat: bool) -> None:
+def start_prometheus(cluster: RunningCluster, directory: Path, *, chat: bool, web: bool = True) -> None:
     """Start Prometheus, wait until it has scraped every process, and add its URL to the output of `aulario up`."""
     options = ["--chat"] if chat else []
+    if not web:
+        options.append("--no-web")
     cluster.supervisor.start({PROGRAM: [PROGRAM, "--dir", str(directory.absolute()), *options]})
     url = observed_url(cluster.config)
     waiting_reason = f"Prometheus at {url} does not respond, or has not scraped every process yet"

@@ -16,13 +16,15 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from es.durable_files import naming
 from nodes.config.cluster import CHAT, ClusterConfig
-from nodes.config.web_interfaces import WebInterfaceConfig
+from nodes.config.web_interfaces import WebInterfaceConfig, spans_machines
 from ops.cluster.faculties.watcher import FacultyWatcher
 from ops.cluster.launcher import interrupt_on_signals
 from ops.config.directory import is_cluster
 from ops.web.api import app as api
 from ops.web.authentication import UserSessions
 from ops.web.live_updates import LiveUpdateHub
+from ops.web.monitoring import exporting
+from ops.web.readiness import ReadinessMiddleware
 from ops.web.rooms.app import part
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
@@ -75,9 +77,8 @@ def _listen_for_proxy(path: Path) -> socket.socket:
     return listener
 
 
-def _parts(directory: Path, config: ClusterConfig) -> Sequence[WebApp]:
+def _parts(directory: Path, config: ClusterConfig, follower: LogFollower) -> Sequence[WebApp]:
     """Return the room pages and the API, and the chat if the cluster has a chat. Raises ConfigError or OSError."""
-    follower = LogFollower(config)
     rooms = [part(config, directory, follower), api.part(config, directory, follower)]
     if not is_cluster(directory / CHAT):
         return rooms
@@ -118,7 +119,11 @@ def serve(
     """Serve requests until SIGTERM or Ctrl-C. Raises ConfigError, OSError or KeysError."""
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     interrupt_on_signals()  # uvicorn re-raises the signal that stopped it
-    app, hub = build(_parts(directory, config), UserSessions(config, directory), config.web.hosts)
+    follower, people = LogFollower(config, interface.name), UserSessions(config, directory)
+    app, hub = build(_parts(directory, config, follower), people, config.web.hosts)
+    # On one machine there is no other interface to try, so outdated pages are better than none.
+    has_peers = spans_machines(config)
+    app = ReadinessMiddleware(app, people, follower.why_not_ready, lambda: has_peers and config.logged.is_active)
     app = _with_current_faculties(app, FacultyWatcher(config, directory))
     if interface.socket is not None:
         listeners = [*listeners, _listen_for_proxy(interface.socket)]
@@ -128,5 +133,5 @@ def serve(
         ws_ping_interval=PING_S, ws_ping_timeout=PONG_WITHIN_S,
         timeout_graceful_shutdown=GRACE_S, timeout_keep_alive=KEEP_ALIVE_S,
     )  # fmt: skip
-    with suppress(KeyboardInterrupt):
+    with exporting(config, interface, follower), suppress(KeyboardInterrupt):
         _WebServer(settings, hub).run(listeners)

@@ -96,7 +96,7 @@ def test_chat_option_adds_the_messengers_targets(tmp_path: Path) -> None:
         arguments = ["prometheus", "--dir", str(directory), "--write-only", *options]
         text = Path(CliRunner().invoke(cli, arguments).output.strip()).read_text()
         targets[(directory, *options)] = set(re.findall(r'- "(127\.0\.0\.1:\d+)"', text))
-    assert len(targets[tmp_path,]) == 4
+    assert len(targets[tmp_path,]) == 5, "servers, witness, faculty and web interface"
     assert len(targets[chat,]) == 3 + 1 + 5 + 2, "servers and witness, binder, stores, both lock services"
     assert targets[tmp_path, "--chat"] == targets[tmp_path,] | targets[chat,]
 

@@ -50,7 +50,7 @@ def test_service_discovery_lists_each_process_at_the_gateways_address(gateway, c
     groups = targets(gateway)
     assert [(group["labels"]["job"], group["labels"]["instance"]) for group in groups] == [
         ("aulario-server", "server-a"), ("aulario-server", "server-b"), ("aulario-witness", "witness"),
-        ("aulario-faculty", "faculty-1"),
+        ("aulario-faculty", "faculty-1"), ("aulario-web", "web-a"),
     ]  # fmt: skip
     assert {(*group["targets"], group["labels"]["cluster"]) for group in groups} == {("box:19690", config.cluster_id)}
 
@@ -58,7 +58,7 @@ def test_service_discovery_lists_each_process_at_the_gateways_address(gateway, c
 def test_added_faculty_becomes_a_scrape_target(gateway, tmp_path):
     with (tmp_path / "aulario.toml").open("a") as file:
         file.write('\n[[faculties]]\nid = 2\nname = "Nursing"\n')
-    assert targets(gateway)[-1]["labels"]["instance"] == "faculty-2"
+    assert "faculty-2" in [group["labels"]["instance"] for group in targets(gateway)]
 
 
 def test_chat_servers_are_separate_scrape_targets(config, tmp_path):

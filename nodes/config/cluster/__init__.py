@@ -36,6 +36,7 @@ from nodes.config.cluster.model import (
     ClusterConfig,
     ConfigError,
     FacultyConfig,
+    LoggedSettings,
     Programs,
     RateLimits,
     ServerConfig,
@@ -49,7 +50,7 @@ __all__ = [
     "APPLICATIONS", "ASYNC", "BASE_PORTS", "BOTH", "CHAT", "CURVE", "DEFAULT_SECURITY", "FACULTIES_MAX",
     "FACULTIES_WITH_BASE_MAX", "HOST", "LIMIT_MAX", "MILLISECONDS_MAX", "NONE", "NONE_EXPOSED", "PATTERNS", "PORT_MAX",
     "PROFILES", "ROOMS", "SECURITY", "SERVERS_MIN", "TIMING_ORDERS", "WORKERS_FOR", "WORKERS_MAX", "ClusterConfig",
-    "ConfigError", "FacultyConfig", "FacultyName", "Programs", "RateLimits", "ServerConfig", "ServiceConfig",
-    "TimingConfig", "WitnessConfig", "check_base_port", "default_faculty", "default_server", "default_witness",
-    "http_address", "one_host", "pattern_of",
+    "ConfigError", "FacultyConfig", "FacultyName", "LoggedSettings", "Programs", "RateLimits", "ServerConfig",
+    "ServiceConfig", "TimingConfig", "WitnessConfig", "check_base_port", "default_faculty", "default_server",
+    "default_witness", "http_address", "one_host", "pattern_of",
 ]  # fmt: skip

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, fields
 from ipaddress import ip_address
 from pathlib import Path
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 from urllib.parse import urlsplit
 
 from es.errors import EsError
@@ -213,6 +213,17 @@ class ServiceConfig:
     standby: bool = False
 
 
+class LoggedSettings(NamedTuple):
+    """The settings that the replicated log records, which take precedence over the file.
+
+    `is_active` is false until an upgraded cluster has been activated. `faculties` has the added faculties' names by id.
+    """
+
+    is_active: bool = False
+    term: str | None = None
+    faculties: Mapping[int, str] = {}
+
+
 @dataclass(frozen=True, slots=True)
 class ClusterConfig:
     """Configuration of a whole cluster. Raises ConfigError if settings conflict.
@@ -230,6 +241,7 @@ class ClusterConfig:
     parts        auxiliary services of that application
     engine       an external store for the log; if None, the servers replicate it and the witness picks the primary
     dates        the dates that terms get when they are opened, by term
+    logged       not part of the file; empty until `adopt` is called
     """
 
     cluster_id: str
@@ -255,6 +267,7 @@ class ClusterConfig:
     catalog_reserves_rooms: bool = True
     """Whether a faculty column in `catalog` reserves rooms for those faculties."""
     dates: Mapping[str, TermDatesConfig] = field(default_factory=dict)
+    logged: LoggedSettings = field(default=LoggedSettings(), compare=False)
 
     def __post_init__(self) -> None:
         if self.terms is not None and self.term not in self.terms:
@@ -313,8 +326,17 @@ class ClusterConfig:
         raise ConfigError("faculties", f"there is no faculty {faculty_id} (known: {ids or 'none'})")
 
     def faculty_names(self) -> dict[int, str]:
-        """Return the names of the faculties by id."""
-        return {faculty.id: faculty.name for faculty in self.faculties}
+        """Return the names of the faculties by id, including the added ones, which have no process."""
+        return {**{faculty.id: faculty.name for faculty in self.faculties}, **self.logged.faculties}
+
+    @property
+    def current_term(self) -> str:
+        """The term for requests that name none: the one that an operator chose, or else `term`."""
+        return self.logged.term or self.term
+
+    def adopt(self, settings: LoggedSettings) -> None:
+        """Replace `logged` in place, because it changes while a cluster runs and every holder must see that."""
+        object.__setattr__(self, "logged", settings)
 
     def adopt_faculties(self, newer_config: ClusterConfig) -> None:
         """Replace the faculties in place with those of a newer configuration of the same cluster.

@@ -99,13 +99,15 @@ def _check_port(port: int) -> None:
         raise CommandExit(f"prometheus cannot listen on {HOST}:{port}: {reason}", UNREACHABLE) from None
 
 
-def write_configuration(directory: Path, clusters: Sequence[ClusterConfig], interval_s: int) -> Path:
+def write_configuration(
+    directory: Path, clusters: Sequence[ClusterConfig], interval_s: int, *, web: bool = True
+) -> Path:
     """Write the configuration and rules to `directory`/prometheus, and return the path of `prometheus.yml`."""
     target = directory / "prometheus"
     target.mkdir(parents=True, exist_ok=True)
     for name in RULE_FILES:
         write_whole(target / name, rules_yml(name, interval_s))
-    write_whole(target / "prometheus.yml", prometheus_yml(clusters, interval_s))
+    write_whole(target / "prometheus.yml", prometheus_yml(clusters, interval_s, web=web))
     return target / "prometheus.yml"
 
 
@@ -114,9 +116,12 @@ def write_configuration(directory: Path, clusters: Sequence[ClusterConfig], inte
 @click.option("--interval-s", type=click.IntRange(1, 60), default=INTERVAL_S, show_default=True,
               help="Scrape interval in seconds.")  # fmt: skip
 @click.option("--chat", is_flag=True, help="Also monitor the cluster's messenger.")
+@click.option("--no-web", is_flag=True, help="Do not monitor the web interfaces.")
 @click.option("--write-only", is_flag=True, help="Write the configuration, print its path and exit.")
 @parent_option
-def prometheus(directory: Path, interval_s: int, chat: bool, write_only: bool, parent: int | None) -> None:
+def prometheus(
+    directory: Path, interval_s: int, chat: bool, no_web: bool, write_only: bool, parent: int | None
+) -> None:
     """Run Prometheus with a cluster's processes as targets, and Aulario's rules and alerts.
 
     It listens only on 127.0.0.1: on port 9690, or on the last port of the range if the cluster has a
@@ -135,10 +140,10 @@ def prometheus(directory: Path, interval_s: int, chat: bool, write_only: bool, p
     config = config_in_force(directory)
     clusters = [config, *([config_in_force(directory / CHAT)] if chat else [])]
     if write_only:
-        click.echo(write_configuration(directory, clusters, interval_s))
+        click.echo(write_configuration(directory, clusters, interval_s, web=not no_web))
         return
     _check_port(listen_port(config))
-    config_file = write_configuration(directory, clusters, interval_s)
+    config_file = write_configuration(directory, clusters, interval_s, web=not no_web)
     arguments = [
         program,
         f"--config.file={config_file}",

@@ -25,6 +25,7 @@ from ops.log.follow import CommittedEvent
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.log.update_stream import LogUpdate, stream_updates
 from ops.terminal.exit_codes import CommandExit
+from ops.web.rooms.live.primary_link import PrimaryLink
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import EventLogReader
 from projections.rooms.queries.requests import RequestQuery
@@ -99,8 +100,9 @@ class LogFollower:
     compared with it. No other public method changes the read model.
     """
 
-    def __init__(self, config: ClusterConfig) -> None:
-        self._servers = config.servers
+    def __init__(self, config: ClusterConfig, interface_name: str | None = None) -> None:
+        self._config, self._servers = config, config.servers
+        self.primary = PrimaryLink(config, interface_name or config.servers[0].name)
         self.history = _newest_snapshot(config)
         self._begins_after = self.history.head
         self.campus = RoomStatusQuery(self.history)
@@ -127,6 +129,7 @@ class LogFollower:
     async def start(self, on_change: Callable[[HistoryUpdate], None]) -> None:
         """Start following in the background. `on_change` is called in this event loop after each group of events."""
         self._on_change = on_change
+        self.primary.try_to_connect()
         loop = asyncio.get_running_loop()
         for server in self._servers:
             name = f"log of {server.name}"
@@ -146,6 +149,7 @@ class LogFollower:
             await asyncio.to_thread(thread.join)
         for pipe in self._wakeup_pipes:
             pipe.close()
+        await asyncio.to_thread(self.primary.close)
 
     def note_receipt(self, receipt: Receipt | None) -> None:
         """Record that a reply's event is committed, so that waiting for it need not outlast a server's heartbeat."""
@@ -178,6 +182,15 @@ class LogFollower:
             ends = [self._ends.get(name) for name in names - self._errors.keys() - self._diverged_at.keys()]
             self._has_caught_up = bool(ends) and all(end is not None and end <= self.history.seq for end in ends)
         return self._has_caught_up
+
+    def why_not_ready(self) -> str | None:
+        """Return why the read model may be more than a few seconds old, or None. Any thread may call this."""
+        if not self._has_caught_up:
+            return "the web server is still reading the log"
+        if self._config.logged.is_active:
+            return self.primary.why_behind(self.history.seq)
+        # Before the activation an interface has no key, so it cannot hear the primary.
+        return None if time.monotonic() - self._live_s < FRESH_S else "the web server cannot read the log"
 
     def freshness(self) -> FollowerStatus:
         """Return how up to date the read model is."""
@@ -237,6 +250,7 @@ class LogFollower:
                 self._read(name, update.batches)
             except UnknownEvent as error:
                 self._unknown_event_error = f"this version cannot read the log after event {known_seq}: {error}"
+        self.primary.try_to_connect()
         self._ends[name] = update.end_seq
         error_text = self._unknown_event_error or update.trouble
         if error_text is None:

@@ -1,0 +1,98 @@
+"""A web interface's status, readiness and metrics, which it serves like every other process of a cluster."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from functools import partial
+from typing import Any, Final
+
+import click
+from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, HistogramMetricFamily
+from prometheus_client.metrics_core import Metric
+from prometheus_client.registry import Collector
+
+from nodes.config.cluster import ClusterConfig, http_address
+from nodes.config.web_interfaces import WebInterfaceConfig
+from nodes.process.errors import BindFailed
+from nodes.process.exporter import HttpExporter, registry_of
+from nodes.process.loop import read_clock
+from nodes.rooms.wire.schema import STATUSES
+from nodes.transport.curve import CurveSecurity
+from ops.web.rooms.live.log_follower import LogFollower
+
+PATTERN: Final = "web"
+
+
+@contextmanager
+def exporting(config: ClusterConfig, interface: WebInterfaceConfig, follower: LogFollower) -> Iterator[None]:
+    """Serve /status, /metrics, /readyz and /livez at the interface's `http` address. Raises BindFailed."""
+    try:
+        exporter = HttpExporter(
+            *http_address(interface.http),
+            status=partial(_status, config, interface, follower),
+            registry=registry_of(_WebMetrics(config, follower)),
+            ready=lambda: follower.why_not_ready() is None,
+        )
+    except BindFailed as error:
+        if interface.is_required:
+            raise
+        # A configuration from before this port existed may use it for something else.
+        click.echo(f"warning: {error}; to monitor the web interface, set web_http in aulario.toml", err=True)
+        yield
+    else:
+        with closing(exporter):
+            yield
+
+
+def _status(config: ClusterConfig, interface: WebInterfaceConfig, follower: LogFollower) -> dict[str, Any]:
+    client, reason = follower.primary.client, follower.why_not_ready()
+    status = {
+        "kind": "web",
+        "name": interface.name,
+        "pid": os.getpid(),
+        "cluster_id": config.cluster_id,
+        "url": interface.url,
+        "ready": reason is None,
+        "waits_for": reason,
+        "seq": follower.history.seq,
+    }
+    if client is None:
+        return status | {"key": None, "follows": None, "reaches": [], "recent_latencies_us": []}
+    return status | {
+        "key": client.security.fingerprint if isinstance(client.security, CurveSecurity) else None,
+        "follows": client.follows,
+        "reaches": [heartbeat.node for heartbeat in client.live_heartbeats()],
+        "recent_latencies_us": client.recent_latencies.counts(read_clock().boot_us),
+    }
+
+
+class _WebMetrics(Collector):
+    """Report the interface's requests under the same names as a faculty's, so that dashboards can add them."""
+
+    def __init__(self, config: ClusterConfig, follower: LogFollower) -> None:
+        self._config, self._follower = config, follower
+
+    def collect(self) -> Iterator[Metric]:
+        is_ready = self._follower.why_not_ready() is None
+        yield GaugeMetricFamily("aulario_web_ready", "1 while this interface is level with a primary.", value=is_ready)
+        client = self._follower.primary.client
+        if client is None:
+            return
+        yield GaugeMetricFamily("aulario_inflight", "Transactions without a result.", value=client.in_flight)
+        seconds = HistogramMetricFamily(
+            "aulario_request_seconds", "Latency by leg: program (a request to its result).", labels=["leg", "pattern"]
+        )
+        seconds.add_metric(["program", PATTERN], client.latencies.buckets(), client.latencies.sum)
+        yield seconds
+        results = CounterMetricFamily(
+            "aulario_results", "Results of requests.", labels=["status", "pattern", "faculty"]
+        )
+        info = GaugeMetricFamily("aulario_faculty_info", "The faculty's name; always 1.", labels=["faculty", "name"])
+        for faculty_id, name in self._config.faculty_names().items():
+            info.add_metric([str(faculty_id), name], 1)
+            for status in STATUSES:  # also the zeros, without which Prometheus would miss the first result
+                results.add_metric([status, PATTERN, str(faculty_id)], client.results[faculty_id, status])
+        yield results
+        yield info

@@ -1,0 +1,64 @@
+"""Serve the readiness route, and refuse grant holders while the interface is behind the primary.
+
+An interface that is behind may not know a new grant, or that a grant was revoked. A 503 makes a proxy try another.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from starlette.requests import HTTPConnection
+from starlette.responses import PlainTextResponse, Response
+from starlette.types import ASGIApp, Receive, Scope, Send
+from starlette.websockets import WebSocketClose
+
+from ops.text.translations import texts_of
+from ops.web import sessions
+from ops.web.api.problems import RETRY_AFTER_S, unavailable
+from ops.web.authentication import UserSessions
+from ops.web.calendar_feeds import FEED_PATH
+from ops.web.security_middleware import is_api_call
+
+READY_PATH: Final = "/readyz"
+
+
+class ReadinessMiddleware:
+    """ASGI middleware. While `refuses` returns False, it only serves READY_PATH."""
+
+    def __init__(
+        self, app: ASGIApp, people: UserSessions, why_not_ready: Callable[[], str | None], refuses: Callable[[], bool]
+    ) -> None:
+        self._app, self._people = app, people
+        self._why_not_ready, self._refuses = why_not_ready, refuses
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        respond = self._app
+        if scope["type"] == "http" and scope["path"] == READY_PATH:
+            reason = self._why_not_ready()
+            respond = PlainTextResponse("ok\n") if reason is None else PlainTextResponse("no\n", 503)
+        elif scope["type"] != "lifespan" and self._refuses():
+            reason = self._why_not_ready()
+            if reason is not None and self._needs_grant(scope):
+                respond = _refusal(scope) if scope["type"] == "http" else WebSocketClose()
+        await respond(scope, receive, send)
+
+    def _needs_grant(self, scope: Scope) -> bool:
+        path = scope["path"]
+        if is_api_call(scope) or path.startswith(FEED_PATH):
+            return True
+        if path in (sessions.SIGN_IN, sessions.STATUS) or path.startswith("/static/"):
+            return False  # the console's link must work without a primary
+        connection = HTTPConnection(scope)
+        cookie = connection.cookies.get(sessions.cookie_name(connection))
+        if not cookie:
+            return False
+        person = self._people.person(cookie)
+        return person is None or person.grant_id is not None
+
+
+def _refusal(scope: Scope) -> Response:
+    if is_api_call(scope):
+        return unavailable("this web interface is not level with a primary").response()
+    translate = texts_of(sessions.language_of(HTTPConnection(scope)))
+    return PlainTextResponse(translate("follower.behind"), 503, {"Retry-After": str(RETRY_AFTER_S)})

@@ -1,0 +1,53 @@
+"""A web interface's connection to the primary, and whether its read model is level with the primary's log."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Final
+
+from nodes.config.cluster import ClusterConfig
+from nodes.keys.public_keys import KeysError
+from nodes.process.loop import read_clock
+from nodes.rooms import principals
+from nodes.rooms.direct_client import DirectClient
+
+LEVEL_WITHIN_US: Final = 5_000_000
+"""How far behind a primary an interface may be. It bounds how long a revoked grant can still read."""
+
+
+class PrimaryLink:
+    """The client of the interface `name`. `client` is None until the interface has its key."""
+
+    def __init__(self, config: ClusterConfig, name: str) -> None:
+        self._config = config
+        self.name = name
+        self.principal = principals.web(name)
+        self.client: DirectClient | None = None
+
+    def connect(self) -> DirectClient:
+        """Return the client, starting it if necessary. Raises KeysError."""
+        if self.client is None:
+            self.client = DirectClient(self._config, self.principal)
+        return self.client
+
+    def try_to_connect(self) -> None:
+        """Connect if the key is here. An upgraded cluster gets it only from `aulario upgrade finish`."""
+        with suppress(KeysError):
+            self.connect()
+
+    def close(self) -> None:
+        client, self.client = self.client, None
+        if client is not None:
+            client.close()
+
+    def why_behind(self, seq: int) -> str | None:
+        """Return why a read model that ends at event `seq` may be outdated, or None. Any thread may call this."""
+        client = self.client
+        if client is None:
+            return f"there is no key for {self.principal} in {self._config.keys}"
+        # The oldest recent heartbeat is the easiest to have reached.
+        limit_us = max(LEVEL_WITHIN_US, 3_000 * self._config.timing.hb_interval_ms)
+        position = client.first_position_after(read_clock().boot_us - limit_us)
+        if position is None:
+            return "no primary can be reached"
+        return None if seq >= position else "the log on this machine is behind the primary's"
