@@ -18,7 +18,7 @@ from projections.rooms.history.export import EventExporter
 
 COLUMNS = ("seq", "time", "epoch", "actor", "type", "what")
 ROOM_LISTS = ("classrooms", "labs", "mobile")
-OMITTED_FIELDS = frozenset(("policy", "catalog_id", "faculty_id", "program_id", "schedule", "origin"))
+OMITTED_FIELDS = frozenset(("policy", "catalog_id", "faculty_id", "program_id", "schedule", "origin", "attribution"))
 
 Transaction = tuple[int, str]
 """A faculty id and a transaction id. Two faculties may use the same transaction id."""
@@ -57,7 +57,8 @@ def brief_row(
     if not isinstance(body, dict):
         return cells
     if "asked" in body:
-        return cells | {"what": f"{short_ids[body['transaction_id']]} {_request(body)}"}
+        request = ", ".join([_request(body), *_person(body)])
+        return cells | {"what": f"{short_ids[body['transaction_id']]} {request}"}
     subject = _subject(transactions_of(event), short_ids, courses)
     details = ", ".join(_words(_brief_fields(body), calendar))
     return cells | {"what": ": ".join(filter(None, (subject, details)))}
@@ -131,13 +132,18 @@ def _meeting_times(body: Mapping[str, Any]) -> list[str]:
     return parts
 
 
+def _person(body: Mapping[str, Any]) -> list[str]:
+    name = body.get("attribution", {}).get("name")
+    return [f"by {name}"] if name else []
+
+
 def _words(body: Mapping[str, Any], calendar: TermCalendar | None) -> list[str]:
     omitted_fields = OMITTED_FIELDS
     if "since" in body:  # a release's periods repeat its day
         omitted_fields |= {"at"}
     if body.keys() & {"schedule", "skips_breaks"}:  # its weeks alone do not give the dates of such a request
         calendar = None
-    words: list[str] = []
+    words = _person(body)
     for name, value in body.items():
         if not value or name in omitted_fields:
             continue

@@ -24,12 +24,14 @@ from projections.rooms.domain.meeting_times import hours_in_short, hours_of
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import ADDED, CLOSED, Allocation, AllocationChange
+from projections.rooms.queries.people import person_of_event
 from projections.rooms.queries.request_schedules import Schedule, past_placements_of, revisions_of, schedule_of
 
-_NOT_PRINTED_AS_IS: Final = ("also", "placements", "request", "requirements")
+_NOT_PRINTED_AS_IS: Final = ("also", "placements", "request", "requirements", "person", "ended_by_person")
 FIELDS: Final = tuple(name for name in Allocation.__dataclass_fields__ if name not in _NOT_PRINTED_AS_IS)
 CHANGE_FIELDS: Final = tuple(name for name in AllocationChange._fields if name not in ("allocation", "since_seq"))
-APPENDED_FIELDS: Final = ("also", "dates", "dates_before", "dates_after", "amended", "past")
+_PEOPLE: Final = ("person", "ended_by_person", "changed_by_person")
+APPENDED_FIELDS: Final = ("also", "dates", "dates_before", "dates_after", "amended", "past", *_PEOPLE)
 """Fields that follow all others, and only if they have a value."""
 CORRECTION_FIELDS: Final = ("corrected", "moved_from", "moved_to")
 OPTIONAL_FIELDS: Final = ("asked_as", "hours", "group", "weeks", *CORRECTION_FIELDS)
@@ -48,14 +50,18 @@ KEPT_COLUMNS: Final = (
 """Columns that stay in a terminal's table even if every row has the same value."""
 
 # The columns that a terminal shows only if they fit, most important first.
-_DETAILS: Final = ("dates", "confirmed", "corrected", "asked as", "also")
+_DETAILS: Final = ("dates", "person", "confirmed", "corrected", "asked as", "also")
 _ENDED_DETAILS: Final = (
-    "ended", "dates", "past", "id", "faculty", "reason", "by", "confirmed", "corrected", "asked as", "also"
+    "ended", "dates", "past", "id", "faculty", "reason", "ended_by_person", "by", "person", "confirmed", "corrected",
+    "asked as", "also",
 )  # fmt: skip
 _ROOM_HISTORY_DETAILS: Final = (
-    "dates", "past", "state", "moved to", "reason", "by", "moved from", "id", "faculty", "corrected", "asked as", "also"
+    "dates", "past", "state", "moved to", "reason", "person", "ended_by_person", "by", "moved from", "id", "faculty",
+    "corrected", "asked as", "also",
 )  # fmt: skip
-_CHANGE_DETAILS: Final = ("changed", "dates_after", "reason", "faculty", "id", "by", "dates_before", "asked as", "also")
+_CHANGE_DETAILS: Final = (
+    "changed", "dates_after", "reason", "changed_by_person", "faculty", "id", "by", "dates_before", "asked as", "also",
+)  # fmt: skip
 
 ALL_WEEK: Final = "all week"
 
@@ -70,7 +76,10 @@ def print_allocations(
     """Print the selected allocations. The fields about corrections appear only if any room was ever moved."""
     allocations = list(allocation_filter.allocations(history, today))
     is_room_history = allocation_filter.include_ended and allocation_filter.room is not None
-    extra_fields = [_dated_fields(history, allocation, output, today, is_room_history) for allocation in allocations]
+    extra_fields = [
+        _dated_fields(history, allocation, output, today, is_room_history) | _people(allocation)
+        for allocation in allocations
+    ]
     if output == TABLE:
         columns = COLUMNS + ENDING_COLUMNS if allocation_filter.include_ended else COLUMNS
         details = (
@@ -97,6 +106,8 @@ def print_notes_on_closed_terms(history: RequestHistory, omitted: Iterable[Alloc
 def print_changes(history: RequestHistory, changes: Sequence[AllocationChange], output: str) -> None:
     """Print changes to allocations. JSON, CSV and XLSX have the allocation's fields followed by those of the change."""
     extra_fields = [_dated_change_fields(history, change, output) for change in changes]
+    for fields, change in zip(extra_fields, changes, strict=True):
+        fields |= filled(changed_by_person=person_of_event(history, change.changed_seq))
     if output == TABLE:
         _print_table(history, map(_change_row, changes), extra_fields, CHANGE_COLUMNS, _CHANGE_DETAILS)
     else:
@@ -175,6 +186,10 @@ def _dated_fields(
     dates = schedule_in_words(schedule, texts_of("en"))
     placements = placement_fields(schedule.placements, schedule.unplaced) if dates and output == JSON else None
     return fields | filled(dates=dates, placements=placements)
+
+
+def _people(allocation: Allocation) -> dict[str, Any]:
+    return filled(person=allocation.person, ended_by_person=allocation.ended_by_person)
 
 
 def _has_dates(allocation: Allocation) -> bool:

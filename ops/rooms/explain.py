@@ -58,6 +58,7 @@ class ExplainedRequest(NamedTuple):
     steps: Sequence[LifecycleStep]
     blocked: Sequence[BlockedRow]
     past: Sequence[RoomPlacement]
+    people: Sequence[Mapping[str, Any]]
 
 
 class Explanations(NamedTuple):
@@ -233,15 +234,21 @@ def _explained(
     reason = reason_of(history, lifecycle.number)
     other_requests = [other for number in reason.others if (other := requests.story(number)) is not None]
     shortfall, translate = shortfall_of(history, lifecycle.number, reason, today), texts_of(LANGUAGE)
+    lifecycle_steps = list(steps(history, lifecycle, translate))
+    people = []
+    for seq in dict.fromkeys(step.seq for step in lifecycle_steps):
+        if (attribution := history.attribution(seq)) is not None and attribution.name:
+            people.append({"seq": seq, "name": attribution.name, "via": attribution.via})
     return ExplainedRequest(
         lifecycle=lifecycle,
         reason=reason,
         others=other_requests,
         shortfall=shortfall,
         schedule=schedule_of(history, lifecycle.number, today=today),
-        steps=list(steps(history, lifecycle, translate)),
+        steps=lifecycle_steps,
         blocked=blocked_rows(history, lifecycle, shortfall.blocked, translate),
         past=past_placements_of(history, lifecycle.number),
+        people=people,
     )
 
 
@@ -309,6 +316,7 @@ def _fields(explanation: ExplainedRequest) -> dict[str, Any]:
     dates = schedule_in_words(schedule, texts_of(LANGUAGE))
     extra_fields = filled(dates=dates, placements=dates and placement_fields(schedule.placements, schedule.unplaced))
     extra_fields |= filled(past=placement_fields(explanation.past, None), details=explanation.lifecycle.details)
+    extra_fields |= filled(people=explanation.people)
     other_requests = [{name: _plain(getattr(other, name)) for name in _OF_OTHERS} for other in explanation.others]
     return {**_plain_fields(explanation.lifecycle), "reason": reason, "others": other_requests, **extra_fields}
 

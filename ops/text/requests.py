@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from ops.text.actors import person_in_words, role_in_words
 from ops.text.dates import requested_in_words
 from ops.text.meeting_times import days_in_words, listed, weeks_in_words, when_in_words
 from ops.text.placements import amendments_in_words, move_in_words
@@ -154,15 +155,25 @@ def steps(
         revisions_of(history, lifecycle.number),
         history.terms[lifecycle.term].calendar_at(history.seq),
     )
+
+    def step(seq: int, sentence: str) -> LifecycleStep:
+        """Return a step whose sentence ends with the person who took it, if the log has one."""
+        if person := person_in_words(history, seq, translate):
+            sentence = translate("story.by", sentence=sentence.removesuffix("."), person=person)
+        return LifecycleStep(seq, history.ts_us(seq), sentence)
+
+    def subject(seq: int, actor: str) -> str:
+        return person_in_words(history, seq, translate) or role_in_words(history, actor, translate)
+
     requirements = revisions[0].before if revisions else lifecycle.fit
     requested_text = asked_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs, requirements, calendar)
     request_key = f"{section}.fewer" if lifecycle.partial else f"{section}.asked"
-    yield LifecycleStep(*lifecycle.decided, translate(request_key, rooms=requested_text))
+    yield step(lifecycle.number, translate(request_key, rooms=requested_text))
     if lifecycle.result == DENIED:
         yield LifecycleStep(*lifecycle.decided, translate("story.denied"))
         dismissed_seq = history.dismissed.get(history.rows_until(lifecycle.number) - 1)
         if dismissed_seq and (note := history.note(dismissed_seq)):
-            sentence = translate("story.dismissed", who=actor_in_words(note.actor, translate))
+            sentence = translate("story.dismissed", who=subject(dismissed_seq, note.actor))
             yield LifecycleStep(dismissed_seq, history.ts_us(dismissed_seq), sentence)
         return
     rooms = (*lifecycle.classrooms, *lifecycle.mobile, *lifecycle.labs)
@@ -173,13 +184,12 @@ def steps(
     else:
         yield LifecycleStep(*lifecycle.decided, translate("story.proposed", count=len(rooms)))
         if lifecycle.answered is not None:
-            yield LifecycleStep(*lifecycle.answered, translate(f"story.{answer}"))
+            yield step(lifecycle.answered.seq, translate(f"story.{answer}"))
     for revision in revisions:
         for sentence in revision_in_words(revision, translate):
-            yield LifecycleStep(revision.seq, revision.ts_us, sentence)
+            yield step(revision.seq, sentence)
     if lifecycle.ended is not None:
-        is_own = lifecycle.ended.actor == f"faculty:{lifecycle.faculty_id}"
-        actor_name = lifecycle.faculty if is_own else actor_in_words(lifecycle.ended.actor, translate)
+        actor_name = subject(lifecycle.ended.seq, lifecycle.ended.actor)
         reason = reason_in_words(lifecycle.ended, translate)
         reason_suffix = f": {reason}" if reason else "."
         is_term_end = lifecycle.ended.seq == history.terms[lifecycle.term].closed_seq
@@ -210,10 +220,3 @@ def _with_reason(text: str, reason: str) -> str:
 def reason_in_words(ending: EndEvent, translate: Translations) -> str:
     """Return why a request's rooms were released, or an empty string."""
     return translated_reason(ending.reason or "", translate)
-
-
-def actor_in_words(actor: str, translate: Translations) -> str:
-    """Return the display name of an event's actor, such as `Operación (ana)` for the operator ana."""
-    kind, _, name = actor.partition(":")
-    role = translate(f"people.{kind}")
-    return f"{role} ({name})" if name else role

@@ -19,6 +19,7 @@ from projections.rooms.domain.limits import ID_MAX
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import CONFIRMED, Allocation, AllocationChange, AllocationHistory
+from projections.rooms.queries.people import events_of_person, requests_of_events
 from projections.rooms.queries.requests import contains_text
 
 _OPTIONS = (
@@ -27,6 +28,7 @@ _OPTIONS = (
     click.option("--program", type=NAME, metavar="PROGRAM", help="Only programs with this id or name."),
     click.option("--room", type=NAME, metavar="ROOM", help="Only this room or its parts; with --all, its history."),
     click.option("--search", metavar="TEXT", help="Only sections with this text in a name or a detail."),
+    click.option("--person", type=NAME, metavar="NAME", help="Only what this person or token booked or changed."),
     click.option("--all", "include_ended", is_flag=True, help="Also allocations that have ended."),
     whole_term_option,
 )
@@ -40,13 +42,14 @@ class AllocationFilter(NamedTuple):
     include_ended: bool
     search: str | None = None
     whole_term: bool = False
+    person: str | None = None
 
     def first_day(self, history: RequestHistory, log_point: LogPoint | None) -> date | None:
         """Return the day from which to describe running terms, or None for the whole term."""
         return None if self.whole_term else viewed_day(history, log_point)
 
     def check(self, history: RequestHistory) -> None:
-        """Raise CommandExit if the log does not know the term, room or program, which is probably mistyped."""
+        """Raise CommandExit if the log does not know the term, room, program or person; it may be mistyped."""
         if self.term is not None:
             require_term(self.term, history.terms)
         terms = history.terms.values()
@@ -55,8 +58,17 @@ class AllocationFilter(NamedTuple):
         is_name = self.program is not None and not self.program.isdecimal()
         if is_name and not any(map(self._has_program, AllocationHistory(history).all())):
             raise CommandExit(f"no program {self.program} has had rooms up to this point", USAGE)
+        if self.person is not None and not events_of_person(history, self.person):
+            raise CommandExit(f"the log names no person or token {self.person} up to this point", USAGE)
 
     def allocations(self, history: RequestHistory, today: date | None = None) -> Iterator[Allocation]:
+        allocations = self._allocations_of_anyone(history, today)
+        if self.person is None:
+            return allocations
+        requests = requests_of_events(history, events_of_person(history, self.person))
+        return (allocation for allocation in allocations if allocation.request in requests)
+
+    def _allocations_of_anyone(self, history: RequestHistory, today: date | None) -> Iterator[Allocation]:
         query = AllocationHistory(history, today)
         for term in self._terms(history):
             if self.include_ended and self.room is not None:
@@ -68,9 +80,12 @@ class AllocationFilter(NamedTuple):
 
     def changes(self, history: RequestHistory, since_seq: int, today: date | None = None) -> Iterator[AllocationChange]:
         query = AllocationHistory(history, today)
+        own_events = None if self.person is None else events_of_person(history, self.person)
+        # A net change has one author, so it would hide a person's step behind a later step of someone else.
+        every_step = self.include_ended or own_events is not None
         for term in self._terms(history):
-            for change in query.changes(term, since_seq, self.room, every_step=self.include_ended):
-                if self._matches(change.allocation):
+            for change in query.changes(term, since_seq, self.room, every_step=every_step):
+                if (own_events is None or change.changed_seq in own_events) and self._matches(change.allocation):
                     yield change
 
     def _terms(self, history: RequestHistory) -> list[str]:

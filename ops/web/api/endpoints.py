@@ -17,8 +17,11 @@ INTEGER_MAX: Final = 2**53 - 1
 Name = Annotated[str, Meta(min_length=1, max_length=TEXT_CHARS_MAX)]
 
 
-class Input(msgspec.Struct, forbid_unknown_fields=True):
-    """Base class of all parameters and bodies, including nested objects."""
+class Input(msgspec.Struct, forbid_unknown_fields=True, omit_defaults=True):
+    """Base class of all parameters and bodies, including nested objects.
+
+    Defaults are omitted so that a new optional field does not change the digest of an earlier call.
+    """
 
 
 class Endpoint:

@@ -24,9 +24,10 @@ Row = tuple[int, int, int, str, str, str, str]
 """An exported event: the values of the dict from `EventExporter.feed`, with the body encoded as JSON."""
 
 _SKIPPABLE_EVENTS: Final = frozenset(
-    (name, version)
+    (name, offset + version)
     for name in ("Reserved", "Denied", "Confirmed", "Rejected", "Expired", "Released")
     for version in range(1, events.VERSIONS[name] + 1)
+    for offset in (0, events.ATTRIBUTED)
 )
 """The (type, version) pairs of events that define no names needed to export later events."""
 
@@ -37,8 +38,8 @@ class EventExporter:
         {seq, epoch, ts (µs), actor, type, hash (of the batch, hex), body}
 
     Rooms, terms, programs and policies appear by name, and deadlines in µs. Every body with a `transaction_id` has a
-    `faculty_id`. `program` is the registered name; `asked_as` is present only if the request used a different name. The
-    body of another application's event is a list.
+    `faculty_id`. `program` is the registered name; `asked_as` is present only if the request used a different name, and
+    `attribution` only if the event has one. The body of another application's event is a list.
     """
 
     def __init__(self) -> None:
@@ -90,7 +91,8 @@ class EventExporter:
 
     def _body_json(self, entry: LogEntry, ts_us: int, encode: Callable[[Any], str]) -> str:
         """Return an event's body as JSON text, formatting the frequent Reserved and Confirmed events directly."""
-        if entry.application != NAME or entry.type not in (events.Reserved.__name__, events.Confirmed.__name__):
+        is_frequent = entry.type in (events.Reserved.__name__, events.Confirmed.__name__)
+        if entry.application != NAME or not is_frequent or entry.version > events.ATTRIBUTED:
             return encode(self._body(entry, ts_us))
         record, transaction_id = record_of(entry), encode(transaction_id_of(entry.request_id))
         if not isinstance(record, events.Reserved):
@@ -117,7 +119,10 @@ class EventExporter:
             return _to_json_types(kernel.read(entry)._asdict())
         if entry.application != NAME:
             return _to_json_types(entry.body)
-        return self._rooms_event_body(record_of(entry), entry.request_id, ts_us)
+        body = self._rooms_event_body(record_of(entry), entry.request_id, ts_us)
+        if (attribution := events.attribution_of(entry)) is not None:
+            body["attribution"] = {name: value for name, value in attribution._asdict().items() if value}
+        return body
 
     def _rooms_event_body(self, record: events.Record, request_id: str | bytes, ts_us: int) -> Body:
         match record:

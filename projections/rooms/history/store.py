@@ -20,6 +20,7 @@ from es.log.base import EMPTY, LogHead
 from es.replication import events as kernel
 from projections.rooms import events
 from projections.rooms.correction_results import allocations_after, closure_scopes, closures_after
+from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import LAB, Catalog, CatalogRows
 from projections.rooms.domain.meeting_times import Hours, do_meet, is_scheduled
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
@@ -74,11 +75,12 @@ _Subject: TypeAlias = tuple[int, int]
 
 _COLUMNS: Final = (
     "decided", "answered", "ended", "result", "asker", "wish", "_release", "_rooms_at", "_keys", "kinds", "subjects",
-    "_rooms", "_batches", "_times", "_hashes",
+    "_rooms", "_batches", "_times", "_hashes", "_attributed_seqs", "_attribution_numbers",
 )  # fmt: skip
 _TABLES: Final = ("faculties", "programs", "_texts", "_term_names", "_asked_as")
 _INTERNED: Final[dict[str, Callable[..., Any]]] = {
     "askers": Requester, "wishes": RequestParameters.from_plain, "notes": NonRequestEvent, "_releases": ReleaseRecord,
+    "attributions": Attribution,
 }  # fmt: skip
 """The attributes that are copied into a snapshot without conversion."""
 
@@ -87,7 +89,7 @@ class RequestHistory:
     """The history of all requests and rooms, as a `Projection` (`es.log.snapshot`). Only `apply` modifies it."""
 
     name = "history"
-    layout = "3"
+    layout = "4"
 
     def __init__(self) -> None:
         self.seq = 0
@@ -136,6 +138,10 @@ class RequestHistory:
         self.dismissed: dict[int, int] = {}
         """The event that dismissed a denied request, by row."""
 
+        self.attributions = InternedValues[Attribution]()
+        self._attributed_seqs = array("I")
+        self._attribution_numbers = array("I")
+        """For each event in `_attributed_seqs`, an index into `attributions.values`."""
         self._releases = InternedValues[ReleaseRecord]()
         self._rooms = array("H", (0, 0, 0))
         """For each proposal, its counts of classrooms, labs and mobile labs, followed by their positions.
@@ -192,6 +198,9 @@ class RequestHistory:
 
     def _apply_event(self, entry: LogEntry) -> _Subject:
         record = record_of(entry)
+        if entry.version > events.ATTRIBUTED:
+            self._attributed_seqs.append(self.seq)
+            self._attribution_numbers.append(self.attributions.number(Attribution(*entry.body[-1])))
         if kind := _KIND_NUMBERS.get(entry.type):
             return kind, self._apply_ending(entry, record) if entry.type in _ENDINGS else self._add_request(
                 entry, record
@@ -620,6 +629,18 @@ class RequestHistory:
     def note(self, seq: int) -> NonRequestEvent | None:
         """Return the summary of event `seq`, such as a term's opening, or None if the event belongs to one request."""
         return None if self.kinds[seq - 1] else self.notes.values[self.subjects[seq - 1]]
+
+    def attribution(self, seq: int) -> Attribution | None:
+        """Return who caused event `seq` and the import that it belongs to, or None if only its actor was logged."""
+        index = bisect_right(self._attributed_seqs, seq) - 1
+        if index < 0 or self._attributed_seqs[index] != seq:
+            return None
+        return self.attributions.values[self._attribution_numbers[index]]
+
+    def attributed_events(self) -> Iterator[tuple[int, Attribution]]:
+        """Yield the sequence number and attribution of each event that has one, oldest first."""
+        attributions = map(self.attributions.values.__getitem__, self._attribution_numbers)
+        return zip(self._attributed_seqs, attributions, strict=True)
 
     def rows_after(self, seq: int) -> set[int]:
         """Return the row indexes of the requests that have events after `seq`."""

@@ -22,6 +22,7 @@ from projections.rooms.history import store
 from projections.rooms.history.records import MoveRecord, TermRoomHistory
 from projections.rooms.history.store import RESULTS, RequestHistory
 from projections.rooms.policies.base import RoomSelection
+from projections.rooms.queries.people import person_of_event
 from projections.rooms.queries.request_schedules import schedule_of
 from projections.rooms.queries.upcoming import running_day, upcoming_times
 
@@ -57,6 +58,7 @@ class Allocation:
     placements                 each room with its times, if it has any room for only some of its times; else empty
     request                    the request's number (see `RequestQuery.story`); 0 if read from an export
     requirements               the current requirements with their dates and details; None if read from an export
+    person, ended_by_person    who requested it (in a room's history, who began the period) and who ended it, if logged
     """
 
     term: str
@@ -87,6 +89,8 @@ class Allocation:
     placements: Sequence[RoomPlacement] = ()
     request: int = field(default=0, compare=False)
     requirements: Requirements | None = field(default=None, compare=False, repr=False)
+    person: str | None = field(default=None, compare=False)
+    ended_by_person: str | None = field(default=None, compare=False)
 
     def move(self, changes: Mapping[str, Mapping[str, Any]]) -> None:
         """Apply a room correction to this allocation, replacing or removing some of its rooms.
@@ -408,6 +412,7 @@ class AllocationHistory:
             hash=history.hash_of(seq).hex(),
             request=history.decided[row],
             requirements=request.fit,
+            person=person_of_event(history, history.decided[row]),
         )
         if requester.program != program:
             allocation.asked_as = requester.program
@@ -426,6 +431,7 @@ class AllocationHistory:
             allocation.state = RELEASED if history.result_of(row) == store.RELEASED else CLOSED
             allocation.ended = history.ts_us(ended_seq)
             allocation.ended_by, allocation.reason = self._actor_and_reason(ended_seq)
+            allocation.ended_by_person = person_of_event(history, ended_seq)
         return allocation
 
     def _partial_placements(self, row: int, placements: Placements, seq: int) -> tuple[RoomPlacement, ...]:
@@ -449,6 +455,8 @@ class AllocationHistory:
             self._allocation(row), classrooms=classrooms, labs=labs, mobile=mobile_labs, corrected=None,
             confirmed=history.ts_us(seq), epoch=history.epoch(seq), seq=seq, hash=history.hash_of(seq).hex(),
         )  # fmt: skip
+        if seq != history.answered[row]:
+            period.person = person_of_event(history, seq)
         last_seq = history.seq if end_seq is None else end_seq
         if not history.placed_times(row, position, last_seq):
             last_seq -= 1
@@ -459,6 +467,7 @@ class AllocationHistory:
         if end_seq is not None:  # an amendment can end the period without a move
             period.state, period.ended = RELEASED, history.ts_us(end_seq)
             period.ended_by, period.reason = self._actor_and_reason(end_seq)
+            period.ended_by_person = person_of_event(history, end_seq)
         for move in self._moves.get(row, ()):
             if (move.seq, move.to) == (seq, position):
                 period.moved_from = None if move.room is None else catalog.ids[move.room]

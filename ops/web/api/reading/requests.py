@@ -16,7 +16,8 @@ from ops.web.api.problems import not_found
 from ops.web.api.reading.common_parameters import LIMIT_DEFAULT, Details, Limit, NextPage, Position, next_page
 from projections.rooms.domain.meeting_times import hour_texts, week_texts
 from projections.rooms.domain.requirements import ANY, dated_span_text
-from projections.rooms.history.store import CLOSED, CONFIRMED, HELD
+from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RequestHistory
+from projections.rooms.queries.people import person_of_event
 from projections.rooms.queries.requests import RequestLifecycle
 
 Result = Literal["held", "confirmed", "denied", "rejected", "expired", "released", "closed"]
@@ -53,6 +54,7 @@ class RequestRow(Struct, omit_defaults=True):
     dates: Annotated[list[str] | None, Meta(description="Meetings given by date, or moved to another time.")] = None
     cancelled: Annotated[Sequence[str] | None, Meta(description="The days on which a series does not meet.")] = None
     details: Details = None
+    person: Annotated[str | None, Meta(description="The person or token that made the request.")] = None
 
 
 class RequestPage(Struct):
@@ -75,10 +77,10 @@ async def list_requests(call: Call, parameters: RequestFilters) -> RequestPage:
     if not matches and parameters.program and not search(program=parameters.program, limit=1):
         raise not_found("program", parameters.program)
     next_url = next_page(call, before=matches[limit - 1].number) if len(matches) > limit else None
-    return RequestPage(api.history.seq, next_url, [_row(lifecycle) for lifecycle in matches[:limit]])
+    return RequestPage(api.history.seq, next_url, [_row(api.history, lifecycle) for lifecycle in matches[:limit]])
 
 
-def _row(request: RequestLifecycle) -> RequestRow:
+def _row(history: RequestHistory, request: RequestLifecycle) -> RequestRow:
     requirements = request.fit or ANY
     return RequestRow(
         request.number, request.transaction_id, request.faculty_id, request.faculty, request.program,
@@ -88,6 +90,7 @@ def _row(request: RequestLifecycle) -> RequestRow:
         decided=utc(request.decided.ts_us), first=requirements.first or requirements.since or None,
         until=requirements.last or None, dates=list(map(dated_span_text, requirements.dates)) or None,
         cancelled=requirements.cancelled or None, details=dict(requirements.details) or None,
+        person=person_of_event(history, request.number),
     )  # fmt: skip
 
 

@@ -27,7 +27,7 @@ from ops.terminal.time_zone import today
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, bad_field, forbidden
-from ops.web.api.writing.correction_id_reuse import is_same_correction
+from ops.web.api.writing.correction_id_reuse import is_same_correction, request_digest
 from ops.web.api.writing.fields import (
     DateList,
     Details,
@@ -56,6 +56,7 @@ from projections.rooms.commands import (
     TermChangeResult,
 )
 from projections.rooms.decisions.requested_changes import PLACEMENT_CHANGES_MAX
+from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.limits import ROOMS_MAX
 from projections.rooms.domain.meeting_times import Hours, hour_texts, week_texts
 from projections.rooms.history.store import RequestHistory
@@ -136,10 +137,11 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
     name = valid_name("id", parameters.id), api.term(body.term), str(operator), valid_name("reason", body.reason)
     scope = parse_scope(body.first, body.until, body.on, body.whole_term)._replace(hours=_during(body.during))
     try:
-        listed, command = _commands(api.history, CorrectPlacements(*name), body, scope)
+        command = _command(api.history, CorrectPlacements(*name), body, scope)
     except InvalidCorrection as error:
         raise scope_error(error, scope, is_one_day=body.on is not None) from None
-    request = correction_request(command)
+    digest = request_digest(body)
+    request = correction_request(command._replace(attribution=Attribution(request_digest=digest)))
     if isinstance(
         decoded_message := wire.decode_requests(payload_of(request)).messages[0], InvalidMessage | DroppedMessage
     ):
@@ -157,7 +159,7 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
     seq = reply.receipt.seq if reply.receipt else 0
     await wait_until_readable(api, seq)
     # Even a new event may be that of a concurrent call with the same id.
-    if seq and not is_same_correction(api.history, seq, listed, scope, reply.changes, moves=body.move):
+    if seq and not is_same_correction(api.history, seq, digest, command, reply.changes):
         raise ApiError(409, f"this id was already used for another correction, event {seq}", code=CONFLICT)
     sections = effect_records(applied_effects(api.history, command, seq, today()))
     warning = ignored_day_note(request, reply)
@@ -171,10 +173,10 @@ def _applied_changes(changes: Iterable[Change | PlacementChange]) -> list[Applie
     ]
 
 
-def _commands(
+def _command(
     history: RequestHistory, base: CorrectPlacements, body: Correction, scope: CorrectionScope
-) -> tuple[CorrectPlacements, CorrectPlacements]:
-    """Return the correction as it was listed, and with the changes that `move` adds. Raises InvalidCorrection."""
+) -> CorrectPlacements:
+    """Return the correction with the changes that `move` adds. Raises InvalidCorrection."""
     if body.move and not body.closes:
         raise bad_field("move", "move needs closes")
     if body.during and not all(amendment.cancel or amendment.dates for amendment in body.amendments):
@@ -200,7 +202,7 @@ def _commands(
     changes += [change for change in closing.changes if change[:3] not in named_rooms]
     if len(changes) > PLACEMENT_CHANGES_MAX:
         raise bad_field("closes", f"a correction may move at most {PLACEMENT_CHANGES_MAX} sections")
-    return listed, listed._replace(changes=tuple(changes))
+    return listed._replace(changes=tuple(changes))
 
 
 def _during(times_text: str | list[str] | None) -> Hours:

@@ -13,6 +13,7 @@ from starlette.routing import BaseRoute, Route
 
 from ops.terminal.options import pasteable_command
 from ops.terminal.output import XLSX
+from ops.text.actors import who_in_words
 from ops.text.dates import date_in_words, dates_in_words, range_in_words
 from ops.text.effects import schedule_changes_in_words
 from ops.text.meeting_times import hours_in_words
@@ -25,7 +26,7 @@ from ops.web.rooms.live.log_verification import LogVerifier
 from ops.web.rooms.pages.log_filters import LogFilters
 from ops.web.rooms.views.downloads import file_of
 from ops.web.rooms.views.faculty_order import ordered_faculties
-from ops.web.rooms.views.localization import KINDS, actor_name, event_in_words, release_day
+from ops.web.rooms.views.localization import KINDS, event_in_words, release_day
 from ops.web.rooms.views.room_map import MapBuilding, RoomMap, RoomMapBuilder, map_buildings
 from ops.web.server import download, page, texts_in
 from ops.web.sessions import person_of
@@ -151,9 +152,8 @@ def _event_number(text: str, last: int, translate: Translations) -> int:
 
 
 def _describe(event: LogEvent, follower: LogFollower, translate: Translations) -> DescribedEvent:
-    return DescribedEvent(
-        event, event_in_words(event, follower, translate), actor_name(event.actor, follower, translate)
-    )
+    who = who_in_words(follower.history, event.seq, event.actor, translate)
+    return DescribedEvent(event, event_in_words(event, follower, translate), who)
 
 
 def _list_row(event: LogEvent, filters: LogFilters, follower: LogFollower, translate: Translations) -> EventListRow:

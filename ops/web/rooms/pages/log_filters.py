@@ -16,8 +16,9 @@ from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_filter import EventFilter
 from projections.rooms.queries.event_log import EventLogReader, LogEvent
+from projections.rooms.queries.people import events_of_person, known_people
 
-FIELDS: Final = ("aula", "fecha", "registrado", "tipo", "facultad")
+FIELDS: Final = ("aula", "fecha", "registrado", "tipo", "facultad", "persona")
 
 
 class LogFilters:
@@ -37,6 +38,8 @@ class LogFilters:
         faculty_id = next((known for known in history.faculties if str(known) == self.values["facultad"]), None)
         self._has_subject = (self.room, self.day, faculty_id) != (None, None, None)
         self.subject = EventFilter(history, room=self.room, day=self.day, faculty_id=faculty_id)
+        self.people = known_people(history)
+        self._person_events = self._read_person()
 
     def events(self, before: int | None, limit: int) -> Sequence[LogEvent]:
         """Return the matching events that precede event `before`, newest first."""
@@ -48,7 +51,7 @@ class LogFilters:
             after=seqs.start - 1,
             before=seqs.stop if before is None else min(before, seqs.stop),
             limit=limit,
-            matches=self._matches if self._has_subject else None,
+            matches=self._is_listed,
         )
 
     def address(self, path: str) -> str:
@@ -56,13 +59,31 @@ class LogFilters:
         query = urlencode({name: value for name, value in self.values.items() if value})
         return f"{path}?{query}&" if query else f"{path}?"
 
+    def _is_listed(self, seq: int) -> bool:
+        """Return whether an event has a line. Unless a type is chosen, a booking has only that of its answer."""
+        if not self._matches(seq):
+            return False
+        if self.values["tipo"]:
+            return True
+        history = self._history
+        if (note := history.note(seq)) is not None:
+            return note.type not in KINDS["names"]
+        answer_seq = history.answered[history.subjects[seq - 1]]
+        return not (answer_seq > seq and history.note(answer_seq) is None and self._matches(answer_seq))
+
     def _matches(self, seq: int) -> bool:
-        if (self.room or self.day) and not self.values["tipo"]:
-            # In the history of a room or a day, the answer to a proposal stands for both events.
-            row = self._history.row_of(seq)
-            if row is not None and self._history.answered[row] > seq:
-                return False
-        return self.subject.matches(seq)
+        if self._person_events is not None and seq not in self._person_events:
+            return False
+        return not self._has_subject or self.subject.matches(seq)
+
+    def _read_person(self) -> set[int] | None:
+        name = self.values["persona"]
+        if not name:
+            return None
+        seqs = events_of_person(self._history, name)
+        if not seqs:
+            self.errors["persona"] = self._translate("log.no_person", name=name[:60])
+        return seqs
 
     def _logged_seqs(self) -> range:
         """Return the events that were logged on the selected date, or all events. Log time never decreases."""

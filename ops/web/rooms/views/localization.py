@@ -115,13 +115,3 @@ def release_day(event: LogEvent, history: RequestHistory, translate: Translation
 def is_unsatisfiable(event: LogEvent, history: RequestHistory) -> bool:
     """Return whether an event denied a request that no room of its term could serve."""
     return event.type == "Denied" and history.row_of(event.seq) in history.unsatisfiable
-
-
-def actor_name(actor: str, follower: LogFollower, translate: Translations) -> str:
-    """Return the display name of an event's actor: a faculty, an operator or the cluster itself."""
-    kind, _, name = actor.partition(":")
-    if kind == "faculty":
-        return follower.history.faculties[int(name)]
-    if kind != "operator":
-        return translate("log.cluster")
-    return f"{translate('people.operator')} ({name})" if name else translate("people.operator")

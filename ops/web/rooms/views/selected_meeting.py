@@ -11,6 +11,7 @@ from starlette.requests import Request
 
 from ops.rooms.services.meeting_changes import MeetingSelection
 from ops.terminal.time_zone import local
+from ops.text.actors import who_in_words
 from ops.text.dates import date_in_words
 from ops.text.effects import sentences_of
 from ops.text.reasons import translated_reason
@@ -20,7 +21,6 @@ from ops.text.translations import Translations
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import date_or_none, minutes_or_none
 from ops.web.rooms.views.links import clock_time, meeting_url
-from ops.web.rooms.views.localization import actor_name
 from ops.web.server import texts_in
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.effects import Booking, effect_between
@@ -117,14 +117,14 @@ def history_of(lifecycle: RequestLifecycle, follower: LogFollower, translate: Tr
 
     if (ended := lifecycle.ended) is not None and ended.seq != history.terms[lifecycle.term].closed_seq:
         effect = effect_between(booking_at(history, row, ended.seq - 1), booking_at(history, row, ended.seq))
-        actor = actor_name(ended.actor, follower, translate)
+        actor = who_in_words(history, ended.seq, ended.actor, translate)
         yield HistoryEntry(day_of(ended.seq), sentences_of(effect, translate), actor, reason_in_words(ended, translate))
     for version in reversed(history.versions.get(row, ())[1:]):
         seq, note = version.seq, history.note(version.seq)
         assert note is not None, "a correction is stored as a note"
         effect = effect_between(booking_at(history, row, seq - 1), booking_at(history, row, seq))
         reason = translated_reason(dict(note.body)["reason"], translate)
-        actor = actor_name(note.actor, follower, translate)
+        actor = who_in_words(history, seq, note.actor, translate)
         yield HistoryEntry(day_of(seq), sentences_of(effect, translate), actor, reason, seq)
     key = "meeting.imported" if lifecycle.fit and lifecycle.fit.origin else "meeting.booked_in"
     rooms = shortened((*lifecycle.classrooms, *lifecycle.mobile, *lifecycle.labs))

@@ -1,0 +1,34 @@
+"""Find the events and requests of a person or API token."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from es.name_validation import plain
+from projections.rooms.history.store import RequestHistory
+
+
+def known_people(history: RequestHistory) -> list[str]:
+    """Return the names of all people and tokens in the log, sorted."""
+    return sorted({attribution.name for attribution in history.attributions.values if attribution.name}, key=plain)
+
+
+def person_of_event(history: RequestHistory, seq: int) -> str | None:
+    """Return the name of the person or token that caused an event, if it was recorded."""
+    attribution = history.attribution(seq)
+    return attribution.name or None if attribution else None
+
+
+def events_of_person(history: RequestHistory, name: str) -> set[int]:
+    """Return the events that a person or token caused. Case and accents are ignored."""
+    spellings = {known for known in known_people(history) if plain(known) == plain(name)}
+    return {seq for seq, attribution in history.attributed_events() if attribution.name in spellings}
+
+
+def requests_of_events(history: RequestHistory, seqs: Collection[int]) -> set[int]:
+    """Return the numbers of the requests that these events decided, answered, changed or released."""
+    rows = {history.subjects[seq - 1] for seq in seqs if history.note(seq) is None}
+    for row, versions in history.versions.items():
+        if any(version.seq in seqs for version in versions):
+            rows.add(row)
+    return {history.decided[row] for row in rows}
