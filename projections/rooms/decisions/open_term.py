@@ -45,7 +45,7 @@ def open_term(state: WriteModel, settings: DecisionSettings, command: OpenTerm) 
     - Sample rooms are an exception: allocations of sample rooms that are not in the new list are released, unless
       the command keeps allocations.
     """
-    transaction_id, name, rooms, actor, renames, keeps_allocations = all_fields(command)
+    transaction_id, name, rooms, actor, renames, keeps_allocations = all_fields(command)[:6]
     for field, value in (("transaction_id", transaction_id), ("semester", name)):
         if not is_name(value) and not (field == "semester" and name in state.terms):
             return ReadResult(bad_name_result(transaction_id, field, value))
