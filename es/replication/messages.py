@@ -270,9 +270,29 @@ class Registered(NamedTuple):
     said_us: int
 
 
+class Challenge(NamedTuple):
+    """Witness → server: the reply of a witness without a register to a heartbeat of epoch 0 (R18)."""
+
+    cluster_id: str
+    nonce: str
+
+
+class Unregistered(NamedTuple):
+    """Server → witness: the answer to a `Challenge`, stating that `member` has never adopted a register.
+
+    `head_seq` and `head_epoch` describe the end of its log. They are 0 unless the log was restored from a backup.
+    """
+
+    cluster_id: str
+    member: Member
+    nonce: str
+    head_seq: int
+    head_epoch: int
+
+
 Message: TypeAlias = (
     Frame | Beacon | Ack | BeaconAck | Fetch | Batches | Mismatch | RolledBack | Checkpointed | StateDigest
-    | Outdated | Heartbeat | Prevote | Granted | CompareAndSwap | Leaving | Registered
+    | Outdated | Heartbeat | Prevote | Granted | CompareAndSwap | Leaving | Registered | Challenge | Unregistered
 )  # fmt: skip
 
 _Check: TypeAlias = Callable[[Any], Any]
@@ -286,7 +306,7 @@ def sender_of(message: Message) -> str | None:
     """
     if isinstance(message, Beacon):
         return message.register.primary.node
-    if isinstance(message, Ack | BeaconAck | Fetch | Heartbeat | Prevote | CompareAndSwap | Leaving):
+    if isinstance(message, Ack | BeaconAck | Fetch | Heartbeat | Prevote | CompareAndSwap | Leaving | Unregistered):
         return message.member.node
     if isinstance(message, StateDigest):
         return message.node
@@ -385,6 +405,8 @@ _SCHEMA: dict[str, tuple[type[Any], tuple[_Check, ...]]] = {
     "compare-and-swap": (CompareAndSwap, (_name, _number, _member, _member, _members, _run_id, _number)),
     "leaving": (Leaving, (_name, _number, _member)),
     "registered": (Registered, (_register, _number)),
+    "challenge": (Challenge, (_name, _name)),
+    "unregistered": (Unregistered, (_name, _member, _name, _number, _number)),
 }
 _KIND = {message: kind for kind, (message, _) in _SCHEMA.items()}
 

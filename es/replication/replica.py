@@ -33,6 +33,7 @@ from es.replication.messages import (
     Batches,
     Beacon,
     BeaconAck,
+    Challenge,
     Fetch,
     Frame,
     Granted,
@@ -45,6 +46,7 @@ from es.replication.messages import (
     Register,
     Registered,
     RolledBack,
+    Unregistered,
     members,
 )
 from es.replication.primary import PrimaryRole
@@ -97,6 +99,7 @@ class Replica:
         self._next_tick_us = self._next_heartbeat_us = now.boot_us
         self._unanswered_heartbeats = 0
         self._has_queried_witness = False
+        self._was_challenged = False
         self._prevote_sent_us = -(1 << 62)
         self._claim_sent_us = -(1 << 62)
         self._promise_serial = 0
@@ -177,6 +180,8 @@ class Replica:
         if self._is_witness_silent:
             return WITNESS_SILENT
         register = node.register
+        if register is None and self._was_challenged:
+            return "the witness has not created the cluster's first register yet"
         if register is None:
             return "the witness has not answered yet"
         if node.me in register.in_sync:
@@ -362,6 +367,9 @@ class Replica:
             case Granted():
                 if self._is_own_cluster(message.cluster_id):
                     self._on_granted(message, now)
+            case Challenge():
+                if self._is_own_cluster(message.cluster_id):
+                    self._on_challenge(message)
             case _:
                 self.node.ignore("not for a data node")
 
@@ -552,6 +560,20 @@ class Replica:
         if epoch > self.node.epoch and not self._has_queried_witness:
             self._has_queried_witness = True
             self._send_heartbeat(now)
+
+    def _on_challenge(self, challenge: Challenge) -> None:
+        """Answer an empty witness, unless this node has ever adopted a register (R18).
+
+        A register that is not durable yet counts too, because this process may already have claimed an epoch with it.
+        """
+        node = self.node
+        if node.register is not None:
+            node.ignore("stale epoch")
+            return
+        self._unanswered_heartbeats = 0
+        self._was_challenged = True
+        head = node.chain.head
+        node.tell_witness(Unregistered(node.cluster_id, node.me, challenge.nonce, head.seq, head.epoch))
 
     def _on_registered(self, registered: Registered, now: ClockReading) -> None:
         node = self.node

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from typing import Literal, NamedTuple, TypeAlias, get_args
 
 from es.log.base import EventLog
+from es.replication.bootstrap import Bootstrap
 from es.replication.data_node import PROPOSED, REGISTER
 from es.replication.effects import Halt
 from es.replication.messages import (
@@ -28,6 +29,7 @@ from es.replication.messages import (
     Prevote,
     Register,
     Registered,
+    Unregistered,
     unpack_register,
 )
 from es.replication.timing import Timing
@@ -38,7 +40,7 @@ WitnessWhy: TypeAlias = Literal[
     "prevote while the primary lives",
     "swap of another epoch", "swap of a node not in sync", "swap for another primary",
     "swap without its primary in sync", "swap that counts in a stranger", "swap while the primary lives",
-    "swap that waited",
+    "swap that waited", "answer to another challenge",
 ]  # fmt: skip
 WITNESS_WHYS: tuple[WitnessWhy, ...] = get_args(WitnessWhy)
 """All reasons for which the witness rejects or ignores a message. They are used as metric labels."""
@@ -65,12 +67,20 @@ WitnessEffect: TypeAlias = SaveRegister | SendReply | Halt
 class Witness:
     """Arbitrate failover: answer the heartbeats, takeover requests and membership changes of the servers in `names`.
 
-    `register` is the stored membership record. If it is None, the witness has lost its state and ignores every message
-    (R10).
+    `register` is the stored membership record. If it is None, the witness grants nothing (R10) until `bootstrap`, if
+    given, has created the cluster's first record (R18).
     """
 
-    def __init__(self, register: Register | None, timing: Timing, now_us: int, names: Collection[str]) -> None:
+    def __init__(
+        self,
+        register: Register | None,
+        timing: Timing,
+        now_us: int,
+        names: Collection[str],
+        bootstrap: Bootstrap | None = None,
+    ) -> None:
         self.register = register
+        self.bootstrap = bootstrap
         self.names = frozenset(names)
         self.timing = timing
         self.started_us = now_us
@@ -82,7 +92,7 @@ class Witness:
         """Handle a server's message and return the effects. Replies include the current membership record."""
         register = self.register
         if register is None:
-            return self._ignore("empty witness")
+            return self._step_without_register(message, now_us)
         if not isinstance(message, Heartbeat | Prevote | CompareAndSwap | Leaving):
             return self._ignore("not for a witness")
         if message.cluster_id != register.cluster_id:
@@ -99,6 +109,28 @@ class Witness:
             self.heard_us[message.member] = now_us - self.timing.grace_us  # silent until its next message (R11)
         assert self.register is not None
         return [*effects, SendReply(message.member.node, Registered(self.register, now_us))]
+
+    def _step_without_register(self, message: Message, now_us: int) -> list[WitnessEffect]:
+        """Challenge the servers, and create the first register once all have answered (R18)."""
+        bootstrap = self.bootstrap
+        if bootstrap is None or not isinstance(message, Heartbeat | Unregistered):
+            return self._ignore("empty witness")
+        node = message.member.node
+        if message.cluster_id != bootstrap.challenge.cluster_id or node not in self.names:
+            return self._ignore("another cluster")
+        if isinstance(message, Heartbeat):
+            if message.epoch == 0:
+                return [SendReply(node, bootstrap.challenge)]
+            bootstrap.registered |= {node}
+            return self._ignore("empty witness")
+        if not bootstrap.is_fresh(message):
+            return self._ignore("answer to another challenge")
+        bootstrap.answers[node] = message
+        self.register = bootstrap.first_register()
+        if self.register is None:
+            return []
+        self.started_us = now_us  # the first primary gets a full failover timeout to claim its role
+        return [SaveRegister(self.register), SendReply(node, Registered(self.register, now_us))]
 
     def _record_contact(self, member: Member, now_us: int) -> None:
         """Record when `member` was last seen. Only current cluster members are tracked, which bounds the table."""

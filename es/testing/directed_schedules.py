@@ -444,5 +444,60 @@ DIRECTED: dict[str, str] = {
 > rebuild b
 > run 500
 """,
+    "bootstrap without every server": """
+# A server and the witness are joined again while the server with the log is down. They must wait for it (R18).
+> run 1000
+> credit x 5 at a
+> run 50
+> crash a
+> crash b
+> crash w
+> wipe b
+> wipe w
+> restart b
+> restart w
+> run 1500
+""",
+    "answer to an earlier challenge": """
+# A server's answer to the first witness arrives at a later, empty one, long after the server adopted a register (R18).
+> crash w
+> wipe w
+> restart w
+> hold Unregistered a -> w
+> run 50
+> pass Unregistered
+> await a 1000
+> credit x 5 at a
+> run 500
+> crash a
+> crash b
+> crash w
+> wipe b
+> wipe w
+> restart b
+> restart w
+> release Unregistered
+> run 1500
+""",
+    "empty server in sync after a restore": """
+# After a restore, the server with the log is slow to claim its role. The empty server must not take over (R18).
+> run 1000
+> credit x 5 at a
+> run 500
+> crash a
+> crash b
+> crash w
+> run 50
+> restore a
+> wipe b
+> wipe w
+> hold Registered w -> a
+> restart a
+> restart b
+> restart w
+> run 300
+> cut a w
+> run 1500
+""",
 }
 """Scripts, keyed by the name of the mutant that each one detects."""

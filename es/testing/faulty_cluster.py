@@ -10,13 +10,16 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final, NamedTuple
 
 from es.codec import Plain
+from es.log.base import LogWrite
 from es.machine import Decision, Event, Machine, ReadResult, UnknownEvent
+from es.replication.bootstrap import Bootstrap
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import WITNESS, ClientAnswer, SendAnswers
 from es.replication.messages import Beacon, CompareAndSwap, Frame, Granted, Message, Register, Registered
+from es.replication.metadata_keys import REGISTER
 from es.replication.timing import Timing
 from es.replication.witness import Witness, WitnessEffect
-from es.testing.cluster import PEER, PendingRegisterWrite, SimulatedCluster, SimulatedNode, Workload
+from es.testing.cluster import CLUSTER_ID, PEER, PendingRegisterWrite, SimulatedCluster, SimulatedNode, Workload
 from es.testing.fault_profile import CALM, FaultProfile
 
 REQUESTS: Final = "requests"
@@ -116,6 +119,8 @@ class FaultyCluster(SimulatedCluster):
         self._resuming_iterations: dict[str, FrozenLoopIteration] = {}
         self._crash_while_saving_down_us: int | None = None
         self._witness_resumes_us = 0
+        self.is_witness_empty = False
+        """Whether the witness's disk has no register. `register` is then the last one on its previous disk."""
         self._retired: set[str] = set()
         self._is_healed = False
         self._read_only_until_us: dict[str, int] = {}
@@ -160,6 +165,14 @@ class FaultyCluster(SimulatedCluster):
         self.checker.forget_promise(name)
         self.checker.counted_on.pop(name, None)
         self.note(f"{name} wiped")
+
+    def restore(self, name: str) -> None:
+        """Replace a node's disk with one that holds only its committed batches, as if restored from a backup."""
+        log = self.nodes[name].log
+        batches = tuple(batch for batch in log.batches() if batch.last_seq <= log.commit_seq())
+        self.wipe(name)
+        self.nodes[name].log.write(LogWrite(batches, commit_seq=log.commit_seq()))
+        self.note(f"{name} restored up to seq {log.commit_seq()}")
 
     def rebuild(self, name: str) -> None:
         """If the node refused to start on its disk, wipe the disk and restart the node to resync from its peer."""
@@ -361,8 +374,24 @@ class FaultyCluster(SimulatedCluster):
         self._witness_resumes_us = 0
         if self.witness is None:
             self._clock_of(WITNESS).reboot(self.now_us)
-            self.witness = Witness(self.register, self.timing, self.clock(WITNESS).boot_us, self.nodes)
+            now_us = self.clock(WITNESS).boot_us
+            if self.is_witness_empty:
+                nonce = f"{self._witness_random.getrandbits(64):x}"
+                bootstrap = Bootstrap(CLUSTER_ID, self.nodes, next(iter(self.nodes)), nonce)
+                self.witness = Witness(None, self.timing, now_us, self.nodes, bootstrap)
+            else:
+                self.witness = Witness(self.register, self.timing, now_us, self.nodes)
             self.note("w restarted")
+
+    def wipe_witness(self) -> None:
+        """Replace the witness's disk with an empty one, as joining a machine does. The process must be down."""
+        assert self.witness is None
+        self.is_witness_empty = True
+        self.note("w wiped")
+
+    def _store(self, register: Register) -> None:
+        self.is_witness_empty = False
+        super()._store(register)
 
     def pause_witness(self, duration_us: int) -> None:
         """Pause the witness for `duration_us`, as with SIGSTOP and SIGCONT. Messages to it are queued."""
@@ -424,6 +453,9 @@ class FaultyCluster(SimulatedCluster):
         self._retired.clear()
         self._read_only_until_us.clear()
         self._crash_while_saving_down_us = None
+        if self.is_witness_empty and any(node.log.record(REGISTER) for node in self.nodes.values()):
+            # An empty witness would wait for ever, so it gets its previous disk back.
+            self.witness, self._pending_register_write, self.is_witness_empty = None, None, False
         self.restart_witness()
         for name in self.nodes:
             self.mend_disk(name)

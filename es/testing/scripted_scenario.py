@@ -6,7 +6,8 @@
     > crash a               lose all in-flight writes; append `keep N` to keep the first N
     > restart a             also accepts `w`, the witness
     > leave a               planned switchover; `end a` shuts the process down gracefully
-    > wipe a                replace the disk with an empty one; the process must be down
+    > wipe a                replace the disk with an empty one; the process must be down; also accepts `w`
+    > restore a             like `wipe`, but the new disk holds the committed events, as after a restore
     > pause a 800           SIGSTOP for 800 ms; also accepts `w`
     > freeze a 800 requests  SIGSTOP after the loop has read the clock, before it drains these sources
     > stall a 800           the next write takes 800 ms
@@ -296,6 +297,10 @@ def _run_command(cluster: ScriptedCluster, words: list[str]) -> None:
             cluster.leave(node)
         case ["end", node]:
             cluster.end(node, FOREVER_US)
+        case ["restore", node]:
+            cluster.restore(node)
+        case ["wipe", "w"]:
+            cluster.wipe_witness()
         case ["wipe", node]:
             cluster.wipe(node)
         case ["pause", "w", ms]:

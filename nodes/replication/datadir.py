@@ -13,6 +13,7 @@ from pathlib import Path
 from shlex import quote
 from typing import Final, NamedTuple
 
+from es.durable_files import flush_directory
 from es.errors import EsError, LogDamaged, LogError, LogMissing, WrongCluster
 from es.log.base import LogWrite, NodeIdentity
 from es.log.directory_lock import DirectoryLock
@@ -27,6 +28,8 @@ from nodes.process.logs import READING, logger
 from nodes.replication import witness_state_file
 
 REGISTER_FILE = "register"
+BOOTSTRAP_FILE = "bootstrap"
+"""An empty file that allows a witness to start without a register, and to ask the servers for the first (R18)."""
 KNOWN = "known"
 """The witness's subdirectory for membership records saved from servers on other machines, used to rebuild its own."""
 FIRST_EPOCH = 1
@@ -71,6 +74,8 @@ def initialise(config: ClusterConfig, *, leaves_unusable: bool = False) -> None:
     Raises WrongCluster, RegisterMissing, or errors of the log and the file system.
     """
     path = register_path(config.witness.data)
+    if may_bootstrap(config.witness.data):
+        return  # the servers are on other machines, and logs created here would not be theirs
     has_register = config.engine is not None or path.exists()
     left_to_server = (LogError, OSError) if leaves_unusable and has_register else ()
     members: list[Member | None] = []
@@ -95,6 +100,24 @@ def initialise_server(config: ClusterConfig, server: ServerConfig) -> None:
     Raises WrongCluster, or errors of the log and the file system.
     """
     _empty_log_of(config, server)
+
+
+def initialise_witness(config: ClusterConfig) -> None:
+    """Create only the witness's directory, without a register; the servers may be on other machines.
+
+    The witness creates the register once every server has answered that it never adopted one (replication rule R18).
+    Raises OSError.
+    """
+    data = config.witness.data
+    data.mkdir(mode=0o700, parents=True, exist_ok=True)
+    if not register_path(data).exists():
+        (data / BOOTSTRAP_FILE).touch(mode=0o600)
+        flush_directory(data)
+
+
+def may_bootstrap(witness_data: Path) -> bool:
+    """Return whether `initialise_witness` created this directory, and the witness has not stored a register since."""
+    return (witness_data / BOOTSTRAP_FILE).exists() and not register_path(witness_data).exists()
 
 
 def restore_register(config: ClusterConfig, server: ServerConfig) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import secrets
 from collections.abc import Iterator
 from typing import Any, Final
 
@@ -12,9 +13,10 @@ from prometheus_client.registry import Collector
 
 from es.errors import Halted, LogMissing, RemoteProtocolError, WrongCluster
 from es.log.directory_lock import DirectoryLock
+from es.replication.bootstrap import Bootstrap
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import Halt
-from es.replication.messages import Checkpointed, pack, unpack, unpack_register
+from es.replication.messages import Checkpointed, Register, pack, unpack, unpack_register
 from es.replication.witness import WITNESS_WHYS, SaveRegister, SendReply, Witness, WitnessEffect
 from nodes.config.cluster import ClusterConfig, http_address
 from nodes.config.protocol_timing import protocol_timing
@@ -23,7 +25,7 @@ from nodes.process.exporter import HttpExporter, registry_of
 from nodes.process.logs import logger
 from nodes.process.loop import Loop, read_clock, run_process
 from nodes.replication import witness_state_file
-from nodes.replication.datadir import register_path
+from nodes.replication.datadir import BOOTSTRAP_FILE, may_bootstrap, register_path
 from nodes.replication.metrics import ignored_family
 from nodes.replication.signed_checkpoints.witness import WitnessCheckpoints
 from nodes.transport import authorization, sockets
@@ -49,15 +51,12 @@ class WitnessProcess(Collector):
     ) -> None:
         self._config = config
         self._path = register_path(config.witness.data)
-        stored_state = witness_state_file.load(self._path)
-        if stored_state is None:
-            raise LogMissing(MISSING.format(self._path))
-        register = unpack_register(stored_state)
-        if register.cluster_id != config.cluster_id:
-            raise WrongCluster(f"{self._path} belongs to cluster {register.cluster_id!r}, not to {config.cluster_id!r}")
-        witness_state_file.save(self._path, stored_state)  # a crash may have left the file visible but not yet flushed
         names = [server.name for server in config.servers]
-        self.core = Witness(register, protocol_timing(config.timing), read_clock().boot_us, names)
+        if may_bootstrap(config.witness.data):
+            register, bootstrap = None, Bootstrap(config.cluster_id, names, config.preferred, secrets.token_hex(16))
+        else:
+            register, bootstrap = self._load_register(), None
+        self.core = Witness(register, protocol_timing(config.timing), read_clock().boot_us, names, bootstrap)
         self.checkpoints = WitnessCheckpoints(config, lambda: self._epoch)
         self.undelivered = 0
         self._loop = loop
@@ -82,8 +81,22 @@ class WitnessProcess(Collector):
 
     @property
     def _epoch(self) -> int:
-        assert self.core.register is not None
-        return self.core.register.epoch
+        return 0 if self.core.register is None else self.core.register.epoch
+
+    def _load_register(self) -> Register:
+        stored_state = witness_state_file.load(self._path)
+        if stored_state is None:
+            raise LogMissing(MISSING.format(self._path))
+        register, cluster_id = unpack_register(stored_state), self._config.cluster_id
+        if register.cluster_id != cluster_id:
+            raise WrongCluster(f"{self._path} belongs to cluster {register.cluster_id!r}, not to {cluster_id!r}")
+        self._save_register(register)  # a crash may have left the file visible but not yet flushed
+        return register
+
+    def _save_register(self, register: Register) -> None:
+        witness_state_file.save(self._path, register.pack())
+        # A witness that loses this register must report the loss instead of waiting for a new cluster.
+        self._path.with_name(BOOTSTRAP_FILE).unlink(missing_ok=True)
 
     def _close_door(self) -> None:
         if self._listener is not None:
@@ -123,7 +136,7 @@ class WitnessProcess(Collector):
     def _carry_out(self, effect: WitnessEffect, session: PeerSession) -> None:
         match effect:
             case SaveRegister(register):
-                witness_state_file.save(self._path, register.pack())
+                self._save_register(register)
                 logger().info(
                     "register changed",
                     epoch=register.epoch,
@@ -142,27 +155,30 @@ class WitnessProcess(Collector):
 
     def status(self) -> dict[str, Any]:
         """Return the JSON object for `/status`."""
-        register = self.core.register
-        assert register is not None
+        register, bootstrap = self.core.register, self.core.bootstrap
+        waiting = None
+        if register is None and bootstrap is not None:
+            waiting = {"missing": bootstrap.missing, "registered": sorted(bootstrap.registered)}
         return {
             "kind": "witness",
             "pid": os.getpid(),
             "endpoint": self._config.witness.endpoint,
             "data": str(self._config.witness.data),
-            "cluster_id": register.cluster_id,
+            "cluster_id": self._config.cluster_id,
             "key": self._authenticator.key,
-            "epoch": register.epoch,
-            "primary": register.primary.node,
-            "in_sync": [member.node for member in register.in_sync],
+            "epoch": self._epoch,
+            "primary": None if register is None else register.primary.node,
+            "in_sync": [] if register is None else [member.node for member in register.in_sync],
+            "bootstrap": waiting,
         }
 
     def collect(self) -> Iterator[Metric]:
         """Yield the witness's Prometheus metrics."""
         register = self.core.register
-        assert register is not None
+        in_sync = () if register is None else register.in_sync
         for name, help_, value in (
-            ("rsm_epoch", "Epoch in the witness's register; never decreases.", register.epoch),
-            ("rsm_in_sync", "Number of servers whose copy a commit requires.", len(register.in_sync)),
+            ("rsm_epoch", "Epoch in the witness's register; never decreases.", self._epoch),
+            ("rsm_in_sync", "Number of servers whose copy a commit requires.", len(in_sync)),
         ):
             gauge = GaugeMetricFamily(name, help_, labels=["node"])
             gauge.add_metric(["witness"], value)

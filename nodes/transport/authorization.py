@@ -15,6 +15,7 @@ from es.replication.messages import (
     Batches,
     Beacon,
     BeaconAck,
+    Challenge,
     Checkpointed,
     CompareAndSwap,
     Fetch,
@@ -29,6 +30,7 @@ from es.replication.messages import (
     Registered,
     RolledBack,
     StateDigest,
+    Unregistered,
     sender_of,
 )
 from nodes.keys.principals import NODES, Kinds, Principal
@@ -49,14 +51,14 @@ BETWEEN_NODES: Final[Table] = {
     BATCHES: {"server": NOTHING},
     BEACONS: {"server": NOTHING},
     REPAIR: {"server": (Ack, BeaconAck, Fetch, Leaving, Outdated, Checkpointed, StateDigest)},
-    WITNESS: {"server": (Heartbeat, Prevote, CompareAndSwap, Leaving, Checkpointed)},
+    WITNESS: {"server": (Heartbeat, Prevote, CompareAndSwap, Leaving, Checkpointed, Unregistered)},
 }
 
 BACK: Final[Mapping[str, Verbs]] = {
     BATCHES: (Frame,),
     BEACONS: (Beacon,),
     REPAIR: (Batches, Mismatch, RolledBack, Leaving),
-    WITNESS: (Registered, Granted, Checkpointed),
+    WITNESS: (Registered, Granted, Checkpointed, Challenge),
 }
 """The message types that a listener may send to a connected server, by socket name."""
 

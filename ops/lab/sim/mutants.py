@@ -15,6 +15,7 @@ from es.replication.log_clock import LogClock
 from es.replication.primary import PrimaryRole
 from es.testing import mutants as kernel
 from es.testing.mutants import Mutant
+from es.testing.mutants.bootstrap import BOOTSTRAP_MUTANTS
 from es.testing.mutants.log_matching import CHAIN_MUTANTS
 from es.testing.mutants.shutdown import LEAVING_MUTANTS
 from es.testing.mutants.timeouts import SILENCE_MUTANTS
@@ -144,6 +145,12 @@ ROOMS_MUTANTS: dict[str, Mutant] = {
 }  # fmt: skip
 
 MUTANTS: dict[str, Mutant] = (
-    kernel.MUTANTS | CHAIN_MUTANTS | SILENCE_MUTANTS | LEAVING_MUTANTS | ROOMS_MUTANTS | FACULTY_MUTANTS
+    kernel.MUTANTS
+    | CHAIN_MUTANTS
+    | SILENCE_MUTANTS
+    | LEAVING_MUTANTS
+    | BOOTSTRAP_MUTANTS
+    | ROOMS_MUTANTS
+    | FACULTY_MUTANTS
 )
 """All mutants, by name."""

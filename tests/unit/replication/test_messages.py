@@ -27,6 +27,7 @@ from es.replication.messages import (
     Batches,
     Beacon,
     BeaconAck,
+    Challenge,
     Checkpointed,
     CompareAndSwap,
     Fetch,
@@ -43,6 +44,7 @@ from es.replication.messages import (
     Registered,
     RolledBack,
     StateDigest,
+    Unregistered,
     members,
     pack,
     unpack,
@@ -83,6 +85,8 @@ MESSAGES: st.SearchStrategy[Message] = st.one_of(
     st.builds(Leaving, NAMES, NUMBERS, MEMBERS),
     st.builds(CompareAndSwap, NAMES, NUMBERS, MEMBERS, MEMBERS, SETS, st.text(max_size=LIFE_CHARS_MAX), NUMBERS),
     st.builds(Registered, REGISTERS, NUMBERS),
+    st.builds(Challenge, NAMES, NAMES),
+    st.builds(Unregistered, NAMES, MEMBERS, NAMES, NUMBERS, NUMBERS),
 )
 JUNK = st.recursive(
     st.none()
