@@ -24,6 +24,9 @@ class _LazyCommand(NamedTuple):
 
 
 VERBS = {
+    "accept-machine": _LazyCommand(
+        "ops.backups.replace_machine:accept_machine", "Allow a replacement machine's keys and revoke the old ones."
+    ),
     "allocations": _LazyCommand("ops.rooms.allocations:allocations", "Show the rooms allocated to each program."),
     "audit": _LazyCommand("ops.log.audit:audit", "Check the logs for rule violations."),
     "backup": _LazyCommand("ops.backups.command:backup", "Make a verified backup of a running or stopped cluster."),
@@ -36,19 +39,23 @@ VERBS = {
     "explain": _LazyCommand("ops.rooms.explain:explain", "Explain the result of a request."),
     "faculty": _LazyCommand("ops.cluster.process_commands:faculty", "Run one faculty."),
     "init": _LazyCommand("ops.cluster.configuration:init", "Write a configuration and create the data directories."),
+    "join": _LazyCommand("ops.cluster.machines.join:join", "Set up this machine from its bundle."),
     "keys": _LazyCommand("ops.cluster.keys:keys", "Create, list, allow, revoke and rotate keys."),
     "log": _LazyCommand("ops.log.command:log", "Read a node's event log."),
     "metrics": _LazyCommand("ops.cluster.prometheus.gateway_command:metrics", "Serve a cluster's metrics on one port."),
     "program": _LazyCommand("ops.rooms.program_list:program", "Show each program's requests and rooms."),
     "prometheus": _LazyCommand("ops.cluster.prometheus.command:prometheus", "Run Prometheus for a cluster."),
     "release": _LazyCommand("ops.rooms.release:release", "Release the rooms of a confirmed transaction."),
+    "replace-machine": _LazyCommand(
+        "ops.backups.replace_machine:replace_machine", "Write a bundle for a machine that replaces a lost server."
+    ),
     "replace-witness": _LazyCommand(
         "ops.cluster.replace_witness:replace_witness", "Prepare a new machine to replace a lost witness."
     ),
     "replay": _LazyCommand("ops.rooms.replay:replay", "Replay and verify the log; show allocations at any point."),
     "report": _LazyCommand("ops.lab.report.command:report", "Measure Table 3, latencies and recovery times."),
     "request": _LazyCommand("ops.rooms.request:request", "Request rooms for a program, or from a file."),
-    "restore": _LazyCommand("ops.backups.command:restore", "Create a new cluster from a backup."),
+    "restore": _LazyCommand("ops.backups.restore:restore", "Create a new cluster from a backup."),
     "room": _LazyCommand("ops.rooms.room_command_group:room", "List, move and close rooms; validate room files."),
     "server": _LazyCommand("ops.cluster.process_commands:server", "Run one server (primary or backup)."),
     "sim": _LazyCommand("ops.lab.sim.command:sim", "Simulate a cluster with seeded random faults."),
@@ -57,7 +64,7 @@ VERBS = {
     "term": _LazyCommand("ops.rooms.term_command_group:term", "List, open and close terms."),
     "today": _LazyCommand("ops.rooms.today:today", "Show what needs a decision, or the free rooms by hour."),
     "tour": _LazyCommand("ops.lab.tour.command:tour", "Explore a throwaway cluster with a full term and failovers."),
-    "up": _LazyCommand("ops.launch.up:up", "Run a whole cluster until it is stopped."),
+    "up": _LazyCommand("ops.launch.up:up", "Run a cluster, or this machine's part of one."),
     "web": _LazyCommand("ops.web.command:web", "Serve a cluster's web interface."),
     "witness": _LazyCommand("ops.cluster.process_commands:witness", "Run the witness."),
 }
@@ -66,8 +73,9 @@ SECTIONS = {
     "Get started": ("tour", "demo", "up", "web"),
     "Allocate rooms": ("today", "term", "request", "release", "dismiss", "room"),
     "Look up and audit": ("allocations", "program", "explain", "replay", "audit", "log"),
-    "Set up a cluster": ("init", "config", "keys", "engine", "server", "witness", "faculty"),
-    "Operate a cluster": ("status", "prometheus", "metrics", "switchover", "backup", "restore", "replace-witness"),
+    "Set up a cluster": ("init", "join", "config", "keys", "engine", "server", "witness", "faculty"),
+    "Operate a cluster": ("status", "prometheus", "metrics", "switchover"),
+    "Back up and recover": ("backup", "restore", "replace-machine", "accept-machine", "replace-witness"),
     "Test and measure": ("drill", "sim", "report"),
 }
 """The headings of `aulario --help`. The remaining commands are listed under "Other commands"."""

@@ -178,7 +178,7 @@ def _current_fingerprint(directory: Path, owner: Principal) -> str | None:
 
 
 def _create_keys(directory: Path, owner: Principal, allow_list: AllowList, *, let_in: bool = True) -> PublicKeys:
-    keys = new_keys(owner, _created_after(allow_list.newest(owner)))
+    keys = new_keys(owner, created_after(allow_list.newest(owner)))
     if not let_in:
         save_public(directory, keys.public)
         save_secret(directory, keys)
@@ -192,7 +192,7 @@ def _create_keys(directory: Path, owner: Principal, allow_list: AllowList, *, le
     return keys.public
 
 
-def _created_after(newest: PublicKeys | None) -> str:
+def created_after(newest: PublicKeys | None) -> str:
     """Return the creation time for a new key: now, but at least one second after the newest existing key.
 
     Peers use the newest key, so the order must hold even if the clock was set back.

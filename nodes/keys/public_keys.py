@@ -4,6 +4,7 @@
     allowed/NAME.FINGERPRINT.toml    0644: an allowed public key (nodes.keys.allow_list)
     public/NAME.FINGERPRINT.toml     0644: a public key that was created on this host but is not allowed on it
     revoked/NAME                     empty: the principal's last key was revoked, and none has been allowed since
+    machines/MACHINE.toml            0644: the keys of each machine (nodes.keys.machine_keys)
 
 NAME is the principal's text form with `-` for `:` and `/`, and `all` for `*`. It is unique, because kinds contain no
 `-` and each number has only one spelling. A CURVE key (Z85, ZeroMQ RFC 32) encrypts and authenticates connections. A

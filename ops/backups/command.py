@@ -1,4 +1,4 @@
-"""`aulario backup` and `aulario restore`: make a verified copy of a cluster, and create a new cluster from it.
+"""`aulario backup`: make a verified copy of a cluster.
 
 `ops.log.backup_directory` describes the files in a backup.
 """
@@ -9,46 +9,51 @@ import json
 import secrets
 import shutil
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import replace
 from functools import partial
-from itertools import islice
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 import click
 
-from es.codec import Batch
 from es.durable_files import flush_directory
 from es.errors import LogContradicted, LogDamaged, LogMissing
-from es.log.base import LogWrite, NodeIdentity
+from es.log.base import NodeIdentity
 from es.log.lmdb_log import LmdbLog
 from es.log.verify import verify_in_child
-from nodes.config.cluster import BASE_PORTS, CHAT, ClusterConfig
-from nodes.config.file import load, render
+from nodes.config.cluster import CHAT, ClusterConfig
+from nodes.config.file import render
 from nodes.keys.allow_list import AllowList
 from nodes.keys.public_keys import allowed_directory, load_public, save_allowed
-from nodes.replication.datadir import initialise, restore_register
 from nodes.replication.signed_checkpoints import files as checkpoint_files
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
-from ops.backups.web_files import print_feeds_and_tokens, read_web_backup, restore_feeds, write_web_backup
+from ops.backups.web_files import write_web_backup
 from ops.cluster.status_polling import Plain, observe
 from ops.config.application_lookup import kinds_of, principals_of
-from ops.config.directory import config_in_force, config_path, is_cluster, write_whole
-from ops.config.sample_faculties import faculty_names
+from ops.config.directory import RESTORED_FROM_FILE, config_in_force, is_cluster, write_whole
 from ops.log.audit import broken_rules
-from ops.log.backup_directory import COMPLETE, LOG, PROGRAMS, ROOMS, SIGNERS, TIME, BackupCompletionMarker, read_marker
+from ops.log.backup_directory import (
+    COMPLETE,
+    CONTENTS,
+    LOG,
+    PROGRAMS,
+    ROOMS,
+    SIGNERS,
+    TIME,
+    BackupCompletionMarker,
+    read_marker,
+)
 from ops.log.checkpoint_evidence import CheckpointEvidence, evidence
+from ops.log.copying import append_committed
 from ops.log.most_recent_log import choose_log
 from ops.log.reader import committed, end_of_reading, logs_here, opened
 from ops.log.subprocess_reader import from_child
-from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, CommandExit
-from ops.terminal.options import DIRECTORY, directory_option, pasteable_command, pasteable_option
+from ops.terminal.exit_codes import INTEGRITY, UNREACHABLE, CommandExit
+from ops.terminal.options import directory_option
 from ops.terminal.output import count
 from ops.terminal.wrapping import echo
-
-BATCHES_AT_ONCE: Final = 1_000
 
 
 @click.command()
@@ -60,6 +65,8 @@ def backup(target: Path, directory: Path) -> None:
     The cluster may be running. Run it again to append the events committed since. The backup is complete only if the
     exit status is 0; after a failure, the previous backup in TARGET remains valid. TARGET contains no secret keys,
     passwords, tokens or feed URLs.
+
+    After a restore, the old cluster's backup in TARGET is moved to a subdirectory, and a new backup is started.
 
     If this machine's server is down or out of sync, the copy ends with its log, and can be restored. The exit status
     is 3 if another server reports later events. If no primary responds, it is 0, with a warning.
@@ -78,9 +85,10 @@ def backup(target: Path, directory: Path) -> None:
     source = from_child(directory, partial(choose_log, config, local_logs))
     # Collect the checkpoints before copying the log, so that the copy covers them.
     checkpoint_evidence = evidence(source.data_dir, config)
+    _set_aside_restored_backup(directory, target)
     from_child(source.data_dir, partial(_copy_log, source.data_dir, source.held, target, config.cluster_id))
     _copy_settings(config, directory, target)
-    complete = _verify_copy(target / LOG, config.cluster_id)
+    complete = verify_copy(target / LOG, config.cluster_id)
     _copy_checkpoints(checkpoint_evidence, config, target, complete.seq)
     write_web_backup(directory, target)
     local = next(server for server in servers if server["data"] == str(source.data_dir))
@@ -96,49 +104,22 @@ def backup(target: Path, directory: Path) -> None:
         echo(f"note: the backup does not include the chat in {directory / CHAT}", err=True)
 
 
-@click.command()
-@click.argument("target", type=click.Path(exists=True, file_okay=False, path_type=Path))
-@click.option("--dir", "directory", type=DIRECTORY, required=True, help="The new cluster's directory. Must not exist.")
-def restore(target: Path, directory: Path) -> None:
-    """Create a new cluster from the backup in TARGET, with every allocation confirmed up to that backup.
+def _set_aside_restored_backup(directory: Path, target: Path) -> None:
+    """If `target` is a backup of the cluster from which this one was restored, move it into a subdirectory.
 
-    The new cluster gets new keys and a new cluster id, so it rejects servers of the old one. If only one server was
-    lost, use `aulario init --only` instead: the new server copies the log from the other one.
-
-    Calendar feeds keep their URLs, and API tokens must be created again. Both are listed.
-
-    The new cluster has the same addresses as the old one. To run both on one host, as in a rehearsal, start the new one
-    with `aulario up --base-port`.
-
-    \b
-    Example:
-      aulario restore /backups/aulario --dir restored
+    It may have events that the restored cluster lacks. `target` itself may be a mount point, so it is not renamed.
     """
-    directory = directory.absolute()
-    if directory.exists() and any(directory.iterdir()):
-        raise CommandExit(f"{directory} is not empty: restore the backup into a new directory", REFUSED)
-    complete = read_marker(target)
-    _verify_copy(target / LOG, complete.cluster_id, complete)
-    web = read_web_backup(target)
-    config = _restore_settings(directory, target)
-    first = config.server(config.preferred)
-    from_child(target / LOG, partial(_restore_log, target / LOG, first.data, config, complete.seq))
-    restore_register(config, first)
-    initialise(config)  # creates the other servers' empty logs; they catch up from the first server
-    for faculty in config.faculties:
-        if (numbers := target / PROGRAMS / str(faculty.id)).exists():
-            faculty.data.mkdir(parents=True, exist_ok=True)
-            shutil.copy(numbers, faculty.data / PROGRAMS_FILE)
-    if web is not None:
-        restore_feeds(web, directory)
-    write_whole(config_path(directory), render(config, directory, for_editing=True))
-    click.echo(f"{directory}: cluster {config.cluster_id}, {count(complete.seq, 'event')}")
-    print_feeds_and_tokens(web, directory)
-    start = pasteable_command("up", [], pasteable_option("--dir", directory))
-    click.echo(f"next: {start}", err=True)
-    # With a chat, the original uses two ranges of ports.
-    other_port = 20_000 if abs((config.base_port or 0) - 20_000) >= 2 * BASE_PORTS else 21_000
-    click.echo(f"or, while the original cluster is running: {start} --base-port {other_port}", err=True)
+    if not (directory / RESTORED_FROM_FILE).exists() or not (target / COMPLETE).exists():
+        return
+    old_cluster_id = read_marker(target).cluster_id
+    if old_cluster_id != (directory / RESTORED_FROM_FILE).read_text(encoding="utf-8").strip():
+        return
+    archive = target / f"before-restore-{old_cluster_id}"
+    archive.mkdir(exist_ok=True)
+    for name in CONTENTS:  # the marker is last, so the next run completes an interrupted move
+        if (target / name).exists():
+            (target / name).rename(archive / name)
+    echo(f"note: moved the backup from before the restore to {archive}", err=True)
 
 
 # -- copying the log
@@ -163,7 +144,7 @@ def _copy_log(source: Path, held: int, target: Path, cluster_id: str) -> None:
             )
         if not is_ours:
             raise LogContradicted(f"{target} holds a different history than {source}: choose another target")
-        _append(copy, committed(log, head.seq + 1, end_of_reading(log, held)))
+        append_committed(copy, committed(log, head.seq + 1, end_of_reading(log, held)))
 
 
 def _check_remote_servers(local: Plain, servers: Sequence[Plain], target: Path, seq: int) -> None:
@@ -180,12 +161,7 @@ def _check_remote_servers(local: Plain, servers: Sequence[Plain], target: Path, 
         echo(f"warning: {cause}, and no primary responded: the backup may lack later events", err=True)
 
 
-def _append(log: LmdbLog, batches: Iterator[Batch]) -> None:
-    while chunk := tuple(islice(batches, BATCHES_AT_ONCE)):
-        log.write(LogWrite(chunk, commit_seq=chunk[-1].last_seq))
-
-
-def _verify_copy(data: Path, cluster_id: str, complete: BackupCompletionMarker | None = None) -> BackupCompletionMarker:
+def verify_copy(data: Path, cluster_id: str, complete: BackupCompletionMarker | None = None) -> BackupCompletionMarker:
     """Verify the hash chain and the application's rules for the whole copy, and return the backup's completion marker.
 
     Raise LogDamaged, or CommandExit with the first rule violation.
@@ -206,12 +182,6 @@ def _verify_copy(data: Path, cluster_id: str, complete: BackupCompletionMarker |
         seq, rule, sentence = broken[0]
         raise CommandExit(f"{data} breaks a rule at seq {seq}: {rule}: {sentence}", INTEGRITY)
     return marker
-
-
-def _restore_log(copy: Path, data: Path, config: ClusterConfig, seq: int) -> None:
-    identity = NodeIdentity(config.cluster_id, config.preferred, secrets.token_hex(8))
-    with opened(copy) as log, closing(LmdbLog.create(data, identity)) as restored:
-        _append(restored, committed(log, commit_seq=seq))
 
 
 def _copy_checkpoints(checkpoints: CheckpointEvidence, config: ClusterConfig, target: Path, end_seq: int) -> None:
@@ -243,29 +213,10 @@ def _copy_settings(config: ClusterConfig, directory: Path, target: Path) -> None
         public_keys = load_public(path, kinds_of(config))
         if public_keys.principal not in regenerated:
             save_allowed(target / "keys", public_keys)
+    for path in allowed_directory(target / "keys").glob("*.toml"):
+        if not (allowed_directory(config.keys) / path.name).exists():
+            path.unlink()  # revoked since the previous backup; a restore must not allow it again
     (target / PROGRAMS).mkdir(exist_ok=True)
     for faculty in config.faculties:
         if (faculty.data / PROGRAMS_FILE).exists():
             shutil.copy(faculty.data / PROGRAMS_FILE, target / PROGRAMS / str(faculty.id))
-
-
-def _restore_settings(directory: Path, target: Path) -> ClusterConfig:
-    """Return the configuration of the restored cluster, and copy the backup's rooms and keys into `directory`."""
-    config = load(target / "aulario.toml", {}, {}, root=directory, names=faculty_names())
-    has_rooms = (target / ROOMS).exists()
-    config = replace(
-        config,
-        cluster_id=f"aulario-{secrets.token_hex(4)}",
-        keys=directory / "keys",
-        catalog=directory / "aulario-rooms.csv" if has_rooms else None,
-        servers=tuple(replace(server, data=directory / f"server-{server.name}") for server in config.servers),
-        witness=replace(config.witness, data=directory / "witness"),
-        engine=None,  # the JetStream stream belongs to the old cluster
-        faculties=tuple(replace(faculty, data=directory / f"faculty-{faculty.id}") for faculty in config.faculties),
-        parts=tuple(replace(part, data=directory / part.name) for part in config.parts),
-    )
-    directory.mkdir(parents=True, exist_ok=True)
-    if has_rooms:
-        shutil.copy(target / ROOMS, directory / "aulario-rooms.csv")
-    shutil.copytree(target / "keys", config.keys, dirs_exist_ok=True)
-    return config

@@ -7,13 +7,16 @@ from collections.abc import Iterator
 from dataclasses import asdict, replace
 from functools import partial
 from pathlib import Path
+from typing import Any
 from urllib.parse import urlsplit
 
 import click
+from click.core import ParameterSource
 
 from es.limits import MEMBERS_MAX
 from nodes.config.cluster import BOTH, PATTERNS, SERVERS_MIN, ClusterConfig, ConfigError
 from nodes.config.file import profile_note, render, sets_nothing
+from ops.cluster.machines.options import machine_option
 from ops.cluster.status_polling import process_names
 from ops.config.application_lookup import principals_of, roles_of
 from ops.config.directory import (
@@ -23,15 +26,19 @@ from ops.config.directory import (
     next_config,
     prepare,
     running_config,
-    write_whole,
 )
+from ops.config.machines import joined_machine
 from ops.terminal.exit_codes import REFUSED, CommandExit
-from ops.terminal.options import config_option, configuration, directory_option
+from ops.terminal.options import FILE_THERE, config_option, configuration, directory_option
 from ops.terminal.output import CSV, JSON, TABLE, count, output_option, print_json, print_rows
 
 
 @click.command()
 @directory_option
+@machine_option
+@click.option("--nats", "nats_urls", metavar="URL", multiple=True,
+              help="With --machine: keep the log in this NATS server. Repeat it for each one.")  # fmt: skip
+@click.option("--nats-credentials", type=FILE_THERE, help="With --nats: the credentials file of the NATS account.")
 @click.option("--servers", type=click.IntRange(SERVERS_MIN, MEMBERS_MAX),
               help="Number of servers in a new cluster (default: 2).")  # fmt: skip
 @click.option("--base-port", type=int, help="Use the 200 ports starting at this one instead of the default ports.")
@@ -44,6 +51,9 @@ from ops.terminal.output import CSV, JSON, TABLE, count, output_option, print_js
 @click.option("--data-only", is_flag=True, hidden=True, help="Create only the data directories and keys.")
 def init(
     directory: Path,
+    hosts: dict[str, str],
+    nats_urls: tuple[str, ...],
+    nats_credentials: Path | None,
     servers: int | None,
     base_port: int | None,
     faculties: int | None,
@@ -55,17 +65,38 @@ def init(
 ) -> None:
     """Create a cluster's aulario.toml, data directories and keys, if they are missing.
 
-    An existing aulario.toml is never changed, and options that conflict with it are rejected. In a cluster on
-    several machines, use `--only` to avoid creating what belongs on the other machines.
+    An existing aulario.toml is never changed, and options that conflict with it are rejected.
+
+    With --machine, write a bundle for each machine instead, to the current directory unless --dir is given; see
+    aulario join. The faculties run beside the witness, which by default runs beside the last server.
 
     \b
     Examples:
       aulario init --dir cluster
+      aulario init --machine a=10.0.0.11 --machine b=10.0.0.12 --machine witness=10.0.0.13
       aulario init --dir cluster --servers 3
       aulario init --dir lab --base-port 20000 --faculties 2
       aulario init --dir cluster --only b
       aulario init --dir cluster --systemd
     """
+    if (nats_urls and not hosts) or (nats_credentials and not nats_urls):
+        raise click.UsageError("--nats requires --machine, and --nats-credentials requires --nats")
+    options: dict[str, Any] = {
+        "servers": servers,
+        "base_port": base_port,
+        "faculties": faculties,
+        "pattern": pattern,
+        "one_round_trip": not full_exchange,
+    }
+    if hosts:
+        from ops.cluster.machines.new_cluster import create_bundles
+
+        if only is not None or systemd:
+            raise click.UsageError("--only and --systemd cannot be used with --machine; pass --systemd to aulario join")
+        is_default = click.get_current_context().get_parameter_source("directory") is ParameterSource.DEFAULT
+        create_bundles(Path() if is_default else directory, hosts, nats_urls, nats_credentials, **options)
+        return
+
     directory = directory.absolute()
     if only is not None:
         _init_server(directory, only)
@@ -73,15 +104,7 @@ def init(
         _create_data(config_in_force(directory), directory, data_only=True)
     elif not systemd or not config_path(directory).exists():
         # With --systemd, an existing cluster gets no data directories: the missing ones are on other machines.
-        config = prepare(
-            directory,
-            servers=servers,
-            base_port=base_port,
-            faculties=faculties,
-            pattern=pattern,
-            one_round_trip=not full_exchange,
-            overrides={},
-        )
+        config = prepare(directory, overrides={}, **options)
         if config != next_config(directory):
             remedy = "init does not change it: edit it, or pass these options to `aulario up`"
             raise click.UsageError(f"{config_path(directory)} conflicts with these options, and {remedy}")
@@ -89,7 +112,10 @@ def init(
         click.echo(f"{config_path(directory)}: cluster {config.cluster_id}, {len(config.servers)} servers, "
                    f"{count(len(config.faculties), 'faculty', 'faculties')}")  # fmt: skip
     if systemd:
-        _write_units(directory)
+        from ops.cluster.systemd_units import write_units
+
+        for path in write_units(next_config(directory), directory):
+            click.echo(path)
 
 
 def _create_data(config: ClusterConfig, directory: Path, *, data_only: bool) -> None:
@@ -98,22 +124,14 @@ def _create_data(config: ClusterConfig, directory: Path, *, data_only: bool) -> 
     from nodes.replication.datadir import initialise
     from ops.log.subprocess_reader import from_child
 
+    if joined_machine(directory, config) is not None:
+        return  # the missing data and keys belong on other machines
     with alone_in(directory):
         if data_only or not any((server.data / DATA_FILE).exists() for server in config.servers):
             initialise(config, leaves_unusable=data_only)  # under `up`, the server reports a damaged log itself
         else:
             from_child(directory, partial(initialise, config))
         make_missing(config.keys, principals_of(config))
-
-
-def _write_units(directory: Path) -> None:
-    from ops.cluster.systemd_units import units
-
-    config = next_config(directory)
-    (directory / "systemd").mkdir(exist_ok=True)
-    for unit in units(config, directory):
-        write_whole(directory / "systemd" / unit.name, unit.text)
-        click.echo(directory / "systemd" / unit.name)
 
 
 def _init_server(directory: Path, name: str) -> None:

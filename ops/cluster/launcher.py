@@ -32,6 +32,7 @@ from ops.config.directory import (
     write_processes,
     write_running_config,
 )
+from ops.config.machines import Machine, joined_machine
 from ops.terminal.exit_codes import INTEGRITY, REFUSED, UNREACHABLE, USAGE, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 
@@ -43,12 +44,16 @@ INITIALISED_WITHIN_S = 30.0
 
 
 class RunningCluster(NamedTuple):
-    """A started cluster. `ready` is its status when it became ready; `absent` names processes that failed to start."""
+    """A started cluster. `ready` is its status when it became ready; `absent` names processes that failed to start.
+
+    `machine` is set if only the processes of one joined machine were started. The cluster may then not be ready yet.
+    """
 
     config: ClusterConfig
     supervisor: Supervisor
     ready: dict[str, Any]
     absent: Sequence[str] = ()
+    machine: Machine | None = None
 
 
 @contextmanager
@@ -62,6 +67,8 @@ def running_cluster(
     preload: Sequence[str] = (),
 ) -> Iterator[RunningCluster]:
     """Start a cluster and yield it once it is ready. Stop all of its processes on exit.
+
+    On a joined machine, start only its processes, and yield once they respond: the other machines may start later.
 
     surroundings: Returns the launch options for a process name.
     whole: If False, start without servers and faculties whose data is damaged, as long as one server can serve.
@@ -83,7 +90,13 @@ def running_cluster(
         with _initialising(directory):
             import_processes(config)
         _check_keys(config, directory)
-        commands = {name: _command(config, name, directory, surroundings(name)) for name in process_names(config)}
+        machine = joined_machine(directory, config)
+        names = process_names(config) if machine is None else machine.process_names
+        commands = {name: _command(config, name, directory, surroundings(name)) for name in names}
+        if machine is not None:
+            _start_machine(supervisor, config, commands, shared=shared)
+            yield RunningCluster(config, supervisor, observe(config), machine=machine)
+            return
         failed_processes = _FailedProcesses(supervisor, config, commands, whole=whole)
         if config.engine is not None and is_on_trial(config):
             from ops.cluster.jetstream_setup import SERVE, fill_stream, why_silent
@@ -177,15 +190,9 @@ def _start(
     """
     first = tuple(name for name in ("witness", f"server-{config.preferred}") if name in commands)
     supervisor.start({name: commands.pop(name) for name in first})
-    http = process_names(config)
 
     def why_not_first() -> str | None:
-        pids = supervisor.pids()
-        required_processes = [name for name in first if name not in failed_processes.names]
-        unresponsive = [
-            name for name in required_processes if (fetch_status(http[name]) or {}).get("pid") != pids[name]
-        ]
-        return f"no answer from {' and '.join(unresponsive)}" if unresponsive else None
+        return _why_unresponsive(supervisor, config, [name for name in first if name not in failed_processes.names])
 
     supervisor.await_ready(why_not_first, READY_WITHIN_S, failed_processes.may_end)
     separate = {(name := f"faculty-{faculty.id}"): commands.pop(name) for faculty in config.faculties}
@@ -204,6 +211,24 @@ def _start(
 
     supervisor.await_ready(why_not_ready, READY_WITHIN_S, failed_processes.may_end)
     return ready_status
+
+
+def _start_machine(
+    supervisor: Supervisor, config: ClusterConfig, commands: dict[str, list[str]], *, shared: bool
+) -> None:
+    """Start the processes of one machine, and wait until each responds."""
+    separate = {name: command for name, command in commands.items() if name.startswith("faculty-")}
+    other_commands = {name: command for name, command in commands.items() if name not in separate}
+    faculties, members = faculty_processes(separate, shared=shared)
+    supervisor.start(other_commands | faculties, members)
+    supervisor.await_ready(lambda: _why_unresponsive(supervisor, config, commands), READY_WITHIN_S)
+
+
+def _why_unresponsive(supervisor: Supervisor, config: ClusterConfig, names: Iterable[str]) -> str | None:
+    """Return a message that lists the named processes that do not respond yet, or None if all do."""
+    http, pids = process_names(config), supervisor.pids()
+    unresponsive = [name for name in names if (fetch_status(http[name]) or {}).get("pid") != pids[name]]
+    return f"no answer from {' and '.join(unresponsive)}" if unresponsive else None
 
 
 def faculties_per_process() -> int:

@@ -2,20 +2,23 @@
 
 from __future__ import annotations
 
-import shutil
 from pathlib import Path
 
 import click
 
 from es.log.directory_lock import holder_of
 from nodes.config.cluster import ClusterConfig
-from nodes.keys.key_management import allow_key, make_keys, revoke_keys
-from nodes.keys.principals import WITNESS
+from nodes.keys.allow_list import AllowList
+from nodes.keys.key_management import allow_key, revoke_keys
+from nodes.keys.machine_keys import create_machine_keys, replace_machine_keys
 from nodes.keys.public_keys import PublicKeys
 from nodes.keys.secret_keys import stored_secrets
-from nodes.rooms import principals
+from nodes.rooms.faculty import program_registry
+from ops.cluster.machines.bundle_contents import copy_public_keys, copy_settings, principals_on
 from ops.config.application_lookup import kinds_of
 from ops.config.directory import config_path, next_config
+from ops.config.machines import MACHINE_FILE, Machine, machines_of
+from ops.log.program_ids import create_registry, read_program_ids
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import directory_option
 from ops.terminal.wrapping import echo
@@ -30,6 +33,7 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
 
     Stop all servers first. Run this on each server's machine in turn, copying NEW from one to the next and finally to
     the new machine. The first run creates new keys for the lost machine's processes, and every run allows them.
+    The faculties keep the program ids that are in the log.
 
     \b
     Example:
@@ -44,14 +48,27 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
     for server in local_servers:
         if (pid := holder_of(server.data)) is not None:
             raise CommandExit(f"server {server.name} is running as process {pid}; stop all servers first", REFUSED)
+    machine = next((machine for machine in machines_of(config) if machine.has_witness), None)
+    if machine is None:
+        raise CommandExit(
+            "this cluster keeps its log in NATS, and has no witness; see aulario replace-machine", REFUSED
+        )
     if not config_path(new).exists():
-        _create_directory(new, config, directory, witness_only=witness_only)
-    witness = next_config(new.absolute()).witness
+        _create_directory(new, config, directory, machine._replace(faculties=()) if witness_only else machine)
+    new_config = next_config(new.absolute())
+    witness = new_config.witness
+    new_keys = [secret.public for secret in stored_secrets(new / "keys", kinds_of(config)) if secret.public is not None]
+    keeps_faculties = bool(machine.faculties) and all(key.principal.kind != "faculty" for key in new_keys)
     for server in local_servers:
         save_known(server, witness.data)
-    for stored_secret in stored_secrets(new / "keys", kinds_of(config)):
-        if stored_secret.public is not None:
-            _allow(config.keys, stored_secret.public)
+        if not keeps_faculties:
+            _save_program_ids(server.data, new_config, machine)
+    for keys in (new / "keys", config.keys):
+        if machine.servers or keeps_faculties:  # the machine's other keys remain in use
+            for key in new_keys:
+                _allow(keys, key)
+        else:
+            replace_machine_keys(keys, machine.name, new_keys)
     known_names = known_servers(witness.data)
     missing_servers = [server.name for server in config.servers if server.name not in known_names]
     server_names = ", ".join(f"server {name}" for name in known_names)
@@ -62,17 +79,23 @@ def replace_witness(new: Path, witness_only: bool, directory: Path) -> None:
         echo(f"next: make {new} the cluster directory of the new machine, and run `aulario witness --rebuild` there")
 
 
-def _create_directory(new: Path, config: ClusterConfig, directory: Path, *, witness_only: bool) -> None:
+def _create_directory(new: Path, config: ClusterConfig, directory: Path, machine: Machine) -> None:
     """Create the new cluster directory, with new keys for the processes of the lost machine."""
     new.mkdir(mode=0o700, parents=True, exist_ok=True)
-    shutil.copytree(config.keys, new / "keys", ignore=shutil.ignore_patterns("secret", "public"), dirs_exist_ok=True)
-    lost_principals = [WITNESS]
-    for faculty in () if witness_only else config.faculties:
-        (new / faculty.data.name).mkdir(mode=0o700, exist_ok=True)
-        lost_principals += principals.faculty(faculty.id), principals.program(faculty.id)
-    for owner in lost_principals:
-        _allow(new / "keys", make_keys(new / "keys", owner, let_in=True))
-    shutil.copy(config_path(directory), new)  # last, because this file marks the directory as complete
+    copy_public_keys(config.keys, new / "keys")
+    create_machine_keys(new / "keys", principals_on(machine._replace(servers=()), config), AllowList(config.keys))
+    copy_settings(config, directory.absolute(), machine, new)  # last, because aulario.toml marks it as complete
+    if len(machines_of(config)) == 1:
+        (new / MACHINE_FILE).unlink()
+
+
+def _save_program_ids(data: Path, new_config: ClusterConfig, machine: Machine) -> None:
+    """Give the new faculties the program ids in a log, unless another server's log had more."""
+    program_ids = read_program_ids(data)
+    for lost_faculty in machine.faculties:
+        faculty_data, ids = new_config.faculty(lost_faculty.id).data, program_ids.get(lost_faculty.id, {})
+        if not faculty_data.exists() or len(ids) > len(program_registry.load(faculty_data)):
+            create_registry(faculty_data, ids)
 
 
 def _allow(keys: Path, public_keys: PublicKeys) -> None:

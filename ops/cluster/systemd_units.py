@@ -1,4 +1,4 @@
-"""Generate the systemd units that `aulario init --systemd` writes for the processes on this machine."""
+"""Generate the systemd units that `aulario join` and `aulario init` write for the processes on this machine."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from nodes.config.cluster import ClusterConfig
+from ops.config.directory import write_whole
 
 SERVICE: Final = """\
 [Unit]
@@ -62,6 +63,17 @@ class SystemdUnit(NamedTuple):
 
     name: str
     text: str
+
+
+def write_units(config: ClusterConfig, directory: Path) -> list[Path]:
+    """Write the units for this machine's processes to `directory`/systemd, and return their paths."""
+    (directory / "systemd").mkdir(exist_ok=True)
+    paths = []
+    for unit in units(config, directory):
+        path = directory / "systemd" / unit.name
+        write_whole(path, unit.text)
+        paths.append(path)
+    return paths
 
 
 def units(config: ClusterConfig, directory: Path) -> Iterator[SystemdUnit]:

@@ -2,6 +2,8 @@
 
 D/aulario.toml        the configuration; generated if missing; only new faculties are ever appended
 D/aulario-rooms.csv   the initial rooms, from `up --rooms`
+D/machine             this machine's name, if `join` created the directory (ops.config.machines)
+D/restored-from       the id of the cluster whose backup was restored, if any
 D/server-a …          data directories (nodes.replication.datadir)
 D/keys                keys and the allow-list (nodes.keys.public_keys)
 D/logs/NAME.log       each process's log
@@ -46,6 +48,7 @@ from ops.config.sample_faculties import faculty_names
 
 FACULTIES = 10
 ROOMS_FILE = "aulario-rooms.csv"
+RESTORED_FROM_FILE = "restored-from"
 ALONE_WITHIN_S = 10.0
 
 

@@ -17,7 +17,7 @@ def is_here(server: ServerConfig) -> bool:
 
 def is_local(server: ServerConfig) -> bool:
     """Return whether a server's address belongs to this machine."""
-    return _is_local(_host(server))
+    return is_local_host(_host(server))
 
 
 def log_elsewhere(server: ServerConfig) -> str | None:
@@ -32,14 +32,15 @@ def log_elsewhere(server: ServerConfig) -> str | None:
     finally:
         log.close()
     host = _host(server)
-    return host if never_ran and not _is_local(host) else None
+    return host if never_ran and not is_local_host(host) else None
 
 
 def _host(server: ServerConfig) -> str:
     return urlsplit(server.requests).hostname or ""
 
 
-def _is_local(host: str) -> bool:
+def is_local_host(host: str) -> bool:
+    """Return whether a process on this machine can listen on this address or host name."""
     import socket  # slow to import, and needed only for a server that has never run
 
     try:

@@ -18,6 +18,7 @@ import click
 
 from nodes.config.cluster import CHAT
 from ops.cluster.prometheus.command import GRAFANA_URL, grafana_command
+from ops.config.machines import Machine
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import count
 from ops.terminal.time_zone import local
@@ -35,6 +36,17 @@ def print_ready(ready_status: Mapping[str, Any], directory: Path) -> None:
     click.echo(wrap_list(_ready_line(ready_status), width))
     if "term" in ready_status:
         echo(_term_line(ready_status["term"], directory))
+    _print_links(ready_status, width)
+
+
+def print_started(machine: Machine, status: Mapping[str, Any], directory: Path) -> None:
+    """Print the processes and links of a joined machine. Its cluster may still be waiting for other machines."""
+    command = pasteable_command("status", [], "--wait", pasteable_option("--dir", directory))
+    echo(f"started: {machine.description} on {machine.host}; check the whole cluster with `{command}`")
+    _print_links(status, terminal_width())
+
+
+def _print_links(ready_status: Mapping[str, Any], width: int | None) -> None:
     if "prometheus" in ready_status:
         url = ready_status["prometheus"]["url"]
         click.echo(f"prometheus: {url}")

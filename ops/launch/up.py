@@ -1,4 +1,4 @@
-"""`aulario up`: run a whole cluster on this host, in the foreground."""
+"""`aulario up`: run a whole cluster, or the processes of a joined machine, in the foreground."""
 
 from __future__ import annotations
 
@@ -29,9 +29,10 @@ from ops.cluster.status_polling import fetch_status
 from ops.cluster.status_polling import observe as observe_cluster
 from ops.cluster.supervisor import READY_POLL_S
 from ops.config.directory import config_in_force, config_path, is_cluster, next_config, prepare
+from ops.config.machines import joined_machine
 from ops.config.sample_faculties import is_sample_faculty
 from ops.config.web_address import page_url
-from ops.launch.console import print_ready, warn
+from ops.launch.console import print_ready, print_started, warn
 from ops.launch.event_monitor import EventMonitor
 from ops.rooms.options.import_files import faculties_of, room_list_options
 from ops.terminal.exit_codes import CommandExit, StdoutWriteFailed
@@ -107,6 +108,8 @@ def up(
     the chat are remembered from the first start unless given again; --apart, --restart, --observe, --metrics-listen,
     --no-web and --web-listen apply to one run only.
 
+    On a machine set up by aulario join, only that machine's processes run, and the others may start later.
+
     While the cluster runs, a line on stderr reports each change of primary, a lost or restored copy of the log, an
     alert such as a shortage of rooms, and five seconds without a primary.
 
@@ -155,13 +158,16 @@ def up(
     )
     if engine and config.engine is None:
         raise click.UsageError(f"--engine is for a new cluster, and the one in {directory} has a witness")
+    machine = joined_machine(directory, next_config(directory.absolute()))
+    if machine is not None and (base_port is not None or faculties is not None):
+        raise click.UsageError("--base-port and --faculties cannot be used on a joined machine; edit aulario.toml")
     _warn_of_configuration(directory, config, has_profile_option=profile is not None)
     if observe:
         program_path()
     if faculties is not None:
         _warn_of_omitted_faculties(directory, config)
     interrupt_on_signals()
-    has_web = config.application == ROOMS and not no_web
+    has_web = config.application == ROOMS and not no_web and (machine is None or bool(machine.servers))
     preload = ["ops.web.process"] if has_web else []
     with (
         running_cluster(directory, config, whole=False, shared=not apart, preload=preload) as cluster,
@@ -312,6 +318,8 @@ def _announce_ready(cluster: RunningCluster, directory: Path, output: str) -> No
     try:
         if output == JSON:
             print_json(cluster.ready)
+        elif cluster.machine is not None:
+            print_started(cluster.machine, cluster.ready, directory)
         else:
             print_ready(cluster.ready, directory)
     except StdoutWriteFailed as error:

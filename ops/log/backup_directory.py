@@ -9,6 +9,7 @@
     web.json       the calendar feeds and the names of the API tokens; older backups lack it
     time           the log has every event before this time, in µs since the Unix epoch; older backups lack it
     complete       the last event that was copied and verified; written last
+    before-restore-ID/   the backup of cluster ID, from which the present cluster was restored
 
 A backup contains no secret keys.
 """
@@ -31,6 +32,7 @@ PROGRAMS: Final = "programs"
 WEB: Final = "web.json"
 TIME: Final = "time"
 COMPLETE: Final = "complete"
+CONTENTS: Final = (LOG, "aulario.toml", ROOMS, "keys", SIGNERS, PROGRAMS, WEB, TIME, COMPLETE)
 
 
 class BackupCompletionMarker(NamedTuple):

@@ -152,7 +152,7 @@ def load(directory: Path) -> ProgramRegistry:
     try:
         return ProgramRegistry.from_json(decoded(path.read_bytes()))
     except FileNotFoundError:
-        next_id = _random_first_id()
+        next_id = random_first_id()
         logger().warning("program registry not found; using a new id range", path=str(path), next_id=next_id)
         return ProgramRegistry(next_id=next_id)
     except (ValueError, TypeError, KeyError) as error:
@@ -199,7 +199,7 @@ def _are_ids(ids: Any) -> bool:
     )
 
 
-def _random_first_id() -> int:
+def random_first_id() -> int:
     """Choose where program ids restart after the registry file was lost.
 
     The lowest ids are never chosen, because a faculty's original registry starts there.

@@ -1,0 +1,62 @@
+"""Record which keys belong to which machine, so that replacing a machine revokes all of its keys and no others.
+
+The principal alone does not tell: every server's machine has its own key for `operator:local`, for example.
+`machines/NAME.toml` in the key directory maps the fingerprint of each of the machine's keys to its principal.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from pathlib import Path
+from typing import Final
+
+from nodes.keys.allow_list import AllowList
+from nodes.keys.key_file import store, strings_in
+from nodes.keys.key_management import allow_key, created_after, revoke_keys
+from nodes.keys.principals import Principal
+from nodes.keys.public_keys import PublicKeys, new_keys
+from nodes.keys.secret_keys import save_secret
+
+MACHINES: Final = "machines"
+PROCESS_KINDS: Final = ("server", "witness", "faculty", "web")
+"""A process runs on only one machine, so its older keys are revoked even if they were never recorded."""
+
+
+def create_machine_keys(directory: Path, owners: Iterable[Principal], allow_list: AllowList) -> list[PublicKeys]:
+    """Store new secret keys in the key directory of another machine, and return their public keys."""
+    public_keys = []
+    for owner in owners:
+        keys = new_keys(owner, created_after(allow_list.newest(owner)))
+        save_secret(directory, keys)
+        public_keys.append(keys.public)
+    return public_keys
+
+
+def recorded_fingerprints(directory: Path, machine: str = "*") -> set[str]:
+    """Return the fingerprints of a machine's keys, or by default those of all machines."""
+    fingerprints: set[str] = set()
+    for path in (directory / MACHINES).glob(f"{machine}.toml"):
+        fingerprints.update(strings_in(path, path.read_bytes()))
+    return fingerprints
+
+
+def replace_machine_keys(
+    directory: Path, machine: str, public_keys: Collection[PublicKeys], also_revoke: Collection[str] = ()
+) -> list[PublicKeys]:
+    """Allow a machine's new keys, and revoke its former keys and the fingerprints `also_revoke`.
+
+    Return the revoked keys. If this is interrupted, calling it again completes the change.
+    """
+    obsolete = recorded_fingerprints(directory, machine) | set(also_revoke)
+    for key in public_keys:
+        other_fingerprints = allow_key(directory, key)
+        if key.principal.kind in PROCESS_KINDS:
+            obsolete.update(other_fingerprints)
+    obsolete -= {key.fingerprint for key in public_keys}
+
+    revoked_keys = [key for key in AllowList(directory).all() if key.fingerprint in obsolete]
+    for key in revoked_keys:
+        revoke_keys(directory, key.principal, key.fingerprint)
+    record = {key.fingerprint: str(key.principal) for key in public_keys}
+    store(directory / MACHINES / f"{machine}.toml", record, directory_mode=0o755, mode=0o644)
+    return revoked_keys

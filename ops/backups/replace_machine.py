@@ -1,0 +1,174 @@
+"""`aulario replace-machine` and `accept-machine`: give a server's new machine its own keys, and revoke the old ones.
+
+The keys file has the format of a bundle. It holds `replacement.json` and the new public keys, and no secret.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Final
+
+import click
+import msgspec
+
+from nodes.config.cluster import ClusterConfig
+from nodes.keys.allow_list import AllowList
+from nodes.keys.key_management import LOCAL
+from nodes.keys.machine_keys import PROCESS_KINDS, create_machine_keys, recorded_fingerprints, replace_machine_keys
+from nodes.keys.public_keys import PublicKeys, save_allowed
+from nodes.keys.secret_keys import stored_secrets
+from ops.cluster.machines import bundle
+from ops.cluster.machines.bundle_contents import add_program_ids, copy_public_keys, copy_settings, principals_on
+from ops.cluster.status_polling import observe
+from ops.config.application_lookup import kinds_of
+from ops.config.directory import next_config
+from ops.config.local_servers import is_local_host
+from ops.config.machines import Machine, find_machine, machines_of
+from ops.log.program_ids import read_program_ids
+from ops.log.reader import logs_here
+from ops.terminal.exit_codes import REFUSED, USAGE, CommandExit
+from ops.terminal.options import FILE_THERE, directory_option
+from ops.terminal.output import count
+from ops.terminal.wrapping import echo
+
+REPLACEMENT_FILE: Final = "replacement.json"
+
+
+class Replacement(msgspec.Struct):
+    """The machine that was replaced, and the fingerprints of its former keys."""
+
+    cluster_id: str
+    machine: str
+    revoked: list[str]
+
+
+@click.command("replace-machine")
+@click.argument("name")
+@directory_option
+@click.option("--compromised", is_flag=True, help="Also revoke the links, tokens and feeds created on that machine.")
+def replace_machine(name: str, directory: Path, compromised: bool) -> None:
+    """Write NAME.bundle for a machine that replaces that of server NAME, at the same address.
+
+    Run this on a surviving server's machine; the cluster keeps serving. The bundle has new keys, and the old machine's
+    keys are revoked here. To do the same on each other machine, pass NAME.keys to aulario accept-machine.
+
+    \b
+    Example:
+      aulario replace-machine b --dir cluster
+    """
+    directory = directory.absolute()
+    config = next_config(directory)
+    machine = find_machine(config, name)
+    local_logs = logs_here(config)
+    _check_replaceable(config, machine, compromised=compromised)
+    program_ids = read_program_ids(local_logs[0]) if machine.faculties else {}
+    unrecorded_keys = _unrecorded_keys(config)
+    also_revoke = []
+    if config.servers[0] in machine.servers:
+        # Clusters installed without bundles kept the default users' keys on the first machine.
+        also_revoke = [key.fingerprint for key in unrecorded_keys if key.principal in LOCAL]
+
+    bundle_path, keys_path = Path(f"{name}{bundle.SUFFIX}"), Path(f"{name}.keys")
+    with TemporaryDirectory() as contents_name, TemporaryDirectory() as announcement_name:
+        contents, announcement = Path(contents_name), Path(announcement_name)
+        keys = contents / bundle.KEYS
+        copy_public_keys(config.keys, keys)
+        new_keys = create_machine_keys(keys, principals_on(machine, config), AllowList(keys))
+        revoked = [key.fingerprint for key in replace_machine_keys(keys, name, new_keys, also_revoke)]
+        copy_settings(config, directory, machine, contents / bundle.CLUSTER)
+        add_program_ids(contents, machine, program_ids)
+        bundle.pack(contents, bundle_path)
+
+        for key in new_keys:
+            save_allowed(announcement, key)
+        (announcement / REPLACEMENT_FILE).write_bytes(
+            msgspec.json.encode(Replacement(config.cluster_id, name, revoked))
+        )
+        bundle.pack(announcement, keys_path)
+    _apply(config, name, new_keys, revoked)
+
+    if other_owners := sorted({str(key.principal) for key in unrecorded_keys if key.fingerprint not in revoked}):
+        echo(f"still allowed; revoke any whose secret was on the old machine: {', '.join(other_owners)}")
+    for other in machines_of(config):
+        if other != machine and not is_local_host(other.host):
+            echo(
+                f"next: copy {keys_path} to {other.host}, and run `aulario accept-machine {keys_path}` there", err=True
+            )
+    echo(f"next: copy {bundle_path} to the new {machine.host}, and run `aulario join {bundle_path}` there", err=True)
+
+
+@click.command("accept-machine")
+@click.argument("path", metavar="KEYS", type=FILE_THERE)
+@directory_option
+def accept_machine(path: Path, directory: Path) -> None:
+    """Allow the keys of a replacement machine on this machine, and revoke those of the old one.
+
+    KEYS is the file that aulario replace-machine wrote. Running processes notice the change by themselves.
+
+    \b
+    Example:
+      aulario accept-machine b.keys --dir cluster
+    """
+    config = next_config(directory.absolute())
+    with TemporaryDirectory() as temporary:
+        contents = Path(temporary)
+        bundle.unpack(path, contents)
+        if not (contents / REPLACEMENT_FILE).exists():
+            raise CommandExit(f"{path} is a machine's bundle; pass the .keys file that was written with it", USAGE)
+        replacement = msgspec.json.decode((contents / REPLACEMENT_FILE).read_bytes(), type=Replacement)
+        new_keys = AllowList(contents).all()
+
+    if replacement.cluster_id != config.cluster_id:
+        raise CommandExit(f"{path} is for cluster {replacement.cluster_id}, not {config.cluster_id}", REFUSED)
+    find_machine(config, replacement.machine)
+    allow_list = AllowList(config.keys)
+    for key in new_keys:
+        current = allow_list.newest(key.principal)
+        if key.principal.kind in PROCESS_KINDS and current is not None and current.created > key.created:
+            raise CommandExit(f"{path} is outdated: {key.principal} has a newer key; use the latest file", REFUSED)
+    _apply(config, replacement.machine, new_keys, replacement.revoked)
+
+
+def _apply(config: ClusterConfig, name: str, new_keys: Sequence[PublicKeys], also_revoke: Sequence[str]) -> None:
+    revoked_keys = replace_machine_keys(config.keys, name, new_keys, also_revoke)
+    click.echo(f"machine {name}: allowed {count(len(new_keys), 'new key')}, revoked {len(revoked_keys)}")
+    for key in new_keys:
+        if key.signing is not None:
+            click.echo(f"new key: {key.principal} {key.fingerprint}")
+
+
+def _check_replaceable(config: ClusterConfig, machine: Machine, *, compromised: bool) -> None:
+    restore_advice = "make a backup here, and restore it to all machines: see aulario restore --help"
+    if is_local_host(machine.host) and any(server.data.exists() for server in machine.servers):
+        raise CommandExit(f"this is machine {machine.name}; run this command on another server's machine", REFUSED)
+    if machine.has_witness and machine.servers:
+        raise CommandExit(
+            f"machine {machine.name} also has the witness, which cannot be rebuilt without its server; {restore_advice}",
+            REFUSED,
+        )
+    if machine.has_witness:
+        raise CommandExit("replacing the witness needs a planned outage; see aulario replace-witness --help", REFUSED)
+
+    names = {server.name for server in machine.servers}
+    status = observe(config)
+    in_sync = status.get("witness", {}).get("in_sync")
+    if in_sync and set(in_sync) <= names:
+        raise CommandExit(
+            f"only machine {machine.name} has the newest events, so no other server can take over; "
+            f"repair it, or accept their loss, {restore_advice}",
+            REFUSED,
+        )
+    if not compromised and any(server["alive"] for server in status["servers"] if server["name"] in names):
+        raise CommandExit(f"machine {machine.name} is still running; stop it first, or pass --compromised", REFUSED)
+
+
+def _unrecorded_keys(config: ClusterConfig) -> list[PublicKeys]:
+    """Return the allowed keys of people and programs that came from no bundle, and whose secrets are not here."""
+    known = recorded_fingerprints(config.keys)
+    for secret in stored_secrets(config.keys, kinds_of(config)):
+        if secret.public is not None:
+            known.add(secret.public.fingerprint)
+    allowed_keys = AllowList(config.keys).all()
+    return [key for key in allowed_keys if key.fingerprint not in known and key.principal.kind not in PROCESS_KINDS]

@@ -1,0 +1,141 @@
+"""`aulario restore`: create a new cluster from a backup, and a bundle for each of its machines."""
+
+from __future__ import annotations
+
+import secrets
+import shutil
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+import click
+
+from nodes.config.cluster import BASE_PORTS, ROOMS, ClusterConfig
+from nodes.config.file import load, render
+from nodes.keys.key_management import make_missing
+from nodes.replication.datadir import initialise, restore_register
+from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
+from ops.backups.command import verify_copy
+from ops.backups.web_files import print_feeds_and_tokens, read_web_backup, restore_feeds
+from ops.cluster.machines.bundle_contents import print_bundles, write_bundles
+from ops.cluster.machines.options import machine_option
+from ops.config.application_lookup import principals_of
+from ops.config.directory import RESTORED_FROM_FILE, ROOMS_FILE, config_path, write_whole
+from ops.config.machines import machines_of, with_hosts
+from ops.config.sample_faculties import faculty_names
+from ops.log import backup_directory
+from ops.log.backup_directory import LOG, PROGRAMS, read_marker
+from ops.log.copying import restore_log
+from ops.log.log_point import LOG_POINT, LogPoint
+from ops.log.most_recent_log import LogSource
+from ops.log.program_ids import create_registry, read_program_ids
+from ops.log.reader import opened
+from ops.log.subprocess_reader import from_child
+from ops.terminal.exit_codes import REFUSED, USAGE, CommandExit
+from ops.terminal.options import DIRECTORY, pasteable_command, pasteable_option
+from ops.terminal.output import count
+from ops.terminal.time_zone import show_times_in
+
+
+@click.command()
+@click.argument("target", type=click.Path(exists=True, file_okay=False, path_type=Path))
+@click.option("--dir", "directory", type=DIRECTORY, required=True, help="The new cluster's directory. Must not exist.")
+@click.option("--at", type=LOG_POINT, help="Restore only up to this event, or the end of this day, minute or second.")
+@machine_option
+def restore(target: Path, directory: Path, at: LogPoint | None, hosts: dict[str, str]) -> None:
+    """Create a new cluster from the backup in TARGET, with every allocation confirmed up to that backup.
+
+    The new cluster gets new keys and a new cluster id, so it rejects servers of the old one. If only one server was
+    lost, use `aulario replace-machine` instead: the new server copies the log from another one.
+
+    Calendar feeds keep their URLs, and API tokens must be created again. Both are listed.
+
+    The addresses stay the same, unless --machine gives others. If they belong to several machines, the directory also
+    gets a bundle for each; see aulario join. To rehearse on one host, run `aulario up --base-port` in the directory.
+
+    \b
+    Examples:
+      aulario restore /backups/aulario --dir restored
+      aulario restore /backups/aulario --dir restored --at '2026-08-03 14:30'
+    """
+    directory = directory.absolute()
+    if directory.exists() and any(directory.iterdir()):
+        raise CommandExit(f"{directory} is not empty: restore the backup into a new directory", REFUSED)
+    complete = read_marker(target)
+    verify_copy(target / LOG, complete.cluster_id, complete)
+    web = read_web_backup(target)
+    config = _restored_config(directory, target)
+    if hosts:
+        config = with_hosts(config, hosts)
+    show_times_in(config.time_zone)
+    end_seq = (
+        complete.seq if at is None else from_child(target / LOG, partial(_resolve, at, target / LOG, complete.seq))
+    )
+
+    directory.mkdir(parents=True, exist_ok=True)
+    if config.catalog is not None:
+        shutil.copy(target / backup_directory.ROOMS, config.catalog)
+    shutil.copytree(target / "keys", config.keys, dirs_exist_ok=True)
+    restore_log(target / LOG, config, end_seq)
+    first = config.server(config.preferred)
+    restore_register(config, first)
+    initialise(config)  # creates the other servers' empty logs; they catch up from the first server
+    # Use the whole backup even with --at: a key such as `program:1/7` must keep meaning the same program.
+    program_ids = read_program_ids(target / LOG)
+    for faculty in config.faculties:
+        if (registry := target / PROGRAMS / str(faculty.id)).exists():
+            faculty.data.mkdir(parents=True, exist_ok=True)
+            shutil.copy(registry, faculty.data / PROGRAMS_FILE)
+        else:
+            create_registry(faculty.data, program_ids.get(faculty.id, {}))
+    if web is not None:
+        restore_feeds(web, directory)
+    write_whole(directory / RESTORED_FROM_FILE, f"{complete.cluster_id}\n")
+    write_whole(config_path(directory), render(config, directory, for_editing=True))
+    bundles = {}
+    if config.application == ROOMS and len(machines_of(config)) > 1:
+        bundles = write_bundles(config, directory, directory, program_ids)
+    make_missing(config.keys, principals_of(config))  # only now, so that no bundle allows this directory's keys
+
+    click.echo(f"{directory}: cluster {config.cluster_id}, {count(end_seq, 'event')}")
+    print_feeds_and_tokens(web, directory)
+    start = pasteable_command("up", [], pasteable_option("--dir", directory))
+    if bundles:
+        print_bundles(bundles)
+    else:
+        click.echo(f"next: {start}", err=True)
+    # With a chat, the original uses two ranges of ports.
+    other_port = 20_000 if abs((config.base_port or 0) - 20_000) >= 2 * BASE_PORTS else 21_000
+    purpose = "to rehearse on this machine" if bundles else "while the original cluster is running"
+    click.echo(f"or, {purpose}: {start} --base-port {other_port}", err=True)
+
+
+def _resolve(point: LogPoint, data: Path, commit_seq: int) -> int:
+    """Return the last event to restore. Raise CommandExit unless it ends a batch, since a batch has a single hash."""
+    with opened(data) as log:
+        seq = point.resolve(log, commit_seq)
+        batch = log.batch_at(seq)
+    if batch is not None and batch.last_seq != seq:
+        raise CommandExit(
+            f"events {batch.first_seq} to {batch.last_seq} were committed together and cannot be separated; "
+            f"use --at {batch.first_seq - 1} or --at {batch.last_seq}",
+            USAGE,
+        )
+    LogSource(data).warn_if_beyond_end(point)
+    return seq
+
+
+def _restored_config(directory: Path, target: Path) -> ClusterConfig:
+    """Return the backup's configuration with a new cluster id, and with all its data in `directory`."""
+    config = load(target / "aulario.toml", {}, {}, root=directory, names=faculty_names())
+    return replace(
+        config,
+        cluster_id=f"aulario-{secrets.token_hex(4)}",
+        keys=directory / "keys",
+        catalog=directory / ROOMS_FILE if (target / backup_directory.ROOMS).exists() else None,
+        servers=tuple(replace(server, data=directory / f"server-{server.name}") for server in config.servers),
+        witness=replace(config.witness, data=directory / "witness"),
+        engine=None,  # the JetStream stream belongs to the old cluster
+        faculties=tuple(replace(faculty, data=directory / f"faculty-{faculty.id}") for faculty in config.faculties),
+        parts=tuple(replace(part, data=directory / part.name) for part in config.parts),
+    )

@@ -1,0 +1,80 @@
+"""The file format of a bundle, which holds everything that one machine needs to join a cluster.
+
+A bundle is the line `aulario-bundle FORMAT SHA256`, followed by a ZIP archive that has this checksum:
+
+    cluster/      files for the cluster's directory: `aulario.toml`, `machine`, and any room list
+    keys/         the cluster's public keys, and this machine's secret keys
+    programs/ID   the program ids of a faculty that runs on this machine
+    log/          after a restore, the backup's events; only in the bundle of the preferred server
+
+It never has a server's or the witness's data directory, so a bundle that is used twice cannot make an empty machine
+look like the original (replication rule R18).
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import re
+import zipfile
+from pathlib import Path
+from typing import IO, Final
+
+from es.durable_files import naming
+from ops.terminal.exit_codes import INTEGRITY, USAGE, CommandExit
+
+FORMAT: Final = 1
+SUFFIX: Final = ".bundle"
+CLUSTER, KEYS, PROGRAMS, LOG = "cluster", "keys", "programs", "log"
+
+_HEADER: Final = re.compile(rb"aulario-bundle (\d+) ([0-9a-f]{64})\n")
+_HEADER_BYTES_MAX: Final = 100
+
+
+def pack(contents: Path, path: Path) -> None:
+    """Write the files under `contents` to a bundle that only its owner can read. The file is replaced atomically."""
+    partial = path.with_name(f".{path.name}.{os.getpid()}.part")
+    try:
+        with naming(path), open(partial, "x+b", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
+            archive_offset = file.write(_header("0" * 64))
+            with zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
+                for member in sorted(contents.rglob("*")):
+                    if member.is_file():
+                        archive.write(member, member.relative_to(contents))
+            file.seek(archive_offset)
+            checksum = _checksum_of_rest(file)
+            file.seek(0)
+            file.write(_header(checksum))
+            file.flush()
+            os.fsync(file.fileno())
+        partial.replace(path)
+    finally:
+        partial.unlink(missing_ok=True)
+
+
+def unpack(path: Path, contents: Path) -> None:
+    """Extract a bundle into `contents`, readable only by this user. Raise CommandExit if it is not an intact bundle."""
+    with path.open("rb") as file:
+        header = _HEADER.fullmatch(file.readline(_HEADER_BYTES_MAX))
+        if header is None:
+            remedy = "copy the file that `aulario init`, `restore` or `replace-machine` wrote"
+            raise CommandExit(f"{path} is not a bundle, or its beginning is damaged; {remedy}", INTEGRITY)
+        if int(header[1]) != FORMAT:
+            raise CommandExit(f"{path} was written by a newer version; install that version on this machine", USAGE)
+        if _checksum_of_rest(file) != header[2].decode():
+            raise CommandExit(f"{path} is damaged or incomplete: its checksum does not match; copy it again", INTEGRITY)
+        with zipfile.ZipFile(file) as archive:
+            archive.extractall(contents)
+    for member in contents.rglob("*"):
+        member.chmod(0o700 if member.is_dir() else 0o600)
+
+
+def _header(checksum: str) -> bytes:
+    return f"aulario-bundle {FORMAT} {checksum}\n".encode()
+
+
+def _checksum_of_rest(file: IO[bytes]) -> str:
+    digest = hashlib.sha256()
+    while chunk := file.read(1 << 20):
+        digest.update(chunk)
+    return digest.hexdigest()

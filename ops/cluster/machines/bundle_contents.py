@@ -1,0 +1,108 @@
+"""Collect the configuration, keys and program ids that belong in each machine's bundle."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from collections.abc import Mapping
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from es.log.lmdb_log import DATA_FILE
+from nodes.config.cluster import ClusterConfig
+from nodes.keys.allow_list import AllowList
+from nodes.keys.key_management import LOCAL
+from nodes.keys.machine_keys import create_machine_keys, replace_machine_keys
+from nodes.keys.principals import Principal
+from nodes.rooms import principals
+from ops.cluster.machines import bundle
+from ops.config.directory import RESTORED_FROM_FILE, config_path
+from ops.config.machines import MACHINE_FILE, Machine, machines_of
+from ops.log.program_ids import ProgramIds
+from ops.terminal.wrapping import echo
+
+
+def principals_on(machine: Machine, config: ClusterConfig) -> list[Principal]:
+    """Return the principals for which a machine has secret keys: its processes, and the users of its commands."""
+    owners = [principals.WITNESS] if machine.has_witness else []
+    for server in machine.servers:
+        owners += principals.server(server.name), principals.web(server.name)
+    owners += [principals.faculty(faculty.id) for faculty in machine.faculties]
+    if machine.servers:
+        owners += LOCAL
+    usable_faculties = config.faculties if machine.servers else machine.faculties
+    return owners + [principals.program(faculty.id) for faculty in usable_faculties]
+
+
+def copy_public_keys(keys: Path, target: Path) -> None:
+    """Copy the parts of a key directory that are the same on every machine."""
+    target.mkdir(mode=0o700, parents=True, exist_ok=True)
+    for name in ("allowed", "revoked", "machines"):
+        if (keys / name).exists():
+            shutil.copytree(keys / name, target / name, dirs_exist_ok=True)
+
+
+def copy_settings(config: ClusterConfig, directory: Path, machine: Machine, target: Path) -> None:
+    """Copy the configuration, and the files that it names, to the cluster directory `target` of another machine."""
+    files = [config.catalog]
+    if config.engine is not None and machine.servers:
+        files += config.engine.credentials, config.engine.ca
+    if (directory / RESTORED_FROM_FILE).exists():
+        files.append(directory / RESTORED_FROM_FILE)
+
+    target.mkdir(mode=0o700, parents=True, exist_ok=True)
+    (target / MACHINE_FILE).write_text(f"{machine.name}\n", encoding="utf-8")
+    for path in filter(None, [*files, config_path(directory)]):
+        if path.is_relative_to(directory) and ".." not in path.relative_to(directory).parts:
+            copy = target / path.relative_to(directory)
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(path, copy)
+        else:
+            echo(f"note: {path} is outside {directory}; copy it to machine {machine.name} yourself", err=True)
+
+
+def add_program_ids(contents: Path, machine: Machine, program_ids: Mapping[int, ProgramIds]) -> None:
+    (contents / bundle.PROGRAMS).mkdir()
+    for faculty in machine.faculties:
+        text = json.dumps(program_ids.get(faculty.id, {}))
+        (contents / bundle.PROGRAMS / str(faculty.id)).write_text(text, encoding="utf-8")
+
+
+def write_bundles(
+    config: ClusterConfig, directory: Path, output: Path, program_ids: Mapping[int, ProgramIds]
+) -> dict[Path, Machine]:
+    """Write a bundle with new keys for each machine of the new or restored cluster in `directory`.
+
+    If the preferred server has a log there, it goes into that server's bundle, with the web interface's files.
+    """
+    machines = machines_of(config)
+    with TemporaryDirectory() as temporary:
+        shared_keys = Path(temporary, "keys")
+        copy_public_keys(config.keys, shared_keys)
+        contents = {machine.name: Path(temporary, f"machine-{machine.name}") for machine in machines}
+        for machine in machines:
+            keys = contents[machine.name] / bundle.KEYS
+            public_keys = create_machine_keys(keys, principals_on(machine, config), AllowList(shared_keys))
+            replace_machine_keys(shared_keys, machine.name, public_keys)
+
+        bundles = {output / f"{machine.name}{bundle.SUFFIX}": machine for machine in machines}
+        for path, machine in bundles.items():
+            root = contents[machine.name]
+            copy_public_keys(shared_keys, root / bundle.KEYS)
+            copy_settings(config, directory, machine, root / bundle.CLUSTER)
+            add_program_ids(root, machine, program_ids)
+            preferred = config.server(config.preferred)
+            if preferred in machine.servers and preferred.data.exists():
+                (root / bundle.LOG).mkdir()
+                (root / bundle.LOG / DATA_FILE).symlink_to(preferred.data / DATA_FILE)
+                if (directory / "web").exists():
+                    shutil.copytree(directory / "web", root / bundle.CLUSTER / "web")
+            bundle.pack(root, path)
+    return bundles
+
+
+def print_bundles(bundles: Mapping[Path, Machine]) -> None:
+    """List bundles, and the commands that use them."""
+    for path, machine in bundles.items():
+        echo(f"{path}: for {machine.host}, which runs {machine.description}")
+    echo(f"next: copy each bundle to its machine, and run `aulario join NAME{bundle.SUFFIX}` there", err=True)

@@ -1,0 +1,36 @@
+"""Copy committed events from one log to another."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Iterator
+from contextlib import closing
+from itertools import islice
+from pathlib import Path
+from typing import Final
+
+from es.codec import Batch
+from es.log.base import LogWrite, NodeIdentity
+from es.log.lmdb_log import LmdbLog
+from nodes.config.cluster import ClusterConfig
+from ops.log.reader import committed, opened
+from ops.log.subprocess_reader import from_child
+
+BATCHES_AT_ONCE: Final = 1_000
+
+
+def append_committed(log: LmdbLog, batches: Iterator[Batch]) -> None:
+    while chunk := tuple(islice(batches, BATCHES_AT_ONCE)):
+        log.write(LogWrite(chunk, commit_seq=chunk[-1].last_seq))
+
+
+def restore_log(source: Path, config: ClusterConfig, end_seq: int | None = None) -> None:
+    """Create the preferred server's log, with a new incarnation and the committed events of `source` up to `end_seq`."""
+
+    def copy() -> None:
+        identity = NodeIdentity(config.cluster_id, config.preferred, secrets.token_hex(8))
+        data = config.server(config.preferred).data
+        with opened(source) as log, closing(LmdbLog.create(data, identity)) as restored:
+            append_committed(restored, committed(log, commit_seq=end_seq))
+
+    from_child(source, copy)
