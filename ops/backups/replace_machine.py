@@ -145,7 +145,7 @@ def _check_replaceable(config: ClusterConfig, machine: Machine, *, compromised: 
         raise CommandExit(f"this is machine {machine.name}; run this command on another server's machine", REFUSED)
     if machine.has_witness and machine.servers:
         raise CommandExit(
-            f"machine {machine.name} also has the witness, which cannot be rebuilt without its server; {restore_advice}",
+            f"machine {machine.name} also has the witness, whose rebuild needs that server's data; {restore_advice}",
             REFUSED,
         )
     if machine.has_witness:

@@ -25,7 +25,7 @@ def append_committed(log: LmdbLog, batches: Iterator[Batch]) -> None:
 
 
 def restore_log(source: Path, config: ClusterConfig, end_seq: int | None = None) -> None:
-    """Create the preferred server's log, with a new incarnation and the committed events of `source` up to `end_seq`."""
+    """Create the preferred server's log, with a new incarnation and the events of `source` up to `end_seq`."""
 
     def copy() -> None:
         identity = NodeIdentity(config.cluster_id, config.preferred, secrets.token_hex(8))

@@ -35,7 +35,7 @@ def read_program_ids(data: Path) -> dict[int, ProgramIds]:
 def create_registry(faculty_data: Path, ids: ProgramIds) -> None:
     """Create a faculty's program registry with these ids.
 
-    Further programs get ids from a random range, because an earlier copy of the faculty may have assigned the next ones.
+    Further programs get ids from a random range, because an earlier copy of the faculty may have used the next ones.
     """
     registry = program_registry.ProgramRegistry(ids, program_registry.random_first_id())
     program_registry.save(faculty_data, registry.to_json())
