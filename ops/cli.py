@@ -33,6 +33,7 @@ VERBS = {
     "chat": _LazyCommand("ops.chat.command:chat", "Send group messages and manage group membership."),
     "config": _LazyCommand("ops.cluster.configuration:config", "Show or validate a configuration."),
     "demo": _LazyCommand("ops.lab.demo:demo", "Run the reference load, or a narrated failure, on a new cluster."),
+    "undo-import": _LazyCommand("ops.rooms.undo_import:undo_import", "Take back what an import changed."),
     "dismiss": _LazyCommand("ops.rooms.dismiss:dismiss", "Remove a denied request from the pending decisions."),
     "drill": _LazyCommand("ops.lab.drills.command:drill", "Inject a failure under load and measure the recovery."),
     "engine": _LazyCommand("ops.cluster.jetstream_setup:engine", "Store the log in a NATS JetStream stream."),
@@ -71,7 +72,7 @@ VERBS = {
 
 SECTIONS = {
     "Get started": ("tour", "demo", "up", "web"),
-    "Allocate rooms": ("today", "term", "request", "release", "dismiss", "room"),
+    "Allocate rooms": ("today", "term", "request", "undo-import", "release", "dismiss", "room"),
     "Look up and audit": ("allocations", "program", "explain", "replay", "audit", "log"),
     "Set up a cluster": ("init", "join", "config", "keys", "engine", "server", "witness", "faculty"),
     "Operate a cluster": ("status", "prometheus", "metrics", "switchover"),

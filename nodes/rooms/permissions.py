@@ -12,6 +12,7 @@ from nodes.rooms.wire.schema import (
     DatesRequest,
     OpenRequest,
     PlacementsRequest,
+    ReinstateRequest,
     ReleaseRequest,
     ServerRequest,
 )
@@ -22,7 +23,15 @@ PROGRAMS: Final = "programs"
 """Name of the listener on which a faculty serves its programs. It accepts only one message type."""
 
 
-OF_OPERATORS: Final = (ReleaseRequest, CloseRequest, OpenRequest, CorrectRequest, PlacementsRequest, DatesRequest)
+OF_OPERATORS: Final = (
+    ReleaseRequest,
+    ReinstateRequest,
+    CloseRequest,
+    OpenRequest,
+    CorrectRequest,
+    PlacementsRequest,
+    DatesRequest,
+)
 
 
 class _RoomsRoles(RolePermissions):
@@ -36,7 +45,7 @@ ROLES: Final[RolePermissions] = _RoomsRoles(
     KINDS,
     {
         REQUESTS: {
-            "faculty": (Reserve, Answer, ReleaseRequest, CorrectRequest, PlacementsRequest),
+            "faculty": (Reserve, Answer, ReleaseRequest, ReinstateRequest, CorrectRequest, PlacementsRequest),
             "operator": OF_OPERATORS,
         },
         HEARTBEATS: dict.fromkeys(("server", "faculty", "operator", "auditor"), NOTHING),
@@ -48,6 +57,7 @@ _ACTIONS: Final[Mapping[type, str]] = {
     Reserve: "request rooms",
     Answer: "answer a proposal",
     ReleaseRequest: "release an allocation",
+    ReinstateRequest: "reinstate an allocation",
     CloseRequest: "close a term",
     OpenRequest: "open a term",
     CorrectRequest: "change room allocations",

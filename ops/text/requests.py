@@ -185,9 +185,15 @@ def steps(
         yield LifecycleStep(*lifecycle.decided, translate("story.proposed", count=len(rooms)))
         if lifecycle.answered is not None:
             yield step(lifecycle.answered.seq, translate(f"story.{answer}"))
-    for revision in revisions:
-        for sentence in revision_in_words(revision, translate):
-            yield step(revision.seq, sentence)
+    changes = [step(revision.seq, text) for revision in revisions for text in revision_in_words(revision, translate)]
+    for reinstatement in history.reinstatements.get(history.rows_until(lifecycle.number) - 1, ()):
+        for key, seq, (actor, reason) in (
+            (f"{section}.released", reinstatement.released_seq, reinstatement.release),
+            ("story.reinstated", reinstatement.seq, (reinstatement.actor, reinstatement.reason)),
+        ):
+            sentence = translate(key, who=subject(seq, actor), why=f": {translated_reason(reason, translate)}")
+            changes.append(LifecycleStep(seq, history.ts_us(seq), sentence))
+    yield from sorted(changes, key=lambda change: change.seq)
     if lifecycle.ended is not None:
         actor_name = subject(lifecycle.ended.seq, lifecycle.ended.actor)
         reason = reason_in_words(lifecycle.ended, translate)

@@ -163,6 +163,17 @@ class Release(NamedTuple):
     attribution: Attribution | None = None
 
 
+class Reinstate(NamedTuple):
+    """Reverse event `released_seq`, with which an import released an allocation, if its rooms are still free."""
+
+    transaction_id: str
+    faculty_id: int
+    actor: str
+    reason: str
+    released_seq: int
+    attribution: Attribution | None = None
+
+
 @added_fields("attribution")
 class CloseTerm(NamedTuple):
     """Close a term, ending its holds and discarding its transactions.
@@ -355,7 +366,18 @@ class RaiseAlert(NamedTuple):
     term: str | None
 
 
-Command = Reserve | Answer | Release | CloseTerm | OpenTerm | Correct | CorrectPlacements | SetTermDates | RaiseAlert
+Command = (
+    Reserve
+    | Answer
+    | Release
+    | Reinstate
+    | CloseTerm
+    | OpenTerm
+    | Correct
+    | CorrectPlacements
+    | SetTermDates
+    | RaiseAlert
+)
 
 
 class Days(NamedTuple):
@@ -421,7 +443,7 @@ class TermResult(NamedTuple):
 
 
 class TermChangeResult(NamedTuple):
-    """The reply to a successful `OpenTerm`, `Correct`, `CorrectPlacements` or `SetTermDates`.
+    """The reply to a successful `OpenTerm`, `Correct`, `CorrectPlacements`, `SetTermDates` or `Reinstate`.
 
     Each change names the room that was actually assigned. Only `CorrectPlacements` can get a `PlacementChange`.
     """

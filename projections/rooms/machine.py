@@ -16,11 +16,12 @@ from projections.rooms.commands import (
     CorrectPlacements,
     OpenTerm,
     RaiseAlert,
+    Reinstate,
     Release,
     Reserve,
     SetTermDates,
 )
-from projections.rooms.decisions import administration, corrections, open_term, reserve, term_dates
+from projections.rooms.decisions import administration, corrections, open_term, reinstatement, reserve, term_dates
 from projections.rooms.decisions.reserve import DecisionSettings
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import Quotas
@@ -80,6 +81,8 @@ class RoomsMachine:
                     self.settings.today(now_us) if self.settings.today and (command.since or command.first) else None
                 )
                 return administration.release(self.inventory, command, today)
+            case Reinstate():
+                return reinstatement.reinstate(self.inventory, self.settings.bounds, command)
             case CloseTerm():
                 return administration.close_term(self.inventory, command)
             case OpenTerm():

@@ -24,6 +24,7 @@ from nodes.rooms.wire.schema import (
     InvalidMessage,
     PlacementsRequest,
     RegistrarAnswer,
+    ReinstateRequest,
     ReleaseRequest,
     Res,
     TermRequest,
@@ -45,7 +46,7 @@ shorter, because a request without enough time for a reply leaves the outcome un
 PAUSE_S: Final = 0.1
 """Pause between rounds while there is no primary."""
 
-RegistrarRequest: TypeAlias = ReleaseRequest | TermRequest
+RegistrarRequest: TypeAlias = ReleaseRequest | ReinstateRequest | TermRequest
 Request: TypeAlias = RegistrarRequest | Reserve | Answer
 """Any request to a server. A client with a faculty's key may also reserve rooms and answer proposals."""
 

@@ -126,6 +126,16 @@ class ReleaseRequest(NamedTuple):
     attribution: Attribution | None = None
 
 
+class ReinstateRequest(NamedTuple):
+    """A request to reverse an import's release (wire type REI). See `projections.rooms.commands.Reinstate`."""
+
+    transaction_id: str
+    faculty_id: int
+    reason: str
+    released_seq: int
+    attribution: Attribution | None = None
+
+
 @added_fields("attribution")
 class CloseRequest(NamedTuple):
     """A request to close a term (wire type CIE). Its transaction id only matches the reply to it, and is not stored."""
@@ -264,6 +274,6 @@ UNREADABLE_WHYS.
 
 Malformed: TypeAlias = InvalidMessage | DroppedMessage
 TermRequest: TypeAlias = CloseRequest | OpenRequest | CorrectRequest | PlacementsRequest | DatesRequest
-ServerRequest: TypeAlias = Reserve | Answer | ReleaseRequest | TermRequest
+ServerRequest: TypeAlias = Reserve | Answer | ReleaseRequest | ReinstateRequest | TermRequest
 RegistrarAnswer: TypeAlias = TermClosedReply | TermChangeReply | Res
 AnyMessage: TypeAlias = ServerRequest | Proposal | RegistrarAnswer | ProgramRequest

@@ -134,7 +134,7 @@ def _confirmed_rows(history: RequestHistory, term: TermRoomHistory, positions: I
     for position in positions:
         marks.update(term.given.get(position, ()), (move.mark for move in term.moved.get(position, ())))
     rows = sorted(row for row in {mark // 2 for mark in marks} if 0 < history.answered[row] <= seq)
-    return [row for row in rows if not 0 < history.ended[row] <= seq or history.past_placements(row, seq)]
+    return [row for row in rows if not history.ending_at(row, seq) or history.past_placements(row, seq)]
 
 
 def _programs(history: RequestHistory, row: int) -> tuple[str, ...]:
@@ -146,8 +146,11 @@ def _programs(history: RequestHistory, row: int) -> tuple[str, ...]:
 def _section(history: RequestHistory, term: TermRoomHistory, row: int) -> CalendarSection:
     confirmed = history.answered[row]
     own_seqs = [confirmed, *(version.seq for version in history.versions.get(row, ())[1:])]
-    if row in history.dated_releases:
+    for reinstatement in history.reinstatements.get(row, ()):
+        own_seqs += reinstatement.released_seq, reinstatement.seq
+    if history.dated_release_at(row, history.seq):
         own_seqs.append(history.ended[row])
+    own_seqs.sort()
     term_seqs = [seq for seq in (*term.dated_seqs, *term.relisted_seqs) if seq > confirmed]
     stamps = {
         seq: ChangeStamp(sequence, history.ts_us(seq)) for sequence, seq in enumerate(sorted((*own_seqs, *term_seqs)))

@@ -67,7 +67,7 @@ class _Reopening:
     def changes(self, row: int) -> Iterator[Change | PlacementChange]:
         history = self._history
         seqs = [version.seq for version in reversed(history.versions[row]) if version.seq in self._lifted]
-        if not seqs or 0 < history.ended[row] <= self._seq:
+        if not seqs or history.ending_at(row, self._seq):
             return
         key, all_times = (history.asker_of(row).faculty_id, history.transaction_id(row)), Times.of(history.hours(row))
         for room, destination, times, _ in self._moves(row, seqs):

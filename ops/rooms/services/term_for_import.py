@@ -11,7 +11,7 @@ from nodes.imports.requests import TermDetails
 from nodes.rooms.catalog_file import configured_calendars, configured_catalog
 from nodes.rooms.wire.messages import Receipt
 from ops.terminal.time_zone import configured_zone
-from ops.text.reasons import HOURS_CHANGED, ROW_CHANGED, ROW_MISSING
+from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, ROW_CHANGED, ROW_MISSING
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.history.store import CONFIRMED, NOTE, RELEASED, RESULTS, RequestHistory
@@ -21,7 +21,7 @@ from projections.rooms.planning.term_bookings import ImportHistory
 from projections.rooms.queries.pending_decisions import names_of_row, open_denials
 
 _CONFIRMED, _RELEASED = RESULTS.index(CONFIRMED), RESULTS.index(RELEASED)
-_IMPORT_REASONS: Final = ROW_CHANGED, ROW_MISSING, HOURS_CHANGED
+_IMPORT_REASONS: Final = ROW_CHANGED, ROW_MISSING, HOURS_CHANGED, IMPORT_UNDONE
 
 
 def term_details(history: RequestHistory | None, config: ClusterConfig, term: str) -> TermDetails:
@@ -76,7 +76,7 @@ def _imported_values(history: RequestHistory, row: int) -> Requirements | None:
     """Return a request's first requirements with the changes that imports made, or None if they made none."""
     imported = None
     for version in history.versions[row][1:]:
-        if _reason(history, version.seq) == ROW_CHANGED:
+        if _reason(history, version.seq) in (ROW_CHANGED, IMPORT_UNDONE):
             old, new = (history.wish_at(row, seq).fit or ANY for seq in (version.seq - 1, version.seq))
             if new.origin:  # the request has none now, so this import was undone
                 continue

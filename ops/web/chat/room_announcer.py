@@ -41,7 +41,7 @@ from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.request_schedules import Revision, revisions_at, schedule_of
 from projections.rooms.queries.requests import RequestLifecycle
 
-ANNOUNCED_TYPES: Final = ("Confirmed", "Denied", "Released", "Corrected", "TermClosed")
+ANNOUNCED_TYPES: Final = ("Confirmed", "Denied", "Released", "Reinstated", "Corrected", "TermClosed")
 LATE_MAX: Final = 100
 """Maximum number of backlogged events announced after a chat outage."""
 

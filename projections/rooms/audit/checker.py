@@ -7,6 +7,7 @@ write model is not repeated here. It reads only committed batches and the result
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Set
+from copy import copy
 from dataclasses import dataclass, field
 from functools import lru_cache
 from itertools import islice
@@ -39,6 +40,7 @@ VIOLATIONS_MAX = 1_000
 
 _TRANSACTION_EVENTS = frozenset({
     events.Reserved, events.Denied, events.Confirmed, events.Rejected, events.Expired, events.Released,
+    events.Reinstated,
 })  # fmt: skip
 _FACULTY_EVENTS = frozenset({
     events.Reserved, events.Denied, events.Confirmed, events.Rejected, events.FacultyRegistered,
@@ -149,6 +151,8 @@ class _Term:
     confirmed: _Allocations = field(default_factory=_Allocations)
     ended: set[Transaction] = field(default_factory=set)
     denied: set[Transaction] = field(default_factory=set)
+    reinstatable: dict[Transaction, tuple[_Allocation, CheckedBooking]] = field(default_factory=dict)
+    """What imports have released since the term's rooms or dates last changed."""
     names: dict[str, str] = field(default_factory=dict)
     """Current room names by former name."""
     dated: DatedOccupancy | None = None
@@ -274,9 +278,11 @@ class RoomsChecker:
                 self._open_term(record)
                 self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, record.term))
             case events.TermRelisted():
+                self._terms[record.number].reinstatable.clear()
                 self._relist(record)
                 self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
             case events.TermDated():
+                self._terms[record.number].reinstatable.clear()
                 self._dated_occupancy(self._terms[record.number]).set_dates(record, keeps_dates=self._keeps_dates)
                 self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, self._terms[record.number].name))
             case events.Corrected():
@@ -461,6 +467,8 @@ class RoomsChecker:
             self._mark_ended(term, transaction)
             term.denied.add(transaction)
             self._remember_for_receipt(batch, ReceiptMatchKey("Denied", transaction))
+        elif kind is events.Reinstated:
+            self._reinstate(term, transaction, batch)
         elif kind is not events.Released:
             self._close_hold(term, transaction, record, batch)
         else:
@@ -491,12 +499,25 @@ class RoomsChecker:
         if transaction not in term.confirmed:
             self._report("one-outcome", f"{name_of(transaction)} is released but not confirmed")
             return
+        if released_event.by_import:
+            allocation = term.confirmed[transaction]
+            booking = allocation.booking() if term.dated is None else copy(term.dated.bookings[transaction])
+            term.reinstatable[transaction] = allocation, booking
         if released_event.since or released_event.at is not None:
             self._dated_occupancy(term).release_from(transaction, released_event)
         else:
             term.free_rooms_of(transaction, term.confirmed[transaction])
         term.confirmed.take(transaction)
         self._remember_for_receipt(batch, ReceiptMatchKey("Released", transaction))
+
+    def _reinstate(self, term: _Term, transaction: Transaction, batch: Batch) -> None:
+        if transaction not in term.reinstatable:
+            self._report("one-outcome", f"{name_of(transaction)} is reinstated without a release that can be reversed")
+            return
+        allocation, booking = term.reinstatable.pop(transaction)
+        self._dated_occupancy(term).add(transaction, booking)
+        term.confirmed.put(transaction, allocation)
+        self._remember_for_receipt(batch, ReceiptMatchKey(SETTLED, term.name))
 
     def _reserve(
         self,
@@ -707,7 +728,7 @@ def _may_cause(actor: str, record: Any) -> bool:
                 actor == events.faculty_actor(change[0]) and change[3] is None for change in record.changes
             )
             return events.is_operator(actor) or (is_own_release and not record.closed and not record.reopened)
-        case events.Released():
+        case events.Released() | events.Reinstated():
             return actor == events.faculty_actor(record.faculty_id) or events.is_operator(actor)
         case events.Expired() | events.AlertRaised():
             return actor == events.SYSTEM_ACTOR

@@ -25,7 +25,7 @@ Row = tuple[int, int, int, str, str, str, str]
 
 _SKIPPABLE_EVENTS: Final = frozenset(
     (name, offset + version)
-    for name in ("Reserved", "Denied", "Confirmed", "Rejected", "Expired", "Released")
+    for name in ("Reserved", "Denied", "Confirmed", "Rejected", "Expired", "Released", "Reinstated")
     for version in range(1, events.VERSIONS[name] + 1)
     for offset in (0, events.ATTRIBUTED)
 )
@@ -132,7 +132,7 @@ class EventExporter:
                     | self._requirement_fields(record)
                     | self._proposal_fields(record, ts_us)
                 )
-            case events.Confirmed() | events.Rejected() | events.Expired():
+            case events.Confirmed() | events.Rejected() | events.Expired() | events.Reinstated():
                 return {"transaction_id": transaction_id_of(request_id)} | record._asdict()
             case events.Released():
                 return _release_body(record, request_id)

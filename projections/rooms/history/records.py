@@ -18,6 +18,7 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Placements
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, requested_times
+from projections.rooms.events import Released
 
 _Value = TypeVar("_Value", bound=Hashable)
 
@@ -67,6 +68,22 @@ class ReleaseRecord(NamedTuple):
 
     actor: str
     reason: str
+
+
+class Reinstatement(NamedTuple):
+    """Event `seq` reversed the release `released_seq`. The last two fields describe that release."""
+
+    seq: int
+    actor: str
+    reason: str
+    released_seq: int
+    release: ReleaseRecord
+    dated_release: Released
+
+    @classmethod
+    def from_plain(cls, plain: Any) -> Reinstatement:
+        seq, actor, reason, released_seq, release, dated_release = plain
+        return cls(seq, actor, reason, released_seq, ReleaseRecord(*release), Released(*dated_release))
 
 
 class OccupiedRoom(NamedTuple):

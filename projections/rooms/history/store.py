@@ -29,7 +29,7 @@ from projections.rooms.domain.requirements import ANY, NO_SUCH_ROOM, Requirement
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, occupied, requested_times
 from projections.rooms.domain.transaction_ids import KEY_BYTES, key_of, request_id_of, transaction_id_of
 from projections.rooms.events import NAME
-from projections.rooms.history.records import AllocationVersion, RoomReassignment
+from projections.rooms.history.records import AllocationVersion, Reinstatement, RoomReassignment
 from projections.rooms.history.records import InternedValues as InternedValues
 from projections.rooms.history.records import MoveRecord as MoveRecord
 from projections.rooms.history.records import NonRequestEvent as NonRequestEvent
@@ -62,7 +62,7 @@ closed      the proposal or allocation ended when its term was closed
 """
 
 NOTE: Final = 0
-KINDS: Final = ("", "Reserved", "Denied", "Confirmed", "Rejected", "Expired", "Released")
+KINDS: Final = ("", "Reserved", "Denied", "Confirmed", "Rejected", "Expired", "Released", "Reinstated")
 """Types of events that concern one request, indexed by `RequestHistory.kinds`. Any other event is stored as a
 `NonRequestEvent`.
 """
@@ -133,6 +133,8 @@ class RequestHistory:
         """The room changes made by corrections, in log order."""
         self.dated_releases: dict[int, events.Released] = {}
         """The releases that left earlier meetings alone or were made by an import, by row; see `past_placements`."""
+        self.reinstatements: dict[int, list[Reinstatement]] = {}
+        """The releases that were reversed, by row. Because of them, use `ending_at` to ask about an earlier event."""
         self.unsatisfiable: set[int] = set()
         """The rows of the denied requests that no room of their term could satisfy."""
         self.dismissed: dict[int, int] = {}
@@ -202,6 +204,8 @@ class RequestHistory:
             self._attributed_seqs.append(self.seq)
             self._attribution_numbers.append(self.attributions.number(Attribution(*entry.body[-1])))
         if kind := _KIND_NUMBERS.get(entry.type):
+            if type(record) is events.Reinstated:
+                return kind, self._reinstate(entry, record)
             return kind, self._apply_ending(entry, record) if entry.type in _ENDINGS else self._add_request(
                 entry, record
             )
@@ -282,13 +286,30 @@ class RequestHistory:
         self.result[row] = _ENDINGS[entry.type]
         if type(record) is events.Released:
             self._release[row] = self._releases.number(ReleaseRecord(entry.actor, record.reason))
-            if record.at is not None or record.by_import:
+            if record.at is not None or record.by_import or row in self.dated_releases:
                 self.dated_releases[row] = record
         else:
             self.answered[row] = self.seq
         if type(record) is not events.Confirmed:
             self.ended[row] = self.seq
             del self._active_rows[transaction]
+        return row
+
+    def _reinstate(self, entry: LogEntry, record: events.Reinstated) -> int:
+        """Reverse a request's release, and return its row index."""
+        rows = self.rows_with(transaction_id_of(entry.request_id))
+        row = max(row for row in rows if self.asker_of(row).faculty_id == record.faculty_id)
+        self.reinstatements.setdefault(row, []).append(
+            Reinstatement(
+                self.seq, entry.actor, record.reason, self.ended[row], self.release(row), self.dated_releases[row]
+            )
+        )
+        self.ended[row], self.result[row] = 0, _ENDINGS["Confirmed"]
+        self._active_rows[record.faculty_id, entry.request_id] = row
+        # Others may have had its rooms in the meantime, so it becomes their latest occupant again.
+        term = self.terms[self.wish_of(row).term]
+        for room, mark in _marks_of(term, row, self.placements(row, self.seq)):
+            term.moved.setdefault(room, []).append(RoomReassignment(self.seq, mark, is_given=True))
         return row
 
     def _apply_correction(self, correction: events.Corrected) -> dict[str, Any]:
@@ -346,10 +367,7 @@ class RequestHistory:
         term.shared.update(
             placement.room for placement in placements if requirements.times or placement.times != ALWAYS
         )
-        old_marks, new_marks = (
-            {(room, 2 * row + (as_lab and term.catalog.rooms[room].kind != LAB)) for room, _, as_lab in version}
-            for version in (old_placements, placements)
-        )
+        old_marks, new_marks = _marks_of(term, row, old_placements), _marks_of(term, row, placements)
         return [
             (room, RoomReassignment(self.seq, mark, (room, mark) in new_marks))
             for room, mark in sorted(old_marks ^ new_marks)
@@ -380,6 +398,7 @@ class RequestHistory:
             tuple(self.dated_releases.items()),
             tuple(sorted(self.unsatisfiable)),
             tuple(self.dismissed.items()),
+            tuple((row, tuple(reinstatements)) for row, reinstatements in self.reinstatements.items()),
         )
         return (
             tuple(bytes(memoryview(getattr(self, name))) for name in _COLUMNS),
@@ -406,7 +425,8 @@ class RequestHistory:
         columns, tables, interned, catalogs, terms, versions, moves, self.epochs, self._extensions, *later_fields = map(
             list, plain
         )
-        releases, unsatisfiable, dismissed = later_fields[0] if later_fields else ((), (), ())
+        releases, unsatisfiable, dismissed, reinstatements = later_fields[0] if later_fields else ((), (), (), ())
+        self.reinstatements = {row: list(map(Reinstatement.from_plain, saved)) for row, saved in reinstatements}
         self.dated_releases = {row: events.Released(*fields) for row, fields in releases}
         self.unsatisfiable, self.dismissed = set(unsatisfiable), dict(dismissed)
         for name, data in zip(_COLUMNS, columns, strict=True):
@@ -489,10 +509,28 @@ class RequestHistory:
 
     def past_placements(self, row: int, seq: int) -> Placements:
         """Return the meetings that keep their rooms although the request was released, as of event `seq`."""
-        released_times = self.dated_releases.get(row)
-        if released_times is None or released_times.at is None or seq < self.ended[row]:
+        release = self.dated_release_at(row, seq)
+        if release is None or release.at is None:
             return ()
-        return remaining_after_release(self.placements(row, seq), Times.during(released_times.at))
+        return remaining_after_release(self.placements(row, seq), Times.during(release.at))
+
+    def ending_at(self, row: int, seq: int) -> int:
+        """Return the event because of which a request had no rooms after event `seq`, or 0 if it had not ended."""
+        if row in self.reinstatements and (reinstatement := self._reinstatement_after(row, seq)):
+            return reinstatement.released_seq
+        return self.ended[row] if self.ended[row] <= seq else 0
+
+    def dated_release_at(self, row: int, seq: int) -> events.Released | None:
+        """Return the release that was in force after event `seq`, if it is one of `dated_releases`."""
+        if reinstatement := self._reinstatement_after(row, seq):
+            return reinstatement.dated_release
+        is_released = RESULTS[self.result[row]] == RELEASED and self.ended[row] <= seq
+        return self.dated_releases.get(row) if is_released else None
+
+    def _reinstatement_after(self, row: int, seq: int) -> Reinstatement | None:
+        """Return the later reversal of a release that was in force after event `seq`."""
+        reinstatements = self.reinstatements.get(row, ())
+        return next((later for later in reinstatements if later.released_seq <= seq < later.seq), None)
 
     def placed_times(self, row: int, position: int, seq: int) -> Times:
         """Return the times at which a request has the room at `position` after event `seq`."""
@@ -575,8 +613,13 @@ class RequestHistory:
         mobile_from = classrooms + labs
         return RoomSelection(positions[:classrooms], positions[classrooms:mobile_from], positions[mobile_from:])
 
-    def release(self, row: int) -> ReleaseRecord:
-        """Return the actor and reason of a request's release."""
+    def release(self, row: int, seq: int | None = None) -> ReleaseRecord:
+        """Return the actor and reason of a request's last release, or of its release or reinstatement `seq`."""
+        for reinstatement in self.reinstatements.get(row, ()):
+            if seq == reinstatement.released_seq:
+                return reinstatement.release
+            if seq == reinstatement.seq:
+                return ReleaseRecord(reinstatement.actor, reinstatement.reason)
         return self._releases.values[self._release[row]]
 
     def hours(self, row: int) -> Hours:
@@ -609,6 +652,8 @@ class RequestHistory:
             )
         else:
             marks = self._latest_occupant(proposal_marks[end - 1 : end], reassignments)
+        if self.reinstatements:
+            return [mark for mark in marks if not self.ending_at(mark // 2, seq)]
         return [mark for mark in marks if not 0 < ended_seqs[mark // 2] <= seq]
 
     def holder(self, position: int, mark: int, seq: int) -> OccupiedRoom:
@@ -677,6 +722,11 @@ class RequestHistory:
     def _extended_us(self, seq: int) -> int:
         """Return the total time in µs by which server outages had postponed proposal deadlines as of event `seq`."""
         return self._extensions[bisect_right(self._extensions, seq, key=itemgetter(0)) - 1][1]
+
+
+def _marks_of(term: TermRoomHistory, row: int, placements: Placements) -> set[tuple[int, int]]:
+    """Return the position of each of a request's rooms, with the request's mark there (see `TermRoomHistory`)."""
+    return {(room, 2 * row + (as_lab and term.catalog.rooms[room].kind != LAB)) for room, _, as_lab in placements}
 
 
 def _shared_room_occupants(proposal_marks: Sequence[int], reassignments: Sequence[RoomReassignment]) -> Iterable[int]:

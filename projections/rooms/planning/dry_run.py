@@ -10,6 +10,7 @@ from projections.rooms.commands import (
     Amendment,
     Answer,
     Change,
+    Command,
     Correct,
     CorrectPlacements,
     Proposal,
@@ -127,7 +128,13 @@ class DryRun:
 
     def release(self, transaction_id: str, faculty_id: int) -> None:
         release = Release(transaction_id, faculty_id, faculty_actor(faculty_id), "", since=self.since)
-        self._evolve(self._machine.decide(release, self._now_us))
+        self.execute(release)
+
+    def execute(self, command: Command) -> object:
+        """Decide and apply any command, and return its answer."""
+        decision = self._machine.decide(command, self._now_us)
+        self._evolve(decision)
+        return decision.answer
 
     def _evolve(self, decision: Decision) -> None:
         for event in decision.events if isinstance(decision, Accepted) else ():

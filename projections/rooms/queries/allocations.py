@@ -323,7 +323,7 @@ class AllocationHistory:
         return {term: sorted(term_rows, key=history.answered.__getitem__) for term, term_rows in rows.items()}
 
     def _room_versions(self, row: int) -> Sequence[_AllocationVersion]:
-        """Return an allocation's rooms at its confirmation and after each correction."""
+        """Return an allocation's rooms at its confirmation and after each correction, reversed release and reversal."""
         history, versions = self._history, self._history.versions.get(row, ())
         original = versions[0].placements if versions else ()
         original_requirements = history.wish_at(row, 0).fit if versions else None
@@ -334,6 +334,10 @@ class AllocationHistory:
             catalog = history.terms[history.wish_of(row).term].catalog_at(seq)
             rooms = RoomSelection(*selection_of(catalog, placements))
             versions_of_rooms.append(_AllocationVersion(seq, rooms, placements, history.wish_at(row, seq).fit))
+        for reinstatement in history.reinstatements.get(row, ()):
+            index = sum(version.seq < reinstatement.seq for version in versions_of_rooms)
+            reinstated = versions_of_rooms[index - 1]._replace(seq=reinstatement.seq)
+            versions_of_rooms[index:index] = _AllocationVersion(reinstatement.released_seq, _NO_ROOMS), reinstated
         return versions_of_rooms
 
     def _current_version(self, row: int) -> _AllocationVersion:
@@ -388,7 +392,11 @@ class AllocationHistory:
         if (note := history.note(seq)) is not None:
             return note.actor, dict(note.body).get("reason")
         row = history.subjects[seq - 1]
-        return history.release(row) if seq == history.ended[row] else (faculty_actor(history.asker_of(row)[0]), None)
+        return (
+            history.release(row, seq)
+            if seq > history.answered[row]
+            else (faculty_actor(history.asker_of(row)[0]), None)
+        )
 
     def _allocation(self, row: int) -> Allocation:
         history = self._history
@@ -484,11 +492,11 @@ class AllocationHistory:
         """
         old_version, new_version = steps[0][0], steps[-1][1]
         if self._today is not None and (old_version.placements or new_version.placements):
-            is_added_or_ended = not old_version.seq or new_version.seq == self._history.ended[row]
+            is_added_or_ended = old_version.rooms is _NO_ROOMS or new_version.rooms is _NO_ROOMS
             day = self._today if is_added_or_ended else self._first_affected_day(term, old_version, new_version)
             old_version, new_version = self._from_day(row, old_version, day), self._from_day(row, new_version, day)
         old_positions, new_positions = set(old_version.positions), set(new_version.positions)
-        if not old_version.seq or (old_version.is_cancelled and new_positions):
+        if old_version.rooms is _NO_ROOMS or (old_version.is_cancelled and new_positions):
             change = ADDED
         elif new_version.seq == term.closed_seq:
             change = CLOSED

@@ -56,6 +56,7 @@ class AllocationsFromExport:
         self._faculties: dict[int, str] = {}
         self._proposals: dict[Transaction, Mapping[str, Any]] = {}
         self._active_allocations: dict[Transaction, Allocation] = {}
+        self._released_by_import: dict[Transaction, Allocation] = {}
         self._placements: dict[str, ExportedPlacements] = {}
 
     def take(self, event: Mapping[str, Any]) -> None:
@@ -93,7 +94,15 @@ class AllocationsFromExport:
             case "Rejected" | "Expired":
                 del self._proposals[_transaction(body)]
             case "Released":
-                _end(self._active_allocations.pop(_transaction(body)), RELEASED, event, body["reason"])
+                allocation = self._active_allocations.pop(_transaction(body))
+                if body.get("by_import"):
+                    self._released_by_import[_transaction(body)] = allocation
+                _end(allocation, RELEASED, event, body["reason"])
+            case "Reinstated":
+                allocation = self._released_by_import.pop(_transaction(body))
+                self._active_allocations[_transaction(body)] = allocation
+                allocation.state = CONFIRMED
+                allocation.ended = allocation.ended_by = allocation.reason = None
 
     def all(self) -> Iterator[Allocation]:
         """Yield all allocations, term by term."""

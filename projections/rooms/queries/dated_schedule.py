@@ -209,7 +209,7 @@ class _TermSchedule:
             yield from self._former_meetings(row, day)
 
     def _has_ended(self, row: int) -> bool:
-        return 0 < self._history.ended[row] <= self._seq
+        return bool(self._history.ending_at(row, self._seq))
 
     def _slots(self, placements: Placements, hours: Hours, day: date) -> list[_Slot]:
         return [

@@ -9,7 +9,7 @@ from projections.rooms.domain.effects import Booking, BookingEffect, effect_betw
 from projections.rooms.domain.periods import NEVER, Times
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.events import Corrected, TermDated
-from projections.rooms.history.store import CONFIRMED, RELEASED, RESULTS, RequestHistory
+from projections.rooms.history.store import CONFIRMED, KINDS, RESULTS, RequestHistory
 
 
 def effects_of_event(history: RequestHistory, seq: int, today: date | None = None) -> list[BookingEffect]:
@@ -25,8 +25,8 @@ def booking_at(history: RequestHistory, row: int, seq: int) -> Booking:
     """Return a confirmed request as it was after event `seq`."""
     parameters, released_times = history.wish_at(row, seq), NEVER
     term = history.terms[parameters.term]
-    if 0 < history.ended[row] <= seq:
-        release = history.dated_releases.get(row)
+    if history.ending_at(row, seq):
+        release = history.dated_release_at(row, seq)
         released_times = Times.during(release.at if release else None)
     return Booking(
         faculty_id=history.asker_of(row).faculty_id,
@@ -52,7 +52,7 @@ def _affected_rows(history: RequestHistory, seq: int) -> Iterable[int]:
     note = history.note(seq)
     if note is None:
         row = history.subjects[seq - 1]
-        return [row] if history.ended[row] == seq and RESULTS[history.result[row]] == RELEASED else []
+        return [row] if KINDS[history.kinds[seq - 1]] in ("Released", "Reinstated") else []
     if note.type == Corrected.__name__:
         return [row for row, versions in history.versions.items() if any(version.seq == seq for version in versions)]
     if note.type != TermDated.__name__:
@@ -62,5 +62,5 @@ def _affected_rows(history: RequestHistory, seq: int) -> Iterable[int]:
     return [
         row
         for row in rows
-        if 0 < history.answered[row] < seq and (not 0 < history.ended[row] < seq or row in history.dated_releases)
+        if 0 < history.answered[row] < seq and (not history.ending_at(row, seq) or history.dated_release_at(row, seq))
     ]

@@ -11,7 +11,7 @@ from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, occupied
 from projections.rooms.events import Corrected, TermDated
-from projections.rooms.history.store import KINDS, RequestHistory, TermRoomHistory
+from projections.rooms.history.store import RequestHistory, TermRoomHistory
 
 
 class EventFilter:
@@ -93,7 +93,7 @@ class EventFilter:
         if self._room is None and self._day is None:
             return True
         scope = ALWAYS
-        if KINDS[history.kinds[seq - 1]] == "Released" and (release := history.dated_releases.get(row)):
+        if release := history.dated_release_at(row, seq) or history.dated_release_at(row, seq - 1):
             scope = Times.during(release.at)  # earlier meetings were not cancelled
         return any(self._matches_times(row, seq, times & scope) for times in self._times_by_room(row, seq).values())
 

@@ -50,7 +50,7 @@ class EventLogReader:
         if note := history.note(seq):
             return LogEvent(*event_position, note.type, note.actor, None, dict(note.body))
         kind, row = KINDS[history.kinds[seq - 1]], history.subjects[seq - 1]
-        return LogEvent(*event_position, kind, self._actor(kind, row), history.decided[row], {})
+        return LogEvent(*event_position, kind, self._actor(kind, row, seq), history.decided[row], {})
 
     def events(
         self,
@@ -122,14 +122,14 @@ class EventLogReader:
             ):
                 yield seq
 
-    def _actor(self, event_type: str, row: int) -> str:
+    def _actor(self, event_type: str, row: int, seq: int) -> str:
         """Return the actor of a request's event.
 
-        This is its faculty (requirement A18), except for expirations and releases.
+        This is its faculty (requirement A18), except for expirations, releases and reinstatements.
         """
         history = self._history
         if event_type == "Expired":
             return SYSTEM_ACTOR
-        if event_type == "Released":
-            return history.release(row).actor
+        if event_type in ("Released", "Reinstated"):
+            return history.release(row, seq).actor
         return faculty_actor(history.asker_of(row).faculty_id)

@@ -305,7 +305,7 @@ class PlacementQuery:
     def _confirmed_sections(self, marks: Iterable[int]) -> list[PlacedSection]:
         history, seq = self._history, self._seq
         answered_rows = (row for row in sorted({mark // 2 for mark in marks}) if 0 < history.answered[row] <= seq)
-        return [self._section(row) for row in answered_rows if not 0 < history.ended[row] <= seq]
+        return [self._section(row) for row in answered_rows if not history.ending_at(row, seq)]
 
     def _section(self, row: int) -> PlacedSection:
         history, seq, rooms = self._history, self._seq, self._catalog.rooms
@@ -313,8 +313,9 @@ class PlacementQuery:
         hours = requirements.times
         revisions = [version.seq for version in history.versions.get(row, ())[1:] if version.seq <= seq]
         unplaced_dates = DatedTimes(unplaced_times(placements, hours), hours, self.calendar) if revisions else None
-        if past_placements := history.past_placements(row, seq):
-            placements, released_times = past_placements, Times.during(history.dated_releases[row].at)
+        past_placements, release = history.past_placements(row, seq), history.dated_release_at(row, seq)
+        if past_placements and release is not None:
+            placements, released_times = past_placements, Times.during(release.at)
             unplaced_dates = unplaced_dates and unplaced_dates._replace(stored=unplaced_dates.stored - released_times)
         room_placements = [
             RoomPlacement(rooms[room].id, DatedTimes(times, hours, self.calendar)) for room, times, _ in placements
@@ -333,7 +334,7 @@ class PlacementQuery:
             unplaced=unplaced_dates if unplaced_dates and unplaced_dates.times else None,
             over_capacity=too_small,
             revisions=revisions,
-            released_seq=history.ended[row] if past_placements else 0,
+            released_seq=history.ending_at(row, seq) if past_placements else 0,
         )
 
 

@@ -11,7 +11,7 @@ from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Move, Placement, Placements, meeting_periods, moved, rescheduled
 from projections.rooms.domain.requested_dates import seats_during
-from projections.rooms.domain.requirements import ANY, section_name
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.term_calendar import is_weekly, occupied
 from projections.rooms.domain.tuple_compatibility import all_fields
 from projections.rooms.events import Amended, Corrected
@@ -84,6 +84,28 @@ def inverse_of(history: RequestHistory, seq: int, transaction_id: str, actor: st
     return command
 
 
+def reversal_to(
+    history: RequestHistory, row: int, seq: int
+) -> tuple[Amendment | None, tuple[Change | PlacementChange, ...]]:
+    """Return the amendment and changes of an exact correction that returns a request to its state after event `seq`."""
+    old_requirements, requirements = history.wish_at(row, seq).fit or ANY, history.wish_of(row).fit or ANY
+    old_placements = history.placements(row, seq)
+    placements = rescheduled(history.placements(row, history.seq), requirements.times, old_requirements.times)
+    moves = list(_paired(_difference(placements, old_placements), _difference(old_placements, placements)))
+    amendment = _amendment(history, row, requirements, old_requirements)
+    catalog = history.terms[history.wish_of(row).term].catalog
+    reversal = _Reversal(amendment, moves, old_requirements.times, old_placements)
+    return amendment, tuple(_changes(history, catalog, row, reversal))
+
+
+def _amendment(history: RequestHistory, row: int, current: Requirements, wanted: Requirements) -> Amendment | None:
+    if current == wanted:
+        return None
+    ids = history.asker_of(row).faculty_id, history.transaction_id(row)
+    _, _, seats, hours, weeks, other_fields = all_fields(Amended.between(ids, current, wanted))
+    return Amendment(*ids, seats=seats, hours=hours, weeks=weeks, **dict(other_fields))
+
+
 def _check_positions(term: TermRoomHistory, seq: int, rooms: Iterable[int]) -> None:
     """Raise UndoRefused if a new room list has other rooms at these positions, as it may in a term without requests."""
     for room in rooms:
@@ -144,11 +166,7 @@ def _reversal(history: RequestHistory, seq: int, row: int) -> _Reversal:
         )
         if is_refilled or (destination is not None and _times(current_placements, destination).overlaps(times)):
             raise conflict
-    ids = history.asker_of(row).faculty_id, history.transaction_id(row)
-    amendment = None
-    if old_requirements != new_requirements:
-        _, _, seats, hours, weeks, other_fields = all_fields(Amended.between(ids, new_requirements, old_requirements))
-        amendment = Amendment(*ids, seats=seats, hours=hours, weeks=weeks, **dict(other_fields))
+    amendment = _amendment(history, row, new_requirements, old_requirements)
     _check_capacity(history, seq, row, moves)
     return _Reversal(amendment, moves, old_requirements.times, moved(current_placements, moves))
 

@@ -112,14 +112,16 @@ class Term:
     - `closures`: the times at which a single room is closed, unless that is always; such a room counts as shared
     - `requested`: the original requirements of amended requests, to recognize retries
     - `past`: the meetings that released allocations had before the day of their release
+    - `reinstatable`: the allocations that an import released since the term's rooms and dates last changed, each with
+      its former entry in `split`, or an empty one
     - `neighbors`: the open terms whose dates overlap this one's, and which therefore share its rooms
     """
 
     __slots__ = (
         "alerts", "catalog", "closed", "closures", "confirmed", "confirmed_classrooms", "confirmed_labs", "free",
         "held", "held_classrooms", "held_labs", "holds", "is_listed", "long_ids", "mobile", "name", "neighbors",
-        "number", "opener", "past", "requested", "shared_classrooms", "shared_labs", "split", "takers", "timetable",
-        "transactions",
+        "number", "opener", "past", "reinstatable", "requested", "shared_classrooms", "shared_labs", "split", "takers",
+        "timetable", "transactions",
     )  # fmt: skip
 
     def __init__(self, name: str, number: int, catalog: Catalog) -> None:
@@ -149,6 +151,7 @@ class Term:
         self.closures: dict[int, Times] = {}
         self.requested: dict[TransactionKey, Requirements] = {}
         self.past: dict[TransactionKey, SplitAllocation] = {}
+        self.reinstatable: dict[TransactionKey, SplitAllocation] = {}
         self.neighbors: list[Term] = []
 
     @property
@@ -162,6 +165,7 @@ class Term:
     def set_calendar(self, calendar: TermCalendar, allocations: Iterable[RoomSet]) -> None:
         """Rebuild the timetable for new dates. `allocations` has all holds and allocations, without `split` rooms."""
         self.timetable = Timetable(calendar)
+        self.reinstatable.clear()
         for rooms in allocations:
             if rooms.hours:
                 self.timetable.take(rooms.mask, rooms.hours)
@@ -198,6 +202,15 @@ class Term:
         for mask, times in self.occupied_by(past):
             self.timetable.take_during(mask, times)
             self.free &= ~mask
+
+    def reinstate(self, transaction: TransactionKey, rooms: RoomSet) -> None:
+        """Give a `reinstatable` allocation its split placements, and the `rooms` that it had at all its times."""
+        if (past := self.past.pop(transaction, None)) is not None:
+            for mask, times in self.occupied_by(past):
+                self.timetable.leave_during(mask, times)
+        split = self.reinstatable.pop(transaction)
+        splits = {transaction: split} if split.placements else {}
+        self.correct([(RoomSet(0, 0, 0, 0), rooms, transaction)], 0, 0, splits)
 
     def _forget_past_of_removed_rooms(self, catalog: Catalog) -> None:
         for transaction, past_placements in list(self.past.items()):
@@ -284,6 +297,7 @@ class Term:
         for room in [room for room in self.closures if not catalog.every >> room & 1]:
             self.remove_closure(room)
         self._forget_past_of_removed_rooms(catalog)
+        self.reinstatable.clear()
         self.catalog = catalog
         self.is_listed = True
         self.closed &= catalog.every
@@ -478,7 +492,7 @@ class Term:
 
     def dates_to_plain(self) -> tuple[Any, ...]:
         """Return the calendar, split allocations, closures and amended requests as plain data, or () without any."""
-        if self.calendar is None and not (self.split or self.closures or self.requested):
+        if self.calendar is None and not (self.split or self.closures or self.requested or self.reinstatable):
             return ()
         requested = sorted(self.requested, key=_key_order)
         return (
@@ -486,17 +500,19 @@ class Term:
             _splits_to_plain(self.split),
             tuple((room, self.closures[room].spans) for room in sorted(self.closures)),
             tuple((key, self.requested[key].stored(shortest=len(ANY))) for key in requested),
-            *([_splits_to_plain(self.past)] if self.past else ()),
+            *([_splits_to_plain(self.past)] if self.past or self.reinstatable else ()),
+            *([_splits_to_plain(self.reinstatable)] if self.reinstatable else ()),
         )
 
     def restore_dates(self, plain: Any) -> None:
         """Load the output of `dates_to_plain` into a term that has no allocations yet."""
-        calendar, split, closures, requested, *past = plain
+        calendar, split, closures, requested, *released = plain
         self.timetable = Timetable(calendar and TermCalendar.from_plain(*calendar))
         for key, allocation in _splits_from_plain(split):
             self.add_split(key, allocation)
-        for key, allocation in _splits_from_plain(chain(*past)):
+        for key, allocation in _splits_from_plain(chain(*released[:1])):
             self.add_past(key, allocation)
+        self.reinstatable = dict(_splits_from_plain(chain(*released[1:])))
         for room, spans in closures:
             self.add_closure(room, Times(spans))
         self.requested = {key: Requirements.from_stored(requirements) for key, requirements in requested}

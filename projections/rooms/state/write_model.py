@@ -42,7 +42,6 @@ Recorder = Callable[[Event, Body, int, int], None]
 
 _VERSIONS = events.VERSIONS
 _ADDED = events.ADDED
-_RELEASED_AT = events.Released._fields.index("at")
 
 
 class CurrentAllocation(NamedTuple):
@@ -105,6 +104,7 @@ class WriteModel:
             "Rejected": self._on_rejected,
             "Expired": self._on_expired,
             "Released": self._on_released,
+            "Reinstated": self._on_reinstated,
             "Corrected": self._on_corrected,
             "AlertRaised": self._on_alert_raised,
         }
@@ -195,12 +195,7 @@ class WriteModel:
         """Return the current requirements and placements of a confirmed, unreleased allocation."""
         outcome = self.finished(*taker)
         assert outcome is not None and outcome.ending == outcomes.CONFIRMED and not outcome.released_seq
-        split = self._terms_by_number[outcome.term].split.get(taker)
-        partial_placements = {} if split is None else {placement.room: placement for placement in split.placements}
-        return outcome.fit, tuple(
-            partial_placements.get(placement.room, placement)
-            for placement in initial_placements(outcome.rooms, outcome.hours)
-        )
+        return outcome.fit, placements_of(outcome, self._terms_by_number[outcome.term].split.get(taker))
 
     def occupants(self, term: Term) -> Iterator[tuple[CurrentAllocation, int, Times]]:
         """Yield each room of each allocation, proposal and past meeting, with the times of its placement."""
@@ -419,15 +414,29 @@ class WriteModel:
         term = self._terms_by_number[outcome.term]
         transaction = body[0], event.request_id
         rooms = unsplit_rooms(term, transaction, outcome)
-        released_at = body[_RELEASED_AT]
+        _, _, _, released_at, by_import = body
         past = (
             remaining_after_release(self.placements(transaction)[1], Times.during(released_at)) if released_at else ()
         )
+        # The releases of older imports have no attribution, and must leave the state's digest as it was.
+        if by_import and event.version > events.ATTRIBUTED:
+            term.reinstatable[transaction] = term.split.get(transaction, SplitAllocation((), is_weekly=False))
         term.remove_split(transaction)
         term.release(rooms)
         if past:
             term.add_past(transaction, SplitAllocation(past, is_weekly(outcome.hours)))
         self.sessions.replace(session_key(body[0], event.request_id), outcomes.pack_released(seq, outcome))
+
+    def _on_reinstated(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        transaction = body[0], event.request_id
+        outcome = self.finished(*transaction)
+        assert outcome is not None and outcome.released_seq, "only a released allocation can be reinstated"
+        term = self._terms_by_number[outcome.term]
+        split_rooms = {placement.room for placement in term.reinstatable[transaction].placements}
+        classrooms, labs, mobile = (tuple(room for room in kind if room not in split_rooms) for kind in outcome.rooms)
+        term.reinstate(transaction, rooms_of(term, classrooms, labs, mobile, outcome.hours))
+        term.begin(self.shares.begin(term.number, body[0], outcome.program_id))
+        self.sessions.replace(session_key(*transaction), outcomes.pack_released(0, outcome))
 
     def _on_alert_raised(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
         code, name = body
@@ -456,6 +465,15 @@ class WriteModel:
 def _unpacked_catalog(packed: bytes) -> Catalog:
     """Rebuild a stored catalog. Cached, because an import that is sent again repeats thousands of requests."""
     return Catalog.from_rows(CatalogRows(*msgpack.unpackb(packed, use_list=False)))
+
+
+def placements_of(outcome: TransactionOutcome, split: SplitAllocation | None) -> Placements:
+    """Return all placements of an allocation, given those that cover only some of its times."""
+    partial_placements = {} if split is None else {placement.room: placement for placement in split.placements}
+    return tuple(
+        partial_placements.get(placement.room, placement)
+        for placement in initial_placements(outcome.rooms, outcome.hours)
+    )
 
 
 def unsplit_rooms(term: Term, taker: TransactionKey, stored: TransactionOutcome) -> RoomSet:

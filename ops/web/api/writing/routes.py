@@ -6,6 +6,7 @@ from typing import Final
 
 from ops.web.api.endpoints import Endpoint
 from ops.web.api.writing.corrections import correct_term
+from ops.web.api.writing.import_undo import undo_import
 from ops.web.api.writing.releases import release_rooms
 from ops.web.api.writing.requests import answer_hold, request_rooms
 from ops.web.api.writing.section_import_endpoint import import_sections
@@ -14,6 +15,7 @@ _ERRORS: Final = (403, 404, 409)
 
 ENDPOINTS: Final = (
     Endpoint("PUT", "/terms/{term}/sections", import_sections, errors=_ERRORS),
+    Endpoint("DELETE", "/imports/{id}", undo_import, errors=_ERRORS),
     Endpoint("PUT", "/faculties/{f}/requests/{id}", request_rooms, errors=_ERRORS),
     Endpoint("PUT", "/faculties/{f}/requests/{id}/answer", answer_hold, errors=_ERRORS),
     Endpoint("DELETE", "/faculties/{f}/requests/{id}", release_rooms, errors=_ERRORS),

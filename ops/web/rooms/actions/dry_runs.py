@@ -6,10 +6,11 @@ web process never does. It must not use the read model, which another thread may
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing
 from datetime import date
 from pathlib import Path
+from typing import TypeVar
 
 from es.errors import EsError
 from es.log.base import LogHead
@@ -22,14 +23,21 @@ from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.rooms.services.correction_effects import BookingCommand, DryRun, dry_run
 from ops.terminal.exit_codes import CommandExit
 
+_Result = TypeVar("_Result")
+
 
 def dry_run_in_child(
     config: ClusterConfig, command: BookingCommand, history_head: LogHead, today: date
 ) -> DryRun | None:
     """Dry-run a correction on the state from `read_state`. Return None if no local log is readable."""
+    return from_state_in_child(config, history_head, lambda state: dry_run(state, command, today))
 
-    def read() -> Iterator[DryRun]:
-        yield dry_run(read_state(config, history_head), command, today)
+
+def from_state_in_child(config: ClusterConfig, history_head: LogHead, use: Callable[[Fold], _Result]) -> _Result | None:
+    """Call `use` in a child with the state from `read_state`. Return None if no local log is readable."""
+
+    def read() -> Iterator[_Result]:
+        yield use(read_state(config, history_head))
 
     try:
         with closing(SubprocessIterator(place_of(logs_here(config)), read, detached=True)) as child:

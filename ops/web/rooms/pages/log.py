@@ -20,7 +20,8 @@ from ops.text.meeting_times import hours_in_words
 from ops.text.placements import amendments_in_words, closure_updates_in_words, move_in_words
 from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
-from ops.web.rooms.actions.permissions import undo_actor
+from ops.web.rooms.actions.commands import operator_of
+from ops.web.rooms.actions.permissions import actor_for, undo_actor
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
 from ops.web.rooms.pages.log_filters import LogFilters
@@ -33,6 +34,7 @@ from ops.web.sessions import person_of
 from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.queries.effects import effects_of_event
 from projections.rooms.queries.event_log import LogEvent
+from projections.rooms.queries.import_changes import import_of_event
 from projections.rooms.queries.request_schedules import (
     Revision,
     closure_updates,
@@ -105,6 +107,7 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVeri
             after=await _map_at_event(seq, follower, map_builder, translate) if seq else None,
             proof=verifier.worst(), is_proving=verifier.is_proving, verify_command=_verify_command(verifier),
             may_undo=undo_actor(person_of(request), follower.history, seq) is not None,
+            import_id=_undoable_import(request, follower, seq),
         )  # fmt: skip
 
     @download
@@ -138,6 +141,14 @@ def routes(follower: LogFollower, map_builder: RoomMapBuilder, verifier: LogVeri
         return RedirectResponse(PATH, 303)
 
     return [Route(PATH, log), Route(f"{PATH}.{XLSX}", moves), Route(f"{PATH}/comprobar", prove, methods=["POST"])]
+
+
+def _undoable_import(request: Request, follower: LogFollower, seq: int) -> str | None:
+    """Return the id of the import that an event belongs to, if the user may change the event's request."""
+    person, event = person_of(request), follower.log.event(seq)
+    lifecycle = follower.requests.story(event.request) if event and event.request else None
+    actor = operator_of(person) if lifecycle is None else actor_for(person, lifecycle.faculty_id)
+    return None if actor is None else import_of_event(follower.history, seq)
 
 
 def _number(text: str) -> int | None:

@@ -27,7 +27,7 @@ KINDS: Final = {
     "proposed": ("Reserved",),
     "denied": ("Denied",),
     "answered": ("Confirmed", "Rejected", "Expired"),
-    "released": ("Released",),
+    "released": ("Released", "Reinstated"),
     "corrected": ("Corrected",),
     "terms": ("CatalogAdopted", "TermOpened", "TermRelisted", "TermDated", "Corrected", "TermClosed"),
     "names": ("FacultyRegistered", "ProgramRegistered"),
@@ -108,7 +108,7 @@ def event_in_words(event: LogEvent, follower: LogFollower, translate: Translatio
 def release_day(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
     """Return the day from which a release applies, or "" for one of the whole term and for any other event."""
     row = history.row_of(event.request) if event.type == "Released" and event.request is not None else None
-    release = None if row is None else history.dated_releases.get(row)
+    release = None if row is None else history.dated_release_at(row, event.seq)
     return date_in_words(parse_date(release.since), translate) if release and release.at is not None else ""
 
 

@@ -1,0 +1,138 @@
+"""Plan the commands that undo an import, by trying them on a copy of the state."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple
+from uuid import uuid4
+
+from es.replication.fold import Fold
+from nodes.rooms.clients.operator_client import RegistrarRequest, correction_request
+from nodes.rooms.wire.schema import ReinstateRequest, ReleaseRequest, Res
+from ops.text.reasons import IMPORT_UNDONE
+from projections.rooms.commands import NOT_FREE, OVERTAKEN, RELEASED, CorrectPlacements, Reinstate, Release, Result
+from projections.rooms.domain.attribution import Attribution
+from projections.rooms.machine import NAME, RoomsMachine
+from projections.rooms.planning.dry_run import DryRun
+from projections.rooms.queries.import_changes import ImportChange, ImportChanges, Obstacle, UndoAction
+
+BOOKINGS_PER_CORRECTION: Final = 50
+"""Few enough for one event, even if each booking has a long schedule."""
+
+
+class UndoStep(NamedTuple):
+    """A command, and the changes that it undoes."""
+
+    command: Release | Reinstate | CorrectPlacements
+    changes: Sequence[ImportChange]
+
+    def request(self, import_id: str) -> RegistrarRequest:
+        command, attribution = self.command, Attribution(undone_import_id=import_id)
+        if isinstance(command, CorrectPlacements):
+            return correction_request(command._replace(attribution=attribution))
+        fields = command.transaction_id, command.faculty_id, command.reason
+        if isinstance(command, Reinstate):
+            return ReinstateRequest(*fields, command.released_seq, attribution)
+        return ReleaseRequest(*fields, by_import=True, attribution=attribution)
+
+    def refused(self, answer: object) -> list[ImportChange]:
+        """Return the changes with their obstacle if `answer` is a refusal, and otherwise none."""
+        if not isinstance(answer, Result | Res) or answer.code == RELEASED:
+            return []
+        obstacle = Obstacle.REFUSED
+        if answer.code == NOT_FREE:
+            obstacle = Obstacle.ROOM_TAKEN
+        elif answer.code == OVERTAKEN:
+            obstacle = Obstacle.TERM_CHANGED if isinstance(self.command, Reinstate) else Obstacle.CHANGED_SINCE
+        return [change._replace(obstacle=obstacle) for change in self.changes]
+
+
+class UndoPlan(NamedTuple):
+    """The steps of an undo in order, and the changes that it leaves alone."""
+
+    steps: Sequence[UndoStep]
+    left_alone: Sequence[ImportChange]
+
+    def outcome(self, refused: Sequence[ImportChange] = ()) -> list[ImportChange]:
+        """Return every change, those with an obstacle first. `refused` are the ones that the servers refused."""
+        refused_keys = {change[:2] for change in refused}
+        undone = [change for step in self.steps for change in step.changes if change[:2] not in refused_keys]
+        return [*self.left_alone, *refused, *undone]
+
+
+def plan_undo(state: Fold, imported: ImportChanges, actors: Mapping[int, str]) -> UndoPlan:
+    """Plan an undo on `state`, which must be a copy. `actors` names who acts for each faculty."""
+    machine = state.machines[NAME]
+    assert isinstance(machine, RoomsMachine)
+    start, changes = DryRun(machine, state.seq, time.time_ns() // 1_000, {}), imported.changes
+    while True:
+        plan = _Attempt(start.copy(), imported.term, actors).run(changes)
+        # A section must end up with either its old or its new booking. Keeping one may block further rooms.
+        obstacles = _find_broken_replacements(plan)
+        if not obstacles:
+            return plan
+        changes = [change._replace(obstacle=obstacles.get(change[:2], change.obstacle)) for change in changes]
+
+
+def _find_broken_replacements(plan: UndoPlan) -> dict[tuple[UndoAction, int], Obstacle | None]:
+    """Return obstacles for the planned changes that would undo only one half of a replacement."""
+    blocked = {change.request: change for change in plan.left_alone if change.action == UndoAction.REINSTATE}
+    replaced_for_good = {request for change in plan.left_alone for request in change.replaces}
+    obstacles: dict[tuple[UndoAction, int], Obstacle | None] = {}
+    for change in (change for step in plan.steps for change in step.changes):
+        if change.action == UndoAction.REINSTATE and change.request in replaced_for_good:
+            obstacles[change[:2]] = Obstacle.SUCCESSOR_STAYS
+        for request in blocked.keys() & change.replaces:
+            obstacles[change[:2]] = Obstacle.PREDECESSOR_BLOCKED
+            obstacles[UndoAction.REINSTATE, request] = blocked[request].obstacle
+    return obstacles
+
+
+class _Attempt:
+    """Apply as many changes as possible to a dry run."""
+
+    def __init__(self, dry_run: DryRun, term: str, actors: Mapping[int, str]) -> None:
+        self._dry_run, self._term, self._actors = dry_run, term, actors
+        self._steps: list[UndoStep] = []
+
+    def run(self, changes: Sequence[ImportChange]) -> UndoPlan:
+        left_alone = [change for change in changes if change.obstacle is not None]
+        pending = [change for change in changes if change.obstacle is None]
+        # A refused change may succeed once another one has freed its room.
+        while pending:
+            refused = []
+            for action in UndoAction:
+                for actor in sorted(set(self._actors.values())):
+                    own = [item for item in pending if item.action == action and self._actors[item.faculty_id] == actor]
+                    size = BOOKINGS_PER_CORRECTION if action in (UndoAction.DISMISS, UndoAction.REVERSE) else 1
+                    for start in range(0, len(own), size):
+                        refused += self._try(own[start : start + size], actor)
+            is_stuck, pending = len(refused) == len(pending), refused
+            if is_stuck:
+                break
+        return UndoPlan(self._steps, left_alone + pending)
+
+    def _try(self, changes: Sequence[ImportChange], actor: str) -> list[ImportChange]:
+        """Apply changes in one step, as a swap of rooms needs, or else one by one. Return those that were refused."""
+        changes = [change._replace(obstacle=None) for change in changes]
+        step = UndoStep(self._command(changes, actor), changes)
+        refused = step.refused(self._dry_run.execute(step.command))
+        if not refused:
+            self._steps.append(step)
+        elif len(changes) > 1:
+            return [refusal for change in changes for refusal in self._try([change], actor)]
+        return refused
+
+    def _command(self, changes: Sequence[ImportChange], actor: str) -> Release | Reinstate | CorrectPlacements:
+        first = changes[0]
+        if first.action == UndoAction.WITHDRAW:  # without a day, so that no past meeting of the wrong list remains
+            return Release(first.transaction_id, first.faculty_id, actor, IMPORT_UNDONE, by_import=True)
+        if first.action == UndoAction.REINSTATE:
+            return Reinstate(first.transaction_id, first.faculty_id, actor, IMPORT_UNDONE, first.released_seq)
+        correction = CorrectPlacements(str(uuid4()), self._term, actor, IMPORT_UNDONE)
+        if first.action == UndoAction.DISMISS:
+            return correction._replace(dismisses=tuple((item.faculty_id, item.transaction_id) for item in changes))
+        amendments = tuple(change.amendment for change in changes if change.amendment is not None)
+        moves = tuple(move for change in changes for move in change.moves)
+        return correction._replace(changes=moves, amendments=amendments, exact=bool(amendments))

@@ -1,0 +1,64 @@
+"""Undo an import."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Annotated
+
+import msgspec
+from msgspec import Meta
+
+from ops.text.translations import texts_of
+from ops.web.api.endpoints import Input, Name
+from ops.web.api.handler_context import Call
+from ops.web.api.problems import ApiError, forbidden, unavailable
+from ops.web.rooms.actions.import_undo import may_undo_import, preview_undo, send_undo
+from projections.rooms.commands import TERM_CLOSED
+from projections.rooms.queries.import_changes import Obstacle, UndoAction, import_changes
+from projections.rooms.queries.undo import UndoRefused
+
+
+class ImportPath(Input):
+    id: Annotated[Name, Meta(description="The `import_id` of the import's result or events.")]
+    dry_run: Annotated[bool, Meta(description="Report the effects without changing anything.")] = False
+
+
+class UndoneChange(msgspec.Struct):
+    faculty_id: int
+    transaction_id: str
+    name: str
+    action: UndoAction
+    obstacle: Annotated[Obstacle | None, Meta(description="Why the booking is left alone, or null if it is not.")]
+
+
+class ImportUndoResult(msgspec.Struct):
+    term: str
+    changes: Annotated[list[UndoneChange], Meta(description="What no earlier call has undone.")]
+
+
+async def undo_import(call: Call, parameters: ImportPath) -> ImportUndoResult:
+    """Withdraw an import's new bookings, reverse its changes and reinstate the bookings that it released.
+
+    A booking that was changed since, or whose former room is taken, is left alone. After a 503, repeat the call.
+    """
+    api, import_id = call.api, parameters.id
+    try:
+        imported = import_changes(api.history, import_id)
+    except UndoRefused as refusal:
+        if refusal.conflict is not None:
+            raise ApiError(409, str(refusal), code=TERM_CLOSED) from None
+        raise ApiError(404, f"{refusal}. {texts_of('en')('import_undo.older')}", field="id") from None
+    if not may_undo_import(call.person, imported):
+        raise forbidden(f"the token {call.token.name} does not act for every faculty of this import")
+    if (plan := await preview_undo(api.config, api.history, imported, call.person)) is None:
+        raise unavailable("no log on this machine can be read")
+    record = partial(call.record, "undid an import", term=imported.term, id=import_id)
+    outcome = (
+        plan.outcome() if parameters.dry_run else await send_undo(api.commands, plan, import_id, record, call.person)
+    )
+    if outcome is None:
+        raise unavailable("the undo is incomplete, because the servers did not answer; repeat the call")
+    changes = [
+        UndoneChange(item.faculty_id, item.transaction_id, item.name, item.action, item.obstacle) for item in outcome
+    ]
+    return ImportUndoResult(imported.term, changes)

@@ -1,0 +1,58 @@
+"""/importaciones/ID/deshacer: preview and confirm the undo of an import."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from functools import partial
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import BaseRoute, Route
+
+from nodes.config.cluster import ClusterConfig
+from ops.text.actors import person_in_words
+from ops.web.rooms.actions.commands import CommandSender
+from ops.web.rooms.actions.import_undo import may_undo_import, preview_undo, send_undo
+from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.server import page, site_of, texts_in
+from ops.web.sessions import person_of
+from projections.rooms.queries.import_changes import import_changes
+from projections.rooms.queries.undo import UndoRefused
+
+
+def routes(config: ClusterConfig, follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
+    """Return the route of the page."""
+
+    async def undo(request: Request) -> Response:
+        person, translate, history = person_of(request), texts_in(request), follower.history
+        import_id = request.path_params["import_id"]
+        try:
+            imported = import_changes(history, import_id)
+        except UndoRefused as refusal:
+            if refusal.conflict is not None:
+                raise HTTPException(409, translate("import_undo.closed")) from None
+            raise HTTPException(404, f"{translate('import_undo.unknown')} {translate('import_undo.older')}") from None
+        if person is None or not may_undo_import(person, imported):
+            raise HTTPException(403)
+        if (plan := await preview_undo(config, history, imported, person)) is None:
+            raise HTTPException(503, translate("import_undo.no_log"))
+        changes, state = plan.outcome(), "preview" if plan.steps else "nothing"
+        if request.method == "POST" and plan.steps:
+            note = partial(site_of(request).people.note, person, "undid an import", term=imported.term, id=import_id)
+            outcome = await send_undo(sender, plan, import_id, note, person)
+            changes, state = ([], "incomplete") if outcome is None else (outcome, "done")
+        return page(
+            request,
+            "rooms/import_undo.html",
+            state=state,
+            term=imported.term,
+            imported_us=history.ts_us(imported.first_seq),
+            importer=person_in_words(history, imported.first_seq, translate),
+            counts=Counter(change.action if change.obstacle is None else "left_alone" for change in changes),
+            changes=changes,
+            faculties=history.faculties,
+        )
+
+    return [Route("/importaciones/{import_id}/deshacer", undo, methods=["GET", "POST"])]

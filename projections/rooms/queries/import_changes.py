@@ -1,0 +1,170 @@
+"""Find what an import changed, and what would reverse each change."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from enum import StrEnum
+from typing import NamedTuple
+
+from projections.rooms.commands import Amendment, Change, PlacementChange
+from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.history.store import CONFIRMED, DENIED, KINDS, RELEASED, RESULTS, RequestHistory
+from projections.rooms.queries.pending_decisions import names_of_row
+from projections.rooms.queries.undo import UndoRefused, reversal_to
+
+
+class UndoAction(StrEnum):
+    """What an undo does with a request, in the order in which the actions are carried out."""
+
+    WITHDRAW = "withdraw"
+    DISMISS = "dismiss"
+    REVERSE = "reverse"
+    REINSTATE = "reinstate"
+
+
+class Obstacle(StrEnum):
+    """Why an undo leaves a booking alone."""
+
+    CHANGED_SINCE = "changed_since"
+    BOOKED_AGAIN = "booked_again"
+    ROOM_TAKEN = "room_taken"
+    TERM_CHANGED = "term_changed"
+    PREDECESSOR_BLOCKED = "predecessor_blocked"
+    SUCCESSOR_STAYS = "successor_stays"
+    REFUSED = "refused"
+
+
+class ImportChange(NamedTuple):
+    """One change of an import that has not been undone.
+
+    - `request`: the request's number
+    - `replaces`: for a new booking, the numbers of the bookings that the import released in its favor
+    - `released_seq`: the release to reverse
+    - `amendment`, `moves`: the correction that reverses the import's corrections
+    """
+
+    action: UndoAction
+    request: int
+    faculty_id: int
+    transaction_id: str
+    name: str
+    obstacle: Obstacle | None = None
+    replaces: tuple[int, ...] = ()
+    released_seq: int = 0
+    amendment: Amendment | None = None
+    moves: tuple[Change | PlacementChange, ...] = ()
+
+
+class ImportChanges(NamedTuple):
+    """The changes that are left to undo. `first_seq` is the import's first event."""
+
+    import_id: str
+    term: str
+    first_seq: int
+    changes: Sequence[ImportChange]
+
+    @property
+    def faculty_ids(self) -> set[int]:
+        return {change.faculty_id for change in self.changes}
+
+
+def import_of_event(history: RequestHistory, seq: int) -> str | None:
+    """Return the id of the import that an event belongs to, or None."""
+    attribution = history.attribution(seq)
+    return attribution.import_id or None if attribution else None
+
+
+def last_import(history: RequestHistory) -> str | None:
+    """Return the id of the latest import that requested or changed anything, or None."""
+    for seq, attribution in reversed(list(history.attributed_events())):
+        if attribution.import_id and ((note := history.note(seq)) is None or note.type == "Corrected"):
+            return attribution.import_id
+    return None
+
+
+def import_changes(history: RequestHistory, import_id: str) -> ImportChanges:
+    """Return what an import changed and no undo has reversed yet. Raises UndoRefused."""
+    reader = _ImportReader(history, import_id)
+    rows = reader.affected_rows()
+    if not rows:
+        raise UndoRefused(f"the log has no change of an import with the id {import_id}")
+    term = history.terms[history.wish_of(rows[0]).term]
+    if term.closed_seq is not None:
+        raise UndoRefused(f"term {term.name} was closed by event {term.closed_seq}", term.closed_seq)
+    changes = [change for row in rows for change in reader.changes_of(row)]
+    return ImportChanges(import_id, term.name, min(reader.seqs), changes)
+
+
+class _ImportReader:
+    """Compare the requests of one import with their current state."""
+
+    def __init__(self, history: RequestHistory, import_id: str) -> None:
+        self._history = history
+        self.seqs: set[int] = set()
+        self._undo_seqs: set[int] = set()
+        for seq, attribution in history.attributed_events():
+            if attribution.import_id == import_id:
+                self.seqs.add(seq)
+            elif attribution.undone_import_id == import_id:
+                self._undo_seqs.add(seq)
+        self._later_sections: set[tuple[str, int, str]] = set()
+        """The sections that others have booked since the import began."""
+        for row in range(history.rows_until(min(self.seqs, default=history.seq)), len(history.decided)):
+            if history.result_of(row) == CONFIRMED and history.decided[row] not in self.seqs:
+                self._later_sections.update(self._sections(row))
+
+    def affected_rows(self) -> list[int]:
+        history = self._history
+        rows = {history.subjects[seq - 1] for seq in self.seqs if KINDS[history.kinds[seq - 1]]}
+        for row, versions in history.versions.items():
+            if any(version.seq in self.seqs for version in versions):
+                rows.add(row)
+        return sorted(rows)
+
+    def changes_of(self, row: int) -> Iterator[ImportChange]:
+        history = self._history
+        if history.decided[row] in self.seqs:
+            yield from self._new_request(row)
+            return
+        ended_seq = history.ended[row]
+        if ended_seq in self.seqs:
+            is_booked_again = not self._later_sections.isdisjoint(self._sections(row))
+            obstacle = Obstacle.BOOKED_AGAIN if is_booked_again else None
+            yield self._change(UndoAction.REINSTATE, row, obstacle)._replace(released_seq=ended_seq)
+        version_seqs = [version.seq for version in history.versions.get(row, ())]
+        first_seq = next((seq for seq in version_seqs if seq in self.seqs), None)
+        if first_seq is None or not self._undo_seqs.isdisjoint(version_seqs):
+            return
+        later_seqs = {seq for seq in (*version_seqs, ended_seq) if seq >= first_seq}
+        if not later_seqs <= self.seqs:
+            yield self._change(UndoAction.REVERSE, row, Obstacle.CHANGED_SINCE)
+            return
+        amendment, moves = reversal_to(history, row, first_seq - 1)
+        if amendment is not None or moves:
+            yield self._change(UndoAction.REVERSE, row)._replace(amendment=amendment, moves=moves)
+
+    def _new_request(self, row: int) -> Iterator[ImportChange]:
+        history = self._history
+        result, ended_seq = RESULTS[history.result[row]], history.ended[row]
+        if result == DENIED and row not in history.dismissed:
+            yield self._change(UndoAction.DISMISS, row)
+        if result not in (CONFIRMED, RELEASED) or ended_seq in self._undo_seqs or ended_seq in self.seqs:
+            return
+        is_corrected = any(version.seq not in self.seqs for version in history.versions.get(row, ()))
+        change = self._change(UndoAction.WITHDRAW, row, Obstacle.CHANGED_SINCE if is_corrected or ended_seq else None)
+        origin = Origin.from_stored((history.wish_at(row, 0).fit or ANY).origin)
+        # An origin names each earlier request by the event that confirmed it.
+        confirmations = [seq for seq in (origin.replaces if origin else ()) if 0 < seq <= history.seq]
+        earlier_rows = [history.subjects[seq - 1] for seq in confirmations if history.note(seq) is None]
+        yield change._replace(replaces=tuple(history.decided[earlier_row] for earlier_row in earlier_rows))
+
+    def _change(self, action: UndoAction, row: int, obstacle: Obstacle | None = None) -> ImportChange:
+        history = self._history
+        faculty_id, name = history.asker_of(row).faculty_id, " / ".join(names_of_row(history, row))
+        return ImportChange(action, history.decided[row], faculty_id, history.transaction_id(row), name, obstacle)
+
+    def _sections(self, row: int) -> set[tuple[str, int, str]]:
+        history = self._history
+        term, faculty_id = history.wish_of(row).term, history.asker_of(row).faculty_id
+        return {(term, faculty_id, name) for name in names_of_row(history, row)}
