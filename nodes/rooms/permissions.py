@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from nodes.rooms.principals import KINDS, Principal
+from nodes.rooms.principals import EVERY_PROGRAM, KINDS, Principal, principal
 from nodes.rooms.wire.schema import (
     CloseRequest,
     CorrectRequest,
     DatesRequest,
+    DirectoryRequest,
     OpenRequest,
     PlacementsRequest,
     ReinstateRequest,
@@ -18,11 +19,14 @@ from nodes.rooms.wire.schema import (
 )
 from nodes.transport.authorization import HEARTBEATS, NOTHING, REQUESTS, RolePermissions
 from projections.rooms.commands import Answer, Reserve
+from projections.rooms.directory.events import ImportStarted
+from projections.rooms.domain.limits import TEXT_CHARS_MAX
 
 PROGRAMS: Final = "programs"
 """Name of the listener on which a faculty serves its programs. It accepts only one message type."""
 
 
+_OF_FACULTIES: Final = (Reserve, Answer, ReleaseRequest, ReinstateRequest, CorrectRequest, PlacementsRequest)
 OF_OPERATORS: Final = (
     ReleaseRequest,
     ReinstateRequest,
@@ -45,10 +49,19 @@ ROLES: Final[RolePermissions] = _RoomsRoles(
     KINDS,
     {
         REQUESTS: {
-            "faculty": (Reserve, Answer, ReleaseRequest, ReinstateRequest, CorrectRequest, PlacementsRequest),
-            "operator": OF_OPERATORS,
+            "faculty": (
+                Reserve,
+                Answer,
+                ReleaseRequest,
+                ReinstateRequest,
+                CorrectRequest,
+                PlacementsRequest,
+                DirectoryRequest,
+            ),
+            "operator": (*OF_OPERATORS, Reserve, Answer, DirectoryRequest),
+            "web": (*OF_OPERATORS, Reserve, Answer, DirectoryRequest),
         },
-        HEARTBEATS: dict.fromkeys(("server", "faculty", "operator", "auditor"), NOTHING),
+        HEARTBEATS: dict.fromkeys(("server", "faculty", "web", "operator", "auditor"), NOTHING),
         PROGRAMS: {"program": NOTHING},
     },
 )
@@ -63,16 +76,53 @@ _ACTIONS: Final[Mapping[type, str]] = {
     CorrectRequest: "change room allocations",
     PlacementsRequest: "change room allocations",
     DatesRequest: "set the dates of a term",
+    DirectoryRequest: "change the directory",
 }
 
 
-def why_forbidden(peer: Principal, request: ServerRequest, faculty_id: int | None) -> str | None:
+def acting_principal(peer: Principal, request: ServerRequest) -> Principal:
+    """Return the role that an authorized request names, or else the owner of its sender's key."""
+    attribution = request.attribution
+    return principal(attribution.role) if attribution is not None and attribution.role else peer
+
+
+def why_forbidden(peer: Principal | None, request: ServerRequest, faculty_id: int | None) -> str | None:
     """Return the reason why a client may not send this request to a server, or None if it may.
 
-    `faculty_id` is the faculty that the transaction belongs to, if any. A faculty may act only for itself.
+    `peer` is None in a cluster without keys. `faculty_id` is the faculty that the transaction belongs to, if any.
+    A web interface names a role, and has that role's permissions. The primary then checks that the grant has the role.
     """
-    if not ROLES.may_ask(REQUESTS, peer, request):
+    attribution = request.attribution
+    if attribution is None or not attribution.names_person:
+        return None if peer is None else _why_not_permitted(peer, request, faculty_id)
+    if peer is not None and peer.kind not in ("web", "operator"):
+        return f"the key of {peer.kind} {peer.name} may not act for a person or token"
+    if not attribution.role:
+        return None if peer is None else _why_not_permitted(peer, request, faculty_id)
+    if peer is not None and peer.kind != "web":
+        return f"the key of {peer.kind} {peer.name} may not act as {attribution.role}"[:TEXT_CHARS_MAX]
+    try:
+        role = principal(attribution.role)
+    except ValueError as error:
+        return str(error)[:TEXT_CHARS_MAX]
+    if isinstance(request, DirectoryRequest) and not isinstance(request.change, ImportStarted):
+        return None  # everyone may sign out; the primary decides by the grant what else is allowed
+    if role == Principal("program", f"{faculty_id}/{EVERY_PROGRAM}") and isinstance(request, Reserve | Answer):
+        return None
+    if role.kind == "web":
+        return f"{role} is not a role"
+    return _why_not_permitted(role, request, faculty_id)
+
+
+def _why_not_permitted(peer: Principal, request: ServerRequest, faculty_id: int | None) -> str | None:
+    if not ROLES.may_ask(REQUESTS, peer, request) or (peer.kind != "faculty" and _lacks_required_field(peer, request)):
         return f"the key of {f'{peer.kind} {peer.name}'.rstrip()} may not {_ACTIONS[type(request)]}"
+    if isinstance(request, DirectoryRequest):
+        change = request.change
+        is_own = isinstance(change, ImportStarted) and set(map(str, change.faculty_ids)) == {peer.name}
+        if peer.kind == "faculty" and not is_own:
+            return f"the key of faculty {peer.name} may not change the directory, except to start an import of its own"
+        return None
     if isinstance(request, CorrectRequest):
         is_own = all(change.to == "" and str(change.faculty_id) == peer.name for change in request.changes)
         if peer.kind == "faculty" and not (is_own and not request.closes and not request.reopens):
@@ -88,3 +138,13 @@ def why_forbidden(peer: Principal, request: ServerRequest, faculty_id: int | Non
     if peer.kind == "faculty" and str(faculty_id) != peer.name:
         return f"the key of faculty {peer.name} may not act for faculty {faculty_id}"
     return None
+
+
+def _lacks_required_field(peer: Principal, request: ServerRequest) -> bool:
+    """Return whether an operator or web interface sends a request in a form that is reserved for others."""
+    if isinstance(request, Reserve):
+        return not request.by_name  # only a faculty's process knows its own program ids
+    if isinstance(request, Answer):
+        return request.attribution is None
+    # The actor of a change to bookings is a faculty or an operator, so a web interface must name one as its role.
+    return peer.kind == "web" and not isinstance(request, DirectoryRequest)

@@ -22,7 +22,10 @@ from projections.rooms.commands import (
     SetTermDates,
 )
 from projections.rooms.decisions import administration, corrections, open_term, reinstatement, reserve, term_dates
+from projections.rooms.decisions.attributed_commands import decide_attributed
+from projections.rooms.decisions.directory_changes import change_directory
 from projections.rooms.decisions.reserve import DecisionSettings
+from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -70,7 +73,12 @@ class RoomsMachine:
         return machine
 
     def decide(self, command: Any, now_us: int) -> Decision:
-        """Decide a `commands.Command` without modifying the state. Invalid values are refused, never raised."""
+        """Decide a command without modifying the state. Invalid values are refused, never raised."""
+        if getattr(command, "attribution", None) is not None:
+            return decide_attributed(self.inventory.directory, command, now_us, self._decide)
+        return self._decide(command, now_us)
+
+    def _decide(self, command: Any, now_us: int) -> Decision:
         match command:
             case Reserve():
                 return reserve.reserve(self.inventory, self.settings, command, now_us)
@@ -91,6 +99,8 @@ class RoomsMachine:
                 return corrections.correct(self.inventory, self.settings, command)
             case SetTermDates():
                 return term_dates.set_term_dates(self.inventory, self.settings, command)
+            case ChangeDirectory():
+                return change_directory(self.inventory, self.settings.bounds, command, now_us)
             case RaiseAlert():
                 return administration.raise_alert(self.inventory, command)
         raise AssertionError(f"not a command of the rooms application: {command!r}")

@@ -1,4 +1,4 @@
-"""Send a request directly to the servers: release rooms, or open, date, correct or close a term."""
+"""Send a request directly to the servers: release rooms, administer a term, or change the directory."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ from nodes.rooms.wire.messages import NOT_RETRIED
 from nodes.rooms.wire.older_releases import too_old_refusal
 from nodes.rooms.wire.schema import (
     CorrectRequest,
+    DirectoryRequest,
     DroppedMessage,
     InvalidMessage,
     PlacementsRequest,
@@ -46,7 +47,7 @@ shorter, because a request without enough time for a reply leaves the outcome un
 PAUSE_S: Final = 0.1
 """Pause between rounds while there is no primary."""
 
-RegistrarRequest: TypeAlias = ReleaseRequest | ReinstateRequest | TermRequest
+RegistrarRequest: TypeAlias = ReleaseRequest | ReinstateRequest | TermRequest | DirectoryRequest
 Request: TypeAlias = RegistrarRequest | Reserve | Answer
 """Any request to a server. A client with a faculty's key may also reserve rooms and answer proposals."""
 

@@ -44,7 +44,8 @@ RELEASE: Final = "release"
 CLOSE: Final = "close"
 OPEN: Final = "open"
 CORRECT: Final = "correct"
-VERBS: Final = (RELEASE, CLOSE, OPEN, CORRECT)
+DIRECTORY: Final = "directory"
+VERBS: Final = (RELEASE, CLOSE, OPEN, CORRECT, DIRECTORY)
 """Administrative requests, which are not part of a transaction."""
 
 PATTERNS: Final = ("async", "lbb")
@@ -55,6 +56,7 @@ REGISTRAR_STATUSES: Final[Mapping[str, tuple[str, ...]]] = {
     CLOSE: (ACCEPTED, INVALID, UNAVAILABLE),
     OPEN: (ACCEPTED, INVALID, UNAVAILABLE),
     CORRECT: (ACCEPTED, INVALID, UNAVAILABLE),
+    DIRECTORY: (ACCEPTED, INVALID, UNAVAILABLE),
 }
 """Possible statuses by administrative operation. Success is CANCELED for a release, and ACCEPTED for the others."""
 

@@ -21,6 +21,7 @@ from nodes.rooms.wire.schema import (
     CloseRequest,
     CorrectRequest,
     DatesRequest,
+    DirectoryRequest,
     DroppedMessage,
     InvalidMessage,
     OpenRequest,
@@ -45,6 +46,8 @@ from projections.rooms.commands import (
     Reserve,
     RoomPeriod,
 )
+from projections.rooms.directory.events import DIRECTORY_TYPES
+from projections.rooms.directory.grants import Grant
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.periods import Period
@@ -71,6 +74,7 @@ _TAGS: Final[dict[str, Any]] = {
     "correct": CorrectRequest,
     "placements": PlacementsRequest,
     "dates": DatesRequest,
+    "directory": DirectoryRequest,
     "settled": TermChangeReply,
 }
 _REQUIREMENTS_INDEX: Final = {
@@ -100,6 +104,9 @@ def tagged(message: Any) -> tuple[Any, ...]:
     """Convert a message to a tuple of its type tag and fields."""
     if type(message) is Res and isinstance(reason := message.reason, DetailedReason):
         return ("res", *message[:3], (str(reason), reason.code, reason.values), *message[4:])
+    if type(message) is DirectoryRequest:
+        change = message.change
+        return ("directory", message.transaction_id, (type(change).__name__, change), message.attribution)
     return (_TAG_OF[type(message)], *message)
 
 
@@ -130,6 +137,9 @@ def untagged(tagged_message: tuple[Any, ...]) -> Any:
         fields[6] = None if fields[6] is None else tuple(starmap(Period, fields[6]))
         fields[7] = tuple(starmap(Amendment, fields[7]))
         fields[10] = tuple(starmap(RoomPeriod, fields[10]))
+    elif tag == "directory":
+        name, values = fields[1]
+        fields[1] = DIRECTORY_TYPES[name]._make([Grant(*values[0])] if name == "GrantCreated" else values)
     elif tag == "open":
         rooms = [Room(*room) for room in fields[2]]
         fields[2] = tuple(room._replace(kept_for=tuple(starmap(OwningFaculty, room.kept_for))) for room in rooms)

@@ -64,7 +64,7 @@ def generate_reader(kind: type[Any], steps: Sequence[ReadStep]) -> Callable[[Map
             otherwise = "" if default is REQUIRED else f" if {name!r} in fields else default_{position}"
             lines.append(f"value_{position} = read_{position}(fields[{name!r}]){otherwise}")
     namespace["Simple"] = defstruct(kind.__name__, simple_fields, kw_only=True)
-    lines.append(f"return build(({', '.join(values)},))")
+    lines.append(f"return build(({''.join(f'{value}, ' for value in values)}))")
     return _define("read", "fields", lines if simple_fields else lines[1:], namespace)
 
 

@@ -26,6 +26,7 @@ from projections.rooms.commands import (
     RoomPeriod,
 )
 from projections.rooms.decisions.field_validation import spoken
+from projections.rooms.directory.events import DirectoryChange
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.limits import TEXT_CHARS_MAX
@@ -240,6 +241,14 @@ class TermChangeReply(NamedTuple):
     days: Days | None = None
 
 
+class DirectoryRequest(NamedTuple):
+    """A request to change the directory (wire type DIR). Its reply is a `Res`, with a receipt if it succeeds."""
+
+    transaction_id: str
+    change: DirectoryChange
+    attribution: Attribution | None = None
+
+
 class InvalidMessage(NamedTuple):
     """A malformed message with a readable transaction id. `field` is the wire name of the invalid field."""
 
@@ -274,6 +283,6 @@ UNREADABLE_WHYS.
 
 Malformed: TypeAlias = InvalidMessage | DroppedMessage
 TermRequest: TypeAlias = CloseRequest | OpenRequest | CorrectRequest | PlacementsRequest | DatesRequest
-ServerRequest: TypeAlias = Reserve | Answer | ReleaseRequest | ReinstateRequest | TermRequest
+ServerRequest: TypeAlias = Reserve | Answer | ReleaseRequest | ReinstateRequest | TermRequest | DirectoryRequest
 RegistrarAnswer: TypeAlias = TermClosedReply | TermChangeReply | Res
 AnyMessage: TypeAlias = ServerRequest | Proposal | RegistrarAnswer | ProgramRequest

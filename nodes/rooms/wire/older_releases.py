@@ -11,6 +11,7 @@ from typing import Final
 
 from nodes.rooms.wire.messages import (
     AnyMessage,
+    DirectoryRequest,
     PlacementsRequest,
     ProgramRequest,
     ReleaseRequest,
@@ -32,6 +33,8 @@ def needs_new_release(request: AnyMessage) -> bool:
     match request:
         case ProgramRequest(fit=Requirements() as requirements) | Reserve(fit=Requirements() as requirements):
             return bool(requirements.first or requirements.last or requirements.dates)
+        case DirectoryRequest():
+            return True
         case ReleaseRequest():
             return bool(request.first)
         case PlacementsRequest():

@@ -23,9 +23,11 @@ from projections.rooms.decisions.field_validation import (
 )
 from projections.rooms.decisions.prechecks import no_such_room, slip_in
 from projections.rooms.decisions.quotas import NOT_EXPIRED_YET, lack_for
+from projections.rooms.decisions.request_resolution import find_similar_program, resolve_request
 from projections.rooms.decisions.results import (
     accepted_result,
     denied_result,
+    not_activated_result,
     rejected_result,
     result_of,
     unknown_result,
@@ -36,6 +38,7 @@ from projections.rooms.decisions.results import expiry_of as expiry_of
 from projections.rooms.decisions.results import invalid as invalid
 from projections.rooms.decisions.results import timed_out as timed_out
 from projections.rooms.decisions.retries import repeat_finished, repeat_hold, without_past_rooms
+from projections.rooms.directory.events import ProgramAliased
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.limits import ID_MAX, Quotas
 from projections.rooms.domain.requested_dates import from_day, has_met, resolve_dates
@@ -84,9 +87,14 @@ def reserve(state: WriteModel, settings: DecisionSettings, command: Reserve, now
         return ReadResult(bad_field_result(command.transaction_id, field))
     request_id = request_id_of(command.transaction_id)
     hold = state.holds.find(command.faculty_id, request_id)
+    outcome = state.finished(command.faculty_id, request_id) if hold is None else None
+    sent_program_id = command.program_id
+    if state.directory.is_active:
+        command = resolve_request(state, command, outcome if hold is None else hold.reserved)
+    elif command.by_name:
+        return ReadResult(not_activated_result(command.transaction_id))
     if hold is not None:
         return repeat_hold(state, command, hold, now_us)
-    outcome = state.finished(command.faculty_id, request_id)
     if outcome is not None:
         decision = repeat_finished(state, command, outcome)
         if outcome.now is not None and settings.today is not None:
@@ -102,7 +110,25 @@ def reserve(state: WriteModel, settings: DecisionSettings, command: Reserve, now
         bad_name = _bad_new_name(state, command, request_id)
         if bad_name is not None:
             return ReadResult(bad_name_result(command.transaction_id, *bad_name))
-    return _decide_new(state, settings, command, term, request_id, now_us)
+    if not is_known and command.checks and command.by_name and (mistake := find_similar_program(state, command)):
+        return ReadResult(mistake)
+    decision = _decide_new(state, settings, command, term, request_id, now_us)
+    if command.program_id != sent_program_id and not command.by_name:
+        alias = ProgramAliased(command.faculty_id, sent_program_id, command.program_id)
+        return _with_alias(state, settings.bounds, decision, alias, request_id)
+    return decision
+
+
+def _with_alias(
+    state: WriteModel, quotas: Quotas, decision: Decision, alias: ProgramAliased, request_id: str | bytes
+) -> Decision:
+    """Append the event for a new alias to a decision. Beyond the quota, the id is resolved by its name each time."""
+    aliases = state.directory.program_aliases
+    is_new = (alias.faculty_id, alias.alias) not in aliases
+    if not isinstance(decision, Accepted) or not is_new or len(aliases) >= quotas.programs_ever_max:
+        return decision
+    alias_event = event_of(alias, faculty_actor(alias.faculty_id), request_id)
+    return Accepted([*decision.events, alias_event], decision.answer, decision.reports % len(decision.events))
 
 
 def _decide_new(
@@ -125,8 +151,9 @@ def _decide_new(
             return ReadResult(invalid(command.transaction_id, commands.BAD_FIELD, cut(str(error))))
     if command.checks and (mistake := slip_in(state, command, term)) is not None:
         return ReadResult(mistake)
-    # A term for which an operator supplied the rooms need not be in the configuration.
-    if settings.terms is not None and command.term not in settings.terms and not (term and term.is_listed):
+    # A term that an operator chose, or supplied the rooms for, need not be in the configuration.
+    is_configured = settings.terms is None or command.term in settings.terms
+    if not (is_configured or (term and term.is_listed) or command.term == state.directory.current_term):
         suffix = "is not listed in the configuration (terms)"
         unknown_reason = term_reason("the term (semester)", command.term, suffix, _sorted_terms(settings.terms))
         return ReadResult(invalid(command.transaction_id, commands.UNKNOWN_TERM, unknown_reason))

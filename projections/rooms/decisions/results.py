@@ -11,6 +11,7 @@ from projections.rooms.decisions.field_validation import (
     cut,
 )
 from projections.rooms.decisions.prechecks import no_such_room
+from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_REASON
 from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import request_id_of
@@ -48,6 +49,10 @@ def bad_name_result(transaction_id: str, field: str, value: str) -> Result:
 def invalid(transaction_id: str, code: str, reason: str) -> Result:
     """Return a result with the status INVALID."""
     return Result(transaction_id, commands.INVALID, code, reason)
+
+
+def not_activated_result(transaction_id: str) -> Result:
+    return invalid(transaction_id, NOT_ACTIVATED, NOT_ACTIVATED_REASON)
 
 
 def unknown_result(transaction_id: str) -> Result:

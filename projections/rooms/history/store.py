@@ -20,6 +20,8 @@ from es.log.base import EMPTY, LogHead
 from es.replication import events as kernel
 from projections.rooms import events
 from projections.rooms.correction_results import allocations_after, closure_scopes, closures_after
+from projections.rooms.directory.events import DirectoryEvent, public_fields
+from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import LAB, Catalog, CatalogRows
 from projections.rooms.domain.meeting_times import Hours, do_meet, is_scheduled
@@ -99,6 +101,7 @@ class RequestHistory:
         """Registered program names by (faculty id, program id)."""
         self.terms: dict[str, TermRoomHistory] = {}
         """Terms by name, in opening order."""
+        self.directory = Directory()
 
         # Columns with one entry per request, sorted by `decided`:
         self.decided = array("I")
@@ -209,6 +212,9 @@ class RequestHistory:
             return kind, self._apply_ending(entry, record) if entry.type in _ENDINGS else self._add_request(
                 entry, record
             )
+        if isinstance(record, DirectoryEvent):
+            self.directory.apply(record, self.seq, self._times[-1])
+            return self._add_note(entry, public_fields(record))
         match record:
             case events.CatalogAdopted():
                 self._catalogs[record.catalog_id] = Catalog.from_rows(CatalogRows(*record[1:]))
@@ -417,7 +423,8 @@ class RequestHistory:
                 for row, versions in self.versions.items()
             ),
             tuple(self.moves), tuple(self.epochs), tuple(self._extensions),
-            *([later_fields] if any(later_fields) else ()),
+            *([later_fields] if any(later_fields) or self.directory.is_active else ()),
+            *([self.directory.to_plain()] if self.directory.is_active else ()),
         )  # fmt: skip
 
     def restore(self, plain: Any) -> None:
@@ -427,6 +434,7 @@ class RequestHistory:
         )
         releases, unsatisfiable, dismissed, reinstatements = later_fields[0] if later_fields else ((), (), (), ())
         self.reinstatements = {row: list(map(Reinstatement.from_plain, saved)) for row, saved in reinstatements}
+        self.directory = Directory.from_plain(later_fields[1] if len(later_fields) > 1 else ())
         self.dated_releases = {row: events.Released(*fields) for row, fields in releases}
         self.unsatisfiable, self.dismissed = set(unsatisfiable), dict(dismissed)
         for name, data in zip(_COLUMNS, columns, strict=True):

@@ -9,19 +9,22 @@ from __future__ import annotations
 from typing import Any, Final
 
 from es.codec import Plain
+from projections.rooms.directory.state import Directory
 from projections.rooms.events import Reserved
 from projections.rooms.state.term import ClosedTermTotals, Term
 from projections.rooms.state.write_model import WriteModel, rooms_of, unsplit_rooms
 
-LAYOUT: Final = 3
+LAYOUT: Final = 4
 """The version of the snapshot format (`es.machine.Machine.layout`)."""
+
+_DIRECTORY: Final = "directory"
 
 
 def save(state: WriteModel) -> Plain:
     """Return the state of the rooms application as plain data for a snapshot.
 
     The same events always produce the same data, so servers can compare their states by hashing it. The fields at
-    the end are the dates, placements and amendments of those terms that have any.
+    the end are the dates, placements and amendments of those terms that have any, and the directory if it is active.
     """
     programs = {pair: ids for ids, pair in state.shares.pairs.items()}
     dates = tuple((term.number, plain_dates) for term in state.terms.values() if (plain_dates := term.dates_to_plain()))
@@ -52,6 +55,7 @@ def save(state: WriteModel) -> Plain:
             (number, tuple(replaced_catalogs)) for number, replaced_catalogs in sorted(state.replaced_catalogs.items())
         ),
         *dates,
+        *([(_DIRECTORY, state.directory.to_plain())] if state.directory.is_active else ()),
     )
 
 
@@ -73,8 +77,11 @@ def load(saved: Any) -> WriteModel:
     ) = saved
     state.replaced_catalogs = {number: list(old_catalogs) for number, old_catalogs in replaced_catalogs}
     dates = dict(term_dates)
+    state.directory = Directory.from_plain(dates.pop(_DIRECTORY, ()))
     state.catalogs, state.faculties = dict(catalogs), dict(faculties)
-    state.programs, state.asked_as = dict(programs), dict(asked_as)
+    for (faculty_id, program_id), name in programs:
+        state.add_program(faculty_id, program_id, name)
+    state.asked_as = dict(asked_as)
     state.closed_terms = {name: ClosedTermTotals(*closure) for name, closure in closed_terms}
     state.sessions.restore(sessions)
     state.shares.restore(shares)

@@ -20,6 +20,8 @@ from es.machine import Event
 from es.replication.deduplication import SessionTable
 from projections.rooms import events
 from projections.rooms.correction_results import allocations_after, closures_after
+from projections.rooms.directory.events import DIRECTORY_TYPES
+from projections.rooms.directory.state import Directory
 from projections.rooms.domain.catalog import Catalog, CatalogRows
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, Times
@@ -82,10 +84,13 @@ class WriteModel:
         self.faculties: dict[int, str] = {}
         self.programs: dict[tuple[int, int], str] = {}
         """The registered (first) name of each program, by faculty id and program id."""
+        self.program_ids: dict[int, dict[str, int]] = {}
+        """For each faculty, the lowest program id of each registered name."""
         self.asked_as: dict[tuple[int, int], str] = {}
         """The latest name used by each program, if it differs from the registered name."""
         self.terms: dict[str, Term] = {}
         self.closed_terms: dict[str, ClosedTermTotals] = {}
+        self.directory = Directory()
         self.holds = Holds()
         self.sessions = SessionTable()
         self.shares = QuotaUsage()
@@ -107,6 +112,7 @@ class WriteModel:
             "Reinstated": self._on_reinstated,
             "Corrected": self._on_corrected,
             "AlertRaised": self._on_alert_raised,
+            **dict.fromkeys(DIRECTORY_TYPES, self._on_directory_event),
         }
 
     @property
@@ -121,6 +127,11 @@ class WriteModel:
     def add_term(self, term: Term) -> None:
         """Add an open term."""
         self.terms[term.name] = self._terms_by_number[term.number] = term
+
+    def add_program(self, faculty_id: int, program_id: int, name: str) -> None:
+        self.programs[faculty_id, program_id] = name
+        ids = self.program_ids.setdefault(faculty_id, {})
+        ids[name] = min(program_id, ids.get(name, program_id))
 
     def overlapping_terms(self, name: str, calendar: TermCalendar | None) -> list[Term]:
         """Return the other open terms that would share their rooms with the term `name` if it had this calendar."""
@@ -363,7 +374,7 @@ class WriteModel:
         program = faculty_id, program_id
         registered_name = self.programs.get(program)
         if registered_name is None:
-            self.programs[program] = name
+            self.add_program(faculty_id, program_id, name)
             self.shares.of(faculty_id, program_id)[0].programs += 1
         elif name == registered_name:
             self.asked_as.pop(program, None)
@@ -444,6 +455,9 @@ class WriteModel:
         if term is not None:
             term.alerts.add(code)
 
+    def _on_directory_event(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
+        self.directory.apply(DIRECTORY_TYPES[event.type]._make(body), seq, ts_us)
+
     def to_plain(self) -> Plain:
         """Return the state as plain data, sorted so that the same events always produce the same data.
 
@@ -458,6 +472,7 @@ class WriteModel:
             tuple((name, *closure) for name, closure in sorted(self.closed_terms.items())),
             self.holds.to_plain(),
             self.sessions.to_plain(),
+            *([self.directory.to_plain()] if self.directory.is_active else ()),
         )
 
 

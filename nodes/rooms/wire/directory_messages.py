@@ -1,0 +1,133 @@
+"""The message that changes the directory (wire type DIR), and the formats of its changes."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from nodes.rooms.wire.field_types import ATTRIBUTION, ID, NUMBER
+from nodes.rooms.wire.fields import (
+    MAP,
+    NAME,
+    NONEMPTY,
+    TEXT,
+    Field,
+    FieldError,
+    FieldType,
+    declare,
+    list_of,
+    read,
+    record,
+    value_that,
+    write,
+)
+from nodes.rooms.wire.messages import DirectoryRequest
+from projections.rooms.directory import events
+from projections.rooms.directory.grants import (
+    FEED,
+    GRANTS_MAX,
+    ID_LENGTH,
+    REVOKED_AT_ONCE_MAX,
+    SCOPE_MAX,
+    Grant,
+    grant_id_of,
+)
+from projections.rooms.domain.limits import Quotas
+
+FACULTIES_AT_ONCE_MAX: Final = 250
+"""Maximum number of faculties that one message adds, so that they fit in one event."""
+
+
+def _hex_digits(count: int) -> FieldType:
+    pattern = re.compile(f"[0-9a-f]{{{count}}}")
+    rule = f"must be {count} lowercase hexadecimal digits"
+    return value_that("hex", rule, lambda value: type(value) is str and pattern.fullmatch(value) is not None)
+
+
+def _pairs(first: FieldType, second: FieldType, noun: str, min_length: int, max_length: int) -> FieldType:
+    def read_pair(value: Any) -> tuple[Any, Any]:
+        if type(value) is not list or len(value) != 2:
+            raise ValueError("must be a list of two values")
+        return first.read(value[0]), second.read(value[1])
+
+    return FieldType(list_of(read_pair, noun, min_length, max_length), lambda pairs: list(map(list, pairs)))
+
+
+def _check_grant(grant: Grant, _fields: Mapping[str, Any]) -> None:
+    if grant.id != grant_id_of(grant.secret_hash):
+        raise FieldError("id", f"must be the first {ID_LENGTH} digits of hash")
+    if bool(grant.scope) == (grant.kind == FEED):
+        raise FieldError("alcance", "must be empty for a feed, and only for a feed")
+
+
+_GRANT_ID: Final = _hex_digits(ID_LENGTH)
+_HASH: Final = _hex_digits(64)
+_KIND: Final = value_that("text", "must be link, token or feed", lambda value: value in tuple(GRANTS_MAX))
+
+_GRANT: Final = declare(
+    Grant, None,
+    Field("id", "id", _GRANT_ID),
+    Field("clase", "kind", _KIND),
+    Field("nombre", "name", NONEMPTY),
+    Field("hash", "secret_hash", _HASH),
+    Field("alcance", "scope", _pairs(NONEMPTY, TEXT, "principal", 0, SCOPE_MAX), ()),
+    Field("creador", "creator", TEXT, ""),
+    Field("maquina", "machine", TEXT, ""),
+    Field("creada", "created_us", NUMBER, 0),
+    Field("vence", "expires_us", NUMBER, 0),
+    Field("asunto", "subject", TEXT, ""),
+    Field("usada", "redeemed_us", NUMBER, 0),
+    Field("sesion", "session_hash", _HASH, ""),
+    rule=_check_grant,
+)  # fmt: skip
+
+_CHANGES: Final = (
+    declare(events.DirectoryActivated, "activar"),
+    declare(events.GrantCreated, "conceder", Field("concesion", "grant", record(_GRANT))),
+    declare(
+        events.LinkRedeemed, "canjear",
+        Field("id", "grant_id", _GRANT_ID),
+        Field("sesion", "session_hash", _HASH),
+        Field("vence", "expires_us", NUMBER),
+    ),
+    declare(
+        events.GrantsRevoked, "revocar",
+        Field("ids", "grant_ids", FieldType(list_of(_GRANT_ID.read, "id", 1, REVOKED_AT_ONCE_MAX), list)),
+        Field("reason", "reason", NAME),
+    ),
+    declare(
+        events.KeyRevoked, "revocar_clave",
+        Field("titular", "principal", NONEMPTY),
+        Field("huella", "fingerprint", NONEMPTY),
+    ),
+    declare(
+        events.FacultiesAdded, "facultades",
+        Field("facultades", "faculties", _pairs(ID, NAME, "pair", 1, FACULTIES_AT_ONCE_MAX)),
+    ),
+    declare(events.CurrentTermChosen, "semestre", Field("semester", "term", NAME)),
+    declare(
+        events.ImportStarted, "importar",
+        Field("lista", "import_id", NAME),
+        Field("semester", "term", NAME),
+        Field("facultades", "faculty_ids", FieldType(list_of(ID.read, "id", 1, Quotas().faculties_max), list)),
+    ),
+)  # fmt: skip
+_SCHEMA_BY_TAG: Final = {schema.tipo: schema for schema in _CHANGES}
+_SCHEMA_BY_TYPE: Final = {schema.kind: schema for schema in _CHANGES}
+
+
+def _read_change(value: Any) -> Any:
+    tag = MAP.read(value).get("tipo")
+    if type(tag) is not str or tag not in _SCHEMA_BY_TAG:
+        raise ValueError(f"tipo must be one of {', '.join(map(str, _SCHEMA_BY_TAG))}")
+    return read(_SCHEMA_BY_TAG[tag], value)
+
+
+DIR: Final = declare(
+    DirectoryRequest,
+    "DIR",
+    Field("transaction_id", "transaction_id", NONEMPTY),
+    Field("cambio", "change", FieldType(_read_change, lambda change: write(_SCHEMA_BY_TYPE[type(change)], change))),
+    Field("autor", "attribution", ATTRIBUTION, None),
+)

@@ -1,0 +1,95 @@
+"""Check the grant and the import that a command names, and record them in its events.
+
+The server has already checked that the command's role may send it (`nodes.rooms.permissions`). What remains is whether
+the grant has that role, which only the primary knows for certain: a web interface may not have seen a revocation yet.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any, Final
+
+from es.machine import Accepted, Decision, ReadResult
+from projections.rooms.commands import FORBIDDEN, INVALID, Answer, CloseTerm, Reserve, TermResult
+from projections.rooms.decisions.field_validation import cut
+from projections.rooms.decisions.results import invalid
+from projections.rooms.directory.commands import (
+    INVALID_GRANT,
+    NOT_ACTIVATED,
+    NOT_ACTIVATED_REASON,
+    SUPERSEDED,
+    ChangeDirectory,
+)
+from projections.rooms.directory.events import GrantCreated, GrantsRevoked, ImportStarted
+from projections.rooms.directory.grants import FEED, LINK, Grant
+from projections.rooms.directory.state import Directory
+from projections.rooms.domain.attribution import Attribution
+from projections.rooms.events import is_operator, with_attribution
+
+_SUPERSEDED_REASON: Final = "a later import of this term and faculty has started; import the list again when it ends"
+
+
+def decide_attributed(
+    directory: Directory, command: Any, now_us: int, decide: Callable[[Any, int], Decision]
+) -> Decision:
+    """Decide a command that has an attribution. A refused grant gets no other answer, not even that of a retry."""
+    attribution: Attribution = command.attribution
+    if not directory.is_active:
+        if attribution.grant_id:
+            return _refusal(command, NOT_ACTIVATED, NOT_ACTIVATED_REASON)
+        return decide(command, now_us)
+    if attribution.grant_id:
+        grant = directory.grants.get(attribution.grant_id)
+        if grant is None or not _is_usable(grant, now_us):
+            return _refusal(command, INVALID_GRANT, "the link or token is unknown, expired or revoked; get a new one")
+        if not _is_within_scope(directory, grant, attribution.role, command):
+            return _refusal(command, FORBIDDEN, f"the {grant.kind} of {grant.name} does not allow this request")
+        attribution = attribution._replace(name=grant.name, via=grant.kind)
+    decision = decide(command, now_us)
+    if not isinstance(decision, Accepted):
+        return decision
+    # A superseded import still gets the answers to its retries, and may free the rooms that it holds.
+    if attribution.import_id in directory.superseded_imports and not (type(command) is Answer and not command.accept):
+        return _refusal(command, SUPERSEDED, _SUPERSEDED_REASON)
+    return replace(decision, events=[with_attribution(event, attribution) for event in decision.events])
+
+
+def _is_usable(grant: Grant, now_us: int) -> bool:
+    """Return whether a grant may write. Feeds and tokens whose keys were all revoked have no scope."""
+    is_unused_link = grant.kind == LINK and not grant.redeemed_us
+    return bool(grant.scope) and not is_unused_link and not grant.is_expired(now_us)
+
+
+def _is_within_scope(directory: Directory, grant: Grant, role: str, command: Any) -> bool:
+    if isinstance(command, ChangeDirectory) and not isinstance(command.change, ImportStarted):
+        return grant.is_for_operator or _needs_no_operator(directory, grant, command)
+    if role in grant.principals:
+        return True
+    if is_operator(role):
+        return grant.is_for_operator
+    kind, _, faculty_id = role.partition(":")
+    if kind not in ("faculty", "program"):
+        return False
+    # An operator's link covers every faculty, including those that are added later. A token covers only its scope.
+    if grant.kind == LINK and grant.is_for_operator:
+        return True
+    # Whoever may act for all programs of a faculty may request rooms for it, but may not change its bookings.
+    return isinstance(command, Reserve | Answer) and f"program:{faculty_id}/*" in grant.principals
+
+
+def _needs_no_operator(directory: Directory, grant: Grant, command: ChangeDirectory) -> bool:
+    """Return whether a change only signs out, or creates or revokes feeds, which show what every grant may read."""
+    change = command.change
+    if isinstance(change, GrantCreated):
+        return change.grant.kind == FEED
+    if not isinstance(change, GrantsRevoked):
+        return False
+    others = [directory.grants.get(grant_id) for grant_id in change.grant_ids if grant_id != grant.id]
+    return all(other is not None and other.kind == FEED for other in others)
+
+
+def _refusal(command: Any, code: str, reason: str) -> ReadResult:
+    if isinstance(command, CloseTerm):
+        return ReadResult(TermResult(command.term, INVALID, code, cut(reason)))
+    return ReadResult(invalid(command.transaction_id, code, cut(reason)))

@@ -1,0 +1,147 @@
+"""Decide changes of the directory.
+
+Every change is idempotent, so a retry is recognized by its content and no transaction id is stored. Field formats are
+checked when the message is decoded.
+"""
+
+from __future__ import annotations
+
+from es.machine import Accepted, Decision, ReadResult, Refused
+from projections.rooms import commands
+from projections.rooms.commands import Result
+from projections.rooms.decisions.field_validation import cut, term_reason
+from projections.rooms.decisions.results import invalid, not_activated_result
+from projections.rooms.directory import events
+from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED, ChangeDirectory
+from projections.rooms.directory.grants import GRANTS_EVER_MAX, GRANTS_MAX, LINK, Grant
+from projections.rooms.directory.state import Directory
+from projections.rooms.domain.limits import Quotas
+from projections.rooms.domain.name_matching import spelling
+from projections.rooms.domain.transaction_ids import request_id_of
+from projections.rooms.events import event_of
+from projections.rooms.state.write_model import WriteModel
+
+
+class _InvalidChange(Exception):
+    """A change is refused. The arguments are the result's code and reason."""
+
+
+def change_directory(state: WriteModel, quotas: Quotas, command: ChangeDirectory, now_us: int) -> Decision:
+    """Decide a change. A success always has a receipt, up to which a reader must read the log to see the change."""
+    transaction_id = command.transaction_id
+    if not state.directory.is_active and not isinstance(command.change, events.DirectoryActivated):
+        return ReadResult(not_activated_result(transaction_id))
+    try:
+        record = _event_for(state, quotas, command.change, now_us)
+    except _InvalidChange as error:
+        code, reason = error.args
+        if code == commands.LIMIT_REACHED:
+            return Refused(Result(transaction_id, commands.UNAVAILABLE, code, reason))
+        return ReadResult(invalid(transaction_id, code, cut(reason)))
+    success = Result(transaction_id, commands.ACCEPTED)
+    if record is None:
+        return ReadResult(success, state.directory.seq)
+    return Accepted((event_of(record, command.actor, request_id_of(transaction_id)),), success)
+
+
+def _event_for(
+    state: WriteModel, quotas: Quotas, change: events.DirectoryChange, now_us: int
+) -> events.DirectoryChange | None:
+    """Return the event to log, or None if the change is already in effect. Raises _InvalidChange."""
+    directory = state.directory
+    match change:
+        case events.DirectoryActivated():
+            return None if directory.is_active else change
+        case events.GrantCreated():
+            return _create_grant(directory, change.grant, now_us)
+        case events.LinkRedeemed():
+            return _redeem_link(directory, change, now_us)
+        case events.GrantsRevoked():
+            return _revoke_grants(directory, change)
+        case events.KeyRevoked():
+            return None if (change.principal, change.fingerprint) in directory.revoked_keys else change
+        case events.FacultiesAdded():
+            return _add_faculties(state, quotas, change)
+        case events.CurrentTermChosen():
+            _require_not_closed(state, change.term)
+            return None if change.term == directory.current_term else change
+        case events.ImportStarted():
+            _require_not_closed(state, change.term)
+            return _start_import(directory, change)
+
+
+def _create_grant(directory: Directory, grant: Grant, now_us: int) -> events.GrantCreated | None:
+    if grant.id in directory.revoked:
+        raise _InvalidChange(INVALID_GRANT, f"the {grant.kind} was revoked; create a new one")
+    if (existing := directory.grants.get(grant.id)) is not None:
+        if existing.secret_hash != grant.secret_hash:
+            raise _InvalidChange(commands.CONFLICT, "another grant has the same id; try again with a new secret")
+        return None
+    if grant.is_expired(now_us):
+        raise _InvalidChange(INVALID_GRANT, f"the {grant.kind} has expired; create a new one")
+    # A grant that is copied from a file may depend on a key that was revoked in the meantime.
+    scope = tuple(key for key in grant.scope if key not in directory.revoked_keys)
+    if scope != grant.scope and (grant.kind == LINK or not scope):
+        raise _InvalidChange(INVALID_GRANT, f"the key of the {grant.kind} was revoked; create a new one")
+    count = directory.grant_counts[grant.kind]
+    if grant.kind == LINK:
+        count -= len(directory.expired_links(now_us))
+    if count >= GRANTS_MAX[grant.kind]:
+        reason = f"limit of {GRANTS_MAX[grant.kind]} {grant.kind}s reached; revoke those that are no longer used"
+        raise _InvalidChange(commands.LIMIT_REACHED, reason)
+    _require_room_for_ids(directory, 1)
+    return events.GrantCreated(grant._replace(scope=scope))
+
+
+def _require_room_for_ids(directory: Directory, count: int) -> None:
+    if count and len(directory.grants) + len(directory.revoked) + count > GRANTS_EVER_MAX:
+        reason = f"lifetime limit of {GRANTS_EVER_MAX} grants reached; use an existing link, token or feed"
+        raise _InvalidChange(commands.LIMIT_REACHED, reason)
+
+
+def _redeem_link(directory: Directory, change: events.LinkRedeemed, now_us: int) -> events.LinkRedeemed | None:
+    link = directory.grants.get(change.grant_id)
+    if link is None or link.kind != LINK or link.is_expired(now_us):
+        raise _InvalidChange(INVALID_GRANT, "the link is unknown, expired or revoked; ask for a new one")
+    if link.session_hash == change.session_hash:
+        return None
+    if link.session_hash:
+        raise _InvalidChange(INVALID_GRANT, "the link was already used; ask for a new one")
+    return change
+
+
+def _revoke_grants(directory: Directory, change: events.GrantsRevoked) -> events.GrantsRevoked | None:
+    grant_ids = tuple(grant_id for grant_id in dict.fromkeys(change.grant_ids) if grant_id not in directory.revoked)
+    _require_room_for_ids(directory, sum(grant_id not in directory.grants for grant_id in grant_ids))
+    return change._replace(grant_ids=grant_ids) if grant_ids else None
+
+
+def _add_faculties(state: WriteModel, quotas: Quotas, change: events.FacultiesAdded) -> events.FacultiesAdded | None:
+    names = state.faculties | state.directory.faculties
+    ids = {spelling(name): faculty_id for faculty_id, name in names.items()}
+    added = {}
+    for faculty_id, name in change.faculties:
+        if names.setdefault(faculty_id, name) != name:
+            reason = f"the id {faculty_id} belongs to the faculty {names[faculty_id]}; choose another id"
+            raise _InvalidChange(commands.CONFLICT, reason)
+        if (other_id := ids.setdefault(spelling(name), faculty_id)) != faculty_id:
+            raise _InvalidChange(commands.CONFLICT, f"the faculty {name} already has the id {other_id}; use that id")
+        if faculty_id not in state.directory.faculties:
+            added[faculty_id] = name
+    if added and len(names) > quotas.faculties_max:
+        reason = f"limit of {quotas.faculties_max} faculties reached; use an existing faculty"
+        raise _InvalidChange(commands.LIMIT_REACHED, reason)
+    return events.FacultiesAdded(tuple(added.items())) if added else None
+
+
+def _require_not_closed(state: WriteModel, term: str) -> None:
+    if term in state.closed_terms:
+        raise _InvalidChange(commands.TERM_CLOSED, term_reason("the term (semester)", term, "is closed"))
+
+
+def _start_import(directory: Directory, change: events.ImportStarted) -> events.ImportStarted | None:
+    # A delayed retry must not take the term back from the later import.
+    if change.import_id in directory.superseded_imports:
+        raise _InvalidChange(SUPERSEDED, "a later import has superseded this one; start it again with a new id")
+    latest_ids = {directory.latest_imports.get((change.term, faculty_id)) for faculty_id in change.faculty_ids}
+    return None if latest_ids == {change.import_id} else change

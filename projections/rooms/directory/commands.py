@@ -1,0 +1,28 @@
+"""The command that changes the directory, and the result codes that concern the directory."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from projections.rooms.directory.events import DirectoryChange
+from projections.rooms.domain.attribution import Attribution
+
+NOT_ACTIVATED: Final = "NOT_ACTIVATED"
+"""The command needs the directory, and `aulario upgrade finish` has not activated it yet."""
+
+NOT_ACTIVATED_REASON: Final = "the upgrade of this cluster is not finished; run `aulario upgrade finish`"
+
+INVALID_GRANT: Final = "INVALID_GRANT"
+"""The grant that the command names is unknown, expired or revoked, or is a link that was already used."""
+
+SUPERSEDED: Final = "SUPERSEDED"
+"""The command belongs to an import that a later one has superseded."""
+
+
+class ChangeDirectory(NamedTuple):
+    """Log `change` if the directory allows it. A change that is already in effect succeeds without an event."""
+
+    transaction_id: str
+    change: DirectoryChange
+    actor: str
+    attribution: Attribution | None = None

@@ -1,0 +1,99 @@
+"""The events of the directory. A client proposes each one in a `ChangeDirectory` command, except `ProgramAliased`."""
+
+from __future__ import annotations
+
+from typing import Any, Final, NamedTuple, get_args
+
+from projections.rooms.directory.grants import Grant
+
+
+class DirectoryActivated(NamedTuple):
+    """Every process can read the directory's events and attributed events, so the primary may log them from now on."""
+
+
+class GrantCreated(NamedTuple):
+    """A grant was created, or copied from a file. `grant` is a plain tuple when it is read from the log."""
+
+    grant: Grant
+
+
+class LinkRedeemed(NamedTuple):
+    """A sign-in link began its only session, which lasts until `expires_us`."""
+
+    grant_id: str
+    session_hash: str
+    expires_us: int
+
+
+class GrantsRevoked(NamedTuple):
+    """Grants ended for good. An id may be that of a grant that is still in a file, which then cannot be copied."""
+
+    grant_ids: tuple[str, ...]
+    reason: str
+
+
+class KeyRevoked(NamedTuple):
+    """A key was revoked. The links that depend on it end, and tokens lose its principal."""
+
+    principal: str
+    fingerprint: str
+
+
+class FacultiesAdded(NamedTuple):
+    """An import or an operator added faculties, given as (id, name)."""
+
+    faculties: tuple[tuple[int, str], ...]
+
+
+class CurrentTermChosen(NamedTuple):
+    """Requests that name no term are for this term from now on."""
+
+    term: str
+
+
+class ImportStarted(NamedTuple):
+    """An import began. It supersedes the earlier imports of this term that share a faculty with it."""
+
+    import_id: str
+    term: str
+    faculty_ids: tuple[int, ...]
+
+
+class ProgramAliased(NamedTuple):
+    """A faculty process chose the id `alias` for a program that the log knows as `program_id`."""
+
+    faculty_id: int
+    alias: int
+    program_id: int
+
+
+DirectoryChange = (
+    DirectoryActivated
+    | GrantCreated
+    | LinkRedeemed
+    | GrantsRevoked
+    | KeyRevoked
+    | FacultiesAdded
+    | CurrentTermChosen
+    | ImportStarted
+)
+DirectoryEvent = DirectoryChange | ProgramAliased
+
+DIRECTORY_TYPES: Final[dict[str, type[DirectoryEvent]]] = {kind.__name__: kind for kind in get_args(DirectoryEvent)}
+
+
+def public_fields(record: DirectoryEvent) -> dict[str, Any]:
+    """Return an event's fields for pages and exports, which show no hash of a secret."""
+    if isinstance(record, GrantCreated):
+        grant = Grant(*record.grant)
+        return {
+            "grant_id": grant.id,
+            "kind": grant.kind,
+            "name": grant.name,
+            "subject": grant.subject,
+            "principals": grant.principals,
+            "creator": grant.creator,
+            "machine": grant.machine,
+            "expires_us": grant.expires_us,
+        }
+    return {name: value for name, value in record._asdict().items() if name != "session_hash"}

@@ -1,0 +1,135 @@
+"""The state of the directory. The write model and the request history each hold one."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Any, Final
+
+from es.codec import Plain
+from projections.rooms.directory import events
+from projections.rooms.directory.grants import LINK, Grant
+
+SUPERSEDED_IMPORTS_MAX: Final = 10_000
+"""The number of superseded imports that are remembered. An import that is older than these has long ended."""
+
+
+class Directory:
+    """The grants, added faculties and shared settings after all events so far. Only `apply` modifies it."""
+
+    def __init__(self) -> None:
+        self.seq = 0
+        """The sequence number of the directory's latest event."""
+        self.is_active = False
+        """Whether the activation was logged. Until then the log must stay readable for older releases."""
+        self.grants: dict[str, Grant] = {}
+        """The unrevoked grants by id, oldest first. Expired links stay until the next link is created."""
+        self.grant_counts: Counter[str] = Counter()
+        """The number of `grants` of each kind."""
+        self.revoked: dict[str, str] = {}
+        """The reason for each revocation, by grant id."""
+        self.revoked_keys: set[tuple[str, str]] = set()
+        self.faculties: dict[int, str] = {}
+        self.current_term: str | None = None
+        self.latest_imports: dict[tuple[str, int], str] = {}
+        """The id of the latest import, by term and faculty id."""
+        self.superseded_imports: dict[str, None] = {}
+        """The ids of superseded imports, oldest first."""
+        self.program_aliases: dict[tuple[int, int], int] = {}
+        """The program id in the log, by faculty id and the id that the faculty's process uses."""
+
+    def apply(self, record: events.DirectoryEvent, seq: int, ts_us: int) -> None:
+        self.seq = seq
+        match record:
+            case events.DirectoryActivated():
+                self.is_active = True
+            case events.GrantCreated():
+                self._add_grant(Grant(*record.grant), ts_us)
+            case events.LinkRedeemed():
+                link = self.grants[record.grant_id]
+                self.grants[link.id] = link._replace(
+                    session_hash=record.session_hash,
+                    expires_us=record.expires_us,
+                    redeemed_us=link.redeemed_us or ts_us,
+                )
+            case events.GrantsRevoked():
+                for grant_id in record.grant_ids:
+                    self._revoke(grant_id, record.reason)
+            case events.KeyRevoked():
+                self._revoke_key((record.principal, record.fingerprint))
+            case events.FacultiesAdded():
+                self.faculties.update(record.faculties)
+            case events.CurrentTermChosen():
+                self.current_term = record.term
+            case events.ImportStarted():
+                self._start_import(record)
+            case events.ProgramAliased():
+                self.program_aliases[record.faculty_id, record.alias] = record.program_id
+
+    def expired_links(self, now_us: int) -> list[Grant]:
+        return [grant for grant in self.grants.values() if grant.kind == LINK and grant.is_expired(now_us)]
+
+    def _add_grant(self, grant: Grant, ts_us: int) -> None:
+        if grant.kind == LINK:
+            for link in self.expired_links(ts_us):
+                self._remove(link.id)
+        assert grant.id not in self.grants and grant.id not in self.revoked, "a grant's id is used only once"
+        self.grants[grant.id] = grant
+        self.grant_counts[grant.kind] += 1
+
+    def _remove(self, grant_id: str) -> None:
+        if (grant := self.grants.pop(grant_id, None)) is not None:
+            self.grant_counts[grant.kind] -= 1
+
+    def _revoke(self, grant_id: str, reason: str) -> None:
+        self._remove(grant_id)
+        self.revoked.setdefault(grant_id, reason)
+
+    def _revoke_key(self, key: tuple[str, str]) -> None:
+        self.revoked_keys.add(key)
+        for grant in [grant for grant in self.grants.values() if key in grant.scope]:
+            if grant.kind == LINK:
+                self._revoke(grant.id, "key revoked")
+            else:
+                self.grants[grant.id] = grant._replace(scope=tuple(other for other in grant.scope if other != key))
+
+    def _start_import(self, record: events.ImportStarted) -> None:
+        for faculty_id in record.faculty_ids:
+            earlier_id = self.latest_imports.get((record.term, faculty_id))
+            if earlier_id is not None and earlier_id != record.import_id:
+                self.superseded_imports[earlier_id] = None
+            self.latest_imports[record.term, faculty_id] = record.import_id
+        while len(self.superseded_imports) > SUPERSEDED_IMPORTS_MAX:
+            del self.superseded_imports[next(iter(self.superseded_imports))]
+
+    def to_plain(self) -> Plain:
+        """Return the state as plain data, which is empty until the activation."""
+        if not self.is_active:
+            return ()
+        return (
+            self.seq,
+            tuple(map(tuple, self.grants.values())),
+            tuple(self.revoked.items()),
+            tuple(sorted(self.revoked_keys)),
+            tuple(self.faculties.items()),
+            self.current_term,
+            tuple(self.latest_imports.items()),
+            tuple(self.superseded_imports),
+            tuple(self.program_aliases.items()),
+        )
+
+    @classmethod
+    def from_plain(cls, plain: Any) -> Directory:
+        directory = cls()
+        if not plain:
+            return directory
+        directory.is_active = True
+        directory.seq, grants, revoked, keys, faculties, directory.current_term, imports, superseded, aliases = plain
+        directory.grants = {fields[0]: Grant(*fields) for fields in grants}
+        directory.grant_counts = Counter(grant.kind for grant in directory.grants.values())
+        directory.revoked = dict(revoked)
+        directory.revoked_keys = set(keys)
+        directory.faculties = dict(faculties)
+        directory.latest_imports = dict(imports)
+        directory.superseded_imports = dict.fromkeys(superseded)
+        directory.program_aliases = dict(aliases)
+        return directory
