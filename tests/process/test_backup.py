@@ -152,7 +152,7 @@ def test_restore_refuses_a_backup_with_a_flipped_bit(backed_up: BackedUp, tmp_pa
 
 
 def test_backup_command_refuses_to_overwrite_another_clusters_backup(backed_up: BackedUp, tmp_path: Path) -> None:
-    assert aulario("restore", backed_up[0], "--dir", tmp_path / "other").returncode == 0
+    assert aulario("init", "--dir", tmp_path / "other", "--faculties", 0).returncode == 0
     result = aulario("backup", backed_up[0], "--dir", tmp_path / "other")
     assert result.returncode == 4
     assert "holds a different history" in result.stderr

@@ -104,34 +104,6 @@ def test_documented_procedure_recovers_the_cluster(
         reader.stop()
 
 
-def test_new_machine_replaces_a_lost_witness_machine(stopped: Path, base_port: int, tmp_path: Path) -> None:
-    def machine(name: str) -> Reader:
-        (tmp_path / name).mkdir()
-        return Reader(tmp_path / name / "home", base_port=base_port)
-
-    a, b, new = map(machine, ("a", "b", "new"))
-    for reader, remote_nodes in ((a, ("server-b", "witness", "faculty-1")), (b, ("server-a", "witness", "faculty-1"))):
-        shutil.copytree(stopped, reader.home, ignore=shutil.ignore_patterns("workers", "run"), dirs_exist_ok=True)
-        for node in remote_nodes:
-            shutil.rmtree(reader.home / "cluster" / node)
-            (reader.home / f"cluster/keys/secret/{node}.toml").unlink()
-        (reader.home / "cluster/keys/secret/program-1-all.toml").unlink()
-    first, second, third = _commands_of("A lost machine of the witness")
-    try:
-        assert a.type(first) == first.output
-        shutil.copytree(a.home / "new", b.home / "new")
-        assert b.type(second) == second.output
-        shutil.copytree(b.home / "new", new.home / "cluster")
-        new.type(third)
-        for reader, command in ((a, A), (b, B), (new, FACULTY)):
-            reader.type(Example(command, ""))
-        new.wait_ready()
-        new.type(REQUEST)
-    finally:
-        for reader in (new, a, b):
-            reader.stop()
-
-
 def _commands_of(section: str) -> list[Example]:
     text = re.search(rf"^### {section}\n(.*?)(?=^##)", PAGE, re.MULTILINE | re.DOTALL)
     assert text is not None

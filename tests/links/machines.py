@@ -1,0 +1,180 @@
+"""The machines of docs/operate/install.md, each with its own network namespace, address and home directory."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import AbstractContextManager, contextmanager, suppress
+from functools import partial
+from itertools import count
+from pathlib import Path
+from typing import NamedTuple
+
+import pytest
+
+from nodes.config.cluster import ClusterConfig
+from nodes.process.parent_death import die_with_parent
+from ops.cluster.status_polling import observe, unreadiness
+from ops.config.directory import next_config, read_processes
+from ops.lab.check_results import UnsupportedHost
+from tests.links import network
+from tests.process.running_cluster import REPOSITORY, WITHIN_S, environ, wait_for, wait_for_exit
+
+ADDRESSES = {"a": "10.0.0.11", "b": "10.0.0.12", "witness": "10.0.0.13", "c": "10.0.0.14"}
+NAMESPACES = {"a": "a", "b": "b", "witness": "c", "c": "c"}
+"""There are only three namespaces. Server c shares the witness's, with another address."""
+
+
+class Command(NamedTuple):
+    machine: str
+    text: str
+
+
+def commands_in(page: str, heading: str) -> list[Command]:
+    """Return the commands in a section of the manual, each of which ends with a comment such as `# on a`."""
+    text = (REPOSITORY / "docs/operate" / page).read_text(encoding="utf-8")
+    section = re.search(rf"^##+ {heading}\n(.*?)(?=^##|\Z)", text, re.MULTILINE | re.DOTALL)[1]
+    commands = []
+    for line in re.search(r"^```\n(.*?)^```", section, re.MULTILINE | re.DOTALL)[1].splitlines():
+        command, machine = line.split("# on ")
+        commands.append(Command(machine, command.strip()))
+    return commands
+
+
+class Machines:
+    """Run commands on the machines. `scp` copies between their home directories."""
+
+    def __init__(self, root: Path) -> None:
+        self._root = root
+        self._running: dict[str, subprocess.Popen[bytes]] = {}
+        self._numbers = count()
+        for name in ADDRESSES:
+            self.home(name).mkdir()
+
+    def home(self, machine: str) -> Path:
+        return self._root / machine
+
+    def config(self, machine: str = "a") -> ClusterConfig:
+        return next_config(self.home(machine) / "cluster")
+
+    def on(self, machine: str) -> AbstractContextManager[None]:
+        """Move this thread to a machine, for example to reach its web interface."""
+        return network.inside(NAMESPACES[machine])
+
+    def follow(self, commands: list[Command]) -> None:
+        for command in commands:
+            self.run(*command)
+
+    def install(self) -> None:
+        self.follow(commands_in("install.md", "Create the cluster"))
+
+    def run(self, machine: str, command: str) -> str:
+        """Run a command that must succeed, and return its output. A long-running one is left running."""
+        program, *arguments = shlex.split(command)
+        if program == "scp":
+            self._copy(machine, *arguments[-2:])
+        elif program == "aulario" and arguments[0] in ("up", "witness"):
+            self._start(machine, command)
+        else:
+            result = self.attempt(machine, command)
+            assert result.returncode == 0, f"{command} on {machine}: {result.stdout}{result.stderr}"
+            return result.stdout
+        return ""
+
+    def attempt(self, machine: str, command: str) -> subprocess.CompletedProcess[str]:
+        with self.on(machine):
+            return subprocess.run(
+                **self._options(machine, command), capture_output=True, text=True, timeout=WITHIN_S, check=False
+            )
+
+    def allocations(self, machine: str) -> list[dict]:
+        return [json.loads(line) for line in self.run(machine, "aulario allocations --all -o json").splitlines()]
+
+    def status(self, machine: str = "a") -> dict:
+        return observe(self.config(machine))
+
+    def wait_until_ready(self, machine: str = "a") -> None:
+        wait_for(lambda: unreadiness(self.status(machine)) is None, "a ready cluster")
+
+    def stop(self, machine: str) -> None:
+        """Press Ctrl-C in the terminal of a machine's long-running command."""
+        process = self._running.pop(machine)
+        process.send_signal(signal.SIGINT)
+        assert process.wait(WITHIN_S) == 0
+
+    def destroy(self, machine: str) -> Path:
+        """Kill a machine's processes and give it an empty home directory. Return the path of the old one."""
+        self._kill(machine)
+        remains = self.home(machine).rename(self._root / f"lost-{next(self._numbers)}")
+        self.home(machine).mkdir()
+        return remains
+
+    def close(self) -> None:
+        for machine in list(self._running):
+            self._kill(machine)
+
+    def _kill(self, machine: str) -> None:
+        process = self._running.pop(machine)
+        children = set(read_processes(self.home(machine) / "cluster").values()) if process.poll() is None else set()
+        for pid in children:  # first, because they would shut down cleanly if their parent died
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        process.kill()
+        process.wait()
+        wait_for_exit(*children)
+
+    def _options(self, machine: str, command: str) -> dict:
+        arguments = shlex.split(command)
+        if arguments[0] == "aulario":
+            arguments[:1] = sys.executable, "-m", "ops.cli"
+        settings = {"AULARIO_TIMING_PROFILE": "slow"}
+        return {"args": arguments, "cwd": self.home(machine), "env": environ(settings), "stdin": subprocess.DEVNULL}
+
+    def _start(self, machine: str, command: str) -> None:
+        terminal = self._root / f"terminal-{next(self._numbers)}-{machine}"
+        with terminal.open("wb") as output, self.on(machine):
+            self._running[machine] = process = subprocess.Popen(
+                **self._options(machine, command),
+                stdout=output,
+                stderr=output,
+                preexec_fn=partial(die_with_parent, os.getpid()),
+            )
+        wait_for(lambda: "started" in terminal.read_text() or process.poll() is not None, f"{command} on {machine}")
+        assert process.poll() is None, terminal.read_text()
+
+    def _copy(self, machine: str, source: str, destination: str) -> None:
+        address, name = destination.split(":")
+        [receiver] = [other for other in ADDRESSES if ADDRESSES[other] == address]
+        path = self.home(machine) / source
+        copy = shutil.copytree if path.is_dir() else shutil.copy
+        copy(path, self.home(receiver) / (name or path.name))
+
+
+def _connect() -> None:
+    """Put the machines, and the test itself, on one network."""
+    network.ip("link add data type bridge", "link set data up", "addr add 10.0.0.1/24 dev data", host=network.SWITCH)
+    for host in network.HOSTS:
+        network.join_bridge(host, "data")
+    for machine, address in ADDRESSES.items():
+        network.ip(f"addr add {address}/24 dev data", host=NAMESPACES[machine])
+
+
+@contextmanager
+def machines_in(root: Path) -> Iterator[Machines]:
+    """Create the machines, with nothing installed. Skip the test if this host has no network namespaces."""
+    try:
+        with network.hosts(_connect):
+            machines = Machines(root)
+            try:
+                yield machines
+            finally:
+                machines.close()
+    except UnsupportedHost as error:
+        pytest.skip(str(error))

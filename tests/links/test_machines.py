@@ -1,0 +1,321 @@
+"""The commands of docs/operate/install.md and backup.md install, replace and restore separate machines."""
+
+import json
+import re
+import shutil
+import time
+import tomllib
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from http.client import HTTPException
+from itertools import count
+from threading import Event
+
+import pytest
+import zmq
+from zmq.utils.monitor import recv_monitor_message
+
+from nodes.keys.allow_list import AllowList
+from nodes.keys.principals import principal
+from nodes.keys.secret_keys import load_secret
+from tests.links.machines import ADDRESSES, Command, commands_in, machines_in
+from tests.process.running_cluster import REPOSITORY, WITHIN_S, wait_for
+from tests.web.client import Client
+
+SITE = "http://127.0.0.1:9680"
+INSTALL = commands_in("install.md", "Create the cluster")
+REPLACE_B = commands_in("install.md", "Replace a server's machine")
+
+
+@pytest.fixture
+def machines(tmp_path):
+    with machines_in(tmp_path) as new_machines:
+        yield new_machines
+
+
+def book(machines, machine, program, hours="Mo 8-10"):
+    machines.run(machine, f"aulario request --faculty 1 {program} 1 0 --when '{hours}'")
+
+
+def programs_on(machines, machine):
+    return {row["program"] for row in machines.allocations(machine)}
+
+
+def wait_for_programs(machines, machine, programs):
+    wait_for(lambda: set(programs) <= programs_on(machines, machine), f"the bookings in the log of {machine}")
+
+
+def replacement_of(lost, survivor):
+    """Return the guide's commands, in which `b` is lost and `a` survives, for another server."""
+    commands = []
+    for machine, text in REPLACE_B:
+        text = re.sub(r"\bb\b", lost, text).replace(ADDRESSES["b"], ADDRESSES[lost])
+        commands.append(Command({"a": survivor, "b": lost}.get(machine, machine), text))
+    return commands
+
+
+def replace_witness(machines):
+    machines.stop("a")
+    machines.stop("b")
+    machines.follow(commands_in("install.md", "Replace the witness's machine"))
+    machines.stop("witness")
+    for name in ("witness", "a", "b"):
+        machines.run(name, "aulario up")
+    machines.wait_until_ready()
+
+
+class Grants:
+    """A session, an API token and a calendar feed, all created on machine a."""
+
+    def __init__(self, machines):
+        self._machines = machines
+        machines.run("a", f"aulario term dates {machines.config().term} 2040-02-06 2040-02-28")
+        book(machines, "a", "Algebra")
+        wait_for_programs(machines, "a", ["Algebra"])
+        self.token = machines.run("a", "aulario web token new sis --as operator:local --as 'program:1/*'").strip()
+        self.feed = re.search(r"/calendario/\S+", machines.run("a", "aulario web calendar new --program Algebra"))[0]
+        console, self.visitor = Client(SITE), Client(SITE)
+        with machines.on("a"):
+            console.sign_in(machines.run("a", "aulario web link").strip())
+            console.goto("/sistema")
+            console.click("Enlaces de acceso")
+            console.fill("Persona", "Reader")
+            console.select("Facultad que coordina", "1")
+            console.press_enter("Persona")
+            self.visitor.sign_in(f"{SITE}/entrar#{console.text('.new-link .code')}")
+
+    def accepted_by(self, machine):
+        """Return which of them a machine's web interface accepts."""
+        with self._machines.on(machine):
+            self.visitor.goto("/hoy")
+            results = {
+                "session": self.visitor.texts(".who .name") == ["Reader"],
+                "token": Client(SITE).get("/api/v1/rooms", {"Authorization": f"Bearer {self.token}"}).status == 200,
+                "feed": "Algebra" in Client(SITE).get(self.feed).text,
+            }
+        return {name for name, is_accepted in results.items() if is_accepted}
+
+    def wait_until_accepted(self, machine):
+        wait_for(lambda: self.accepted_by(machine) == {"session", "token", "feed"}, f"the grants on {machine}")
+
+
+@contextmanager
+def load_through(machines, machine, token, confirmed):
+    """Book rooms through a machine's API during the block, and add the programs whose booking was confirmed."""
+    done = Event()
+    headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+
+    def send():
+        with machines.on(machine):
+            for number in count():
+                name = f"Course-{machine}-{number}"
+                day, hour = ("TU", "WE", "TH", "FR")[number % 4], 8 + number // 4 % 12
+                hours = f"{day} {hour:02}:00-{hour:02}:50"
+                body = json.dumps({"program": name, "hours": [hours]}).encode()
+                with suppress(OSError, HTTPException):
+                    response = Client(SITE).request("PUT", f"/api/v1/faculties/1/requests/{name}", body, headers)
+                    if response.status < 300 and json.loads(response.text)["status"] == "ACCEPTED":
+                        confirmed.append(name)
+                if done.wait(0.1):
+                    return
+
+    def wait_for_more():
+        before = len(confirmed)
+        wait_for(lambda: len(confirmed) > before + 2 or (sender.done() and sender.result()), "confirmed bookings")
+
+    with ThreadPoolExecutor(1) as pool:
+        sender = pool.submit(send)
+        try:
+            wait_for_more()
+            yield wait_for_more
+            wait_for_more()
+        finally:
+            done.set()
+    sender.result()
+
+
+def is_admitted(keys, owner, endpoint, listener_keys):
+    """Return whether a listener completes the handshake with the secret key of `owner` in the directory `keys`."""
+    secret = load_secret(keys, principal(owner))
+    with zmq.Context() as context, context.socket(zmq.DEALER) as client:
+        client.linger = 0
+        client.curve_publickey, client.curve_secretkey = secret.curve_public, bytes(secret.curve_secret)
+        client.curve_serverkey = listener_keys.curve
+        outcomes = zmq.EVENT_HANDSHAKE_SUCCEEDED | zmq.EVENT_HANDSHAKE_FAILED_AUTH | zmq.EVENT_DISCONNECTED
+        with client.get_monitor_socket(outcomes) as monitor:
+            client.connect(endpoint)
+            assert monitor.poll(WITHIN_S * 1000)
+            event = recv_monitor_message(monitor)["event"]
+            client.disable_monitor()
+    return event == zmq.EVENT_HANDSHAKE_SUCCEEDED
+
+
+def assert_only_new_keys_are_admitted(machines, machine, old_home, survivor):
+    config = machines.config(survivor)
+    server = config.server(survivor).requests, f"server:{survivor}"
+    listeners = {"program:1/*": (config.faculty(1).endpoint, "faculty:1")}
+    if machine == "witness":
+        listeners["faculty:1"] = server
+    else:
+        listeners |= {"operator:local": server, f"web:{machine}": server}
+        listeners[f"server:{machine}"] = config.witness.endpoint, "witness"
+    allow_list = AllowList(config.keys)
+    for owner, (endpoint, listener) in listeners.items():
+        listener_keys = allow_list.newest(principal(listener))
+        assert is_admitted(machines.home(machine) / "cluster/keys", owner, endpoint, listener_keys), owner
+        assert not is_admitted(old_home / "cluster/keys", owner, endpoint, listener_keys), owner
+    old_files = {path.name for path in (old_home / "cluster/keys/secret").iterdir()}
+    assert old_files == {path.name for path in (machines.home(machine) / "cluster/keys/secret").iterdir()}
+
+
+def test_the_guides_need_few_commands_and_no_edited_file():
+    assert len(INSTALL) <= 10
+    assert len(REPLACE_B) <= 6
+    assert {command.text.split()[0] for command in (*INSTALL, *REPLACE_B)} == {"aulario", "scp"}
+    readme = (REPOSITORY / "README.md").read_text(encoding="utf-8")
+    assert all(f"\n{command.text}" in readme for command in INSTALL[:5])
+
+
+def test_every_machine_is_replaced_in_turn_and_nothing_is_lost(machines):
+    machines.install()
+    grants, confirmed = Grants(machines), []
+
+    for lost, survivor in (("a", "b"), ("b", "a")):
+        grants.wait_until_accepted(survivor)
+        with load_through(machines, survivor, grants.token, confirmed) as wait_for_more_bookings:
+            old_home = machines.destroy(lost)
+            wait_for_more_bookings()
+            machines.follow(replacement_of(lost, survivor))
+            machines.wait_until_ready()
+        assert_only_new_keys_are_admitted(machines, lost, old_home, survivor)
+
+    old_home = machines.destroy("witness")
+    replace_witness(machines)
+    assert_only_new_keys_are_admitted(machines, "witness", old_home, "a")
+
+    book(machines, "b", "Algebra", "Sa 8-10")
+    for name in ("a", "b"):
+        grants.wait_until_accepted(name)
+        wait_for_programs(machines, name, confirmed)
+    assert len({row["program_id"] for row in machines.allocations("a") if row["program"] == "Algebra"}) == 1
+    machines.run("a", "aulario status --wait")
+    machines.run("a", "aulario audit check")
+
+
+def test_grants_from_a_compromised_machine_are_revoked(machines):
+    machines.install()
+    grants = Grants(machines)
+    grants.wait_until_accepted("b")
+    other_token = machines.run("b", "aulario web token new signs").strip()
+
+    output = machines.run("b", "aulario replace-machine a --compromised")
+    machines.run("b", "scp a.keys 10.0.0.13:")
+    machines.run("witness", "aulario accept-machine a.keys")
+
+    assert "sis" in output
+    assert "signs" not in output
+    with machines.on("b"):
+        headers = {"Authorization": f"Bearer {other_token}"}
+        wait_for(lambda: Client(SITE).get("/api/v1/rooms", headers).status == 200, "the other token")
+    wait_for(lambda: not grants.accepted_by("b"), "the end of the grants")
+
+
+def test_joining_again_with_original_bundles_never_makes_an_empty_machine_lead(machines):
+    machines.install()
+    book(machines, "a", "Algebra")
+
+    def join_again(name):
+        shutil.copy(machines.destroy(name) / f"{name}.bundle", machines.home(name))
+        machines.run(name, f"aulario join {name}.bundle")
+
+    def assert_no_primary_for_a_while():
+        deadline_s = time.monotonic() + 5  # three times as long as a failover takes
+        while time.monotonic() < deadline_s:
+            assert not any(server["active"] for server in machines.status()["servers"])
+            time.sleep(0.1)
+
+    # The first primary comes back empty, while the only server with the log is down.
+    machines.stop("b")
+    join_again("a")
+    machines.run("a", "aulario up")
+    assert_no_primary_for_a_while()
+    machines.run("b", "aulario up")
+    machines.wait_until_ready()
+    wait_for_programs(machines, "a", ["Algebra"])
+
+    # Only a has the next booking. An empty witness must not let b, which lacks it, take over.
+    machines.stop("b")
+    book(machines, "a", "Biology")
+    machines.stop("a")
+    join_again("witness")
+    machines.run("witness", "aulario up")
+    machines.run("b", "aulario up")
+    assert_no_primary_for_a_while()
+    machines.run("a", "aulario up")
+    assert machines.status()["witness"]["primary"] is None
+
+    machines.destroy("witness")
+    replace_witness(machines)
+    wait_for_programs(machines, "b", ["Algebra", "Biology"])
+
+
+def test_all_machines_are_restored_from_a_backup(machines):
+    machines.run("a", INSTALL[0].text)
+    machines.follow([command._replace(text=command.text.replace("join", "join --systemd")) for command in INSTALL[1:]])
+    unit = (machines.home("a") / "cluster/systemd/aulario-backup.service").read_text(encoding="utf-8")
+    nightly_backup = "aulario backup " + re.search(r"ExecStart=.* backup (.*)", unit)[1]
+    book(machines, "a", "Algebra")
+    book(machines, "b", "Biology")
+    wait_for_programs(machines, "a", ["Algebra", "Biology"])
+    allocations = machines.allocations("a")
+    machines.run("a", nightly_backup)
+
+    lost_homes = [machines.destroy(name) for name in ("a", "b", "witness")]
+    shutil.copytree(lost_homes[0] / "cluster-backup", machines.home("a") / "cluster-backup")
+    machines.follow(commands_in("backup.md", "Restore to several machines"))
+
+    wait_for(lambda: machines.allocations("b") == allocations, "the allocations on b")
+    registry = json.loads((machines.home("witness") / "cluster/faculty-1/programs.json").read_bytes())
+    assert {row["program"]: row["program_id"] for row in allocations}.items() <= registry["programs"].items()
+    book(machines, "b", "Algebra", "Tu 8-10")
+    wait_for(lambda: len(machines.allocations("a")) == 3, "the new booking on a")
+    assert {row["program_id"] for row in machines.allocations("a")} == {row["program_id"] for row in allocations}
+    machines.run("a", nightly_backup)
+    assert len(machines.run("a", "aulario allocations cluster-backup -o json").splitlines()) == 3
+
+
+@pytest.mark.parametrize(
+    ("heading", "names"), [("Two machines", ["a", "b"]), ("Three servers", ["witness", "c", "b", "a"])]
+)
+def test_other_layouts_serve(machines, heading, names):
+    machines.follow(commands_in("install.md", heading))
+    for name in names:
+        if name != "a":
+            machines.run("a", f"scp {name}.bundle {ADDRESSES[name]}:")
+        machines.run(name, f"aulario join {name}.bundle")
+        machines.run(name, "aulario up")
+    machines.run("a", "aulario status --wait")
+    book(machines, "a", "Algebra")
+    wait_for_programs(machines, "c" if "c" in names else "b", ["Algebra"])
+
+
+def test_a_pair_grows_to_three_servers(machines):
+    machines.install()
+    book(machines, "a", "Algebra")
+    page = (REPOSITORY / "docs/operate/install.md").read_text(encoding="utf-8")
+    table = re.search(r"```toml\n(.*?)```", page, re.DOTALL)[1]
+    assert tomllib.loads(table)["servers"][0]["name"] == "c"
+    for name in ("a", "b", "witness"):
+        with (machines.home(name) / "cluster/aulario.toml").open("a") as file:
+            file.write(f"\n{table}")
+
+    *distribute_keys, start = replacement_of("c", "a")
+    machines.follow(distribute_keys)
+    machines.run("a", "scp c.keys 10.0.0.12:")
+    machines.run("b", "aulario accept-machine c.keys")
+    for name in ("witness", "b", "a"):
+        machines.stop(name)
+        machines.run(name, "aulario up")
+    machines.run(*start)
+    machines.run("a", "aulario status --wait")
+    wait_for_programs(machines, "c", ["Algebra"])

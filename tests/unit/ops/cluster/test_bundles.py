@@ -1,0 +1,235 @@
+"""Bundles, and the commands that write and read them. No cluster runs; loopback addresses stand for the machines."""
+
+import shutil
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from es.log.lmdb_log import LmdbLog
+from nodes.keys.allow_list import AllowList
+from nodes.keys.secret_keys import stored_secrets
+from nodes.rooms.principals import KINDS
+from ops.config.directory import next_config
+from tests.unit.ops.command import aulario
+
+A, B, WITNESS = (f"--machine={name}=127.0.0.{number}" for name, number in (("a", 11), ("b", 12), ("witness", 13)))
+FORMAT_1 = Path(__file__).with_name("format-1.bundle")
+"""The witness's bundle of a cluster that never ran."""
+
+
+def run(home, *arguments):
+    result = aulario(*arguments, cwd=home)
+    assert result.returncode == 0, result.stderr
+    return result
+
+
+def files_in(directory):
+    return {path: path.is_file() and path.read_bytes() for path in directory.rglob("*")}
+
+
+def assert_refused(home, arguments, message):
+    before = files_in(home)
+    result = aulario(*arguments, cwd=home)
+    assert result.returncode != 0
+    assert message in " ".join(result.stderr.split())
+    assert files_in(home) == before
+
+
+def secrets_in(directory):
+    return {str(secret.public.principal): secret.public for secret in stored_secrets(directory / "keys", KINDS)}
+
+
+def allowed_in(directory):
+    return set(AllowList(directory / "keys").all())
+
+
+@pytest.fixture(scope="module")
+def installed(tmp_path_factory):
+    home = tmp_path_factory.mktemp("installed")
+    run(home, "init", A, B, WITNESS, "--faculties", 1)
+    for name in ("a", "b", "witness"):
+        run(home, "join", f"{name}.bundle", "--dir", name, "--systemd")
+    return home
+
+
+@pytest.fixture
+def home(installed, tmp_path):
+    """A directory with three bundles, and the cluster directories a, b and witness that were joined with them."""
+    return shutil.copytree(installed, tmp_path / "home")
+
+
+def test_each_machine_has_only_its_own_secrets_and_all_public_keys(installed):
+    a, b, witness = (secrets_in(installed / name) for name in ("a", "b", "witness"))
+    assert a.keys() == {"server:a", "web:a", "operator:local", "auditor:local", "program:1/*"}
+    assert witness.keys() == {"witness", "faculty:1", "program:1/*"}
+    every_key = [*a.values(), *b.values(), *witness.values()]
+    assert len(set(every_key)) == len(every_key)
+    for name in ("a", "b", "witness"):
+        assert allowed_in(installed / name) == set(every_key)
+        assert (installed / f"{name}.bundle").stat().st_mode & 0o777 == 0o600
+
+
+def test_each_machine_gets_the_units_of_its_own_processes(installed):
+    def units(name):
+        return {path.stem.removeprefix("aulario-") for path in (installed / name / "systemd").iterdir()}
+
+    assert units("b") == {"server-b", "web", "backup"}
+    assert units("witness") == {"witness", "faculties"}
+
+
+def test_a_bundle_used_twice_gives_another_incarnation_and_no_register(home):
+    def incarnation(directory):
+        with closing(LmdbLog.open(home / directory / "server-a", readonly=True)) as log:
+            return log.identity.incarnation
+
+    run(home, "join", "a.bundle", "--dir", "again")
+    assert incarnation("again") != incarnation("a")
+    assert not (home / "witness/witness/register").exists()
+
+
+@pytest.mark.parametrize("name", ["a", "witness"])
+def test_init_on_a_joined_machine_creates_nothing_of_other_machines(home, name):
+    before = files_in(home)
+    run(home, "init", "--dir", name)
+    assert files_in(home) == before
+
+
+@pytest.mark.parametrize(
+    ("damage", "message"),
+    [
+        (lambda data: data[:-1], "is damaged or incomplete"),
+        (lambda data: data[:500] + bytes([data[500] ^ 1]) + data[501:], "is damaged or incomplete"),
+        (lambda data: b"", "is not a bundle"),
+        (lambda data: data.replace(b"aulario-bundle 1", b"aulario-bundle 2"), "newer version"),
+    ],
+)
+def test_a_damaged_bundle_is_refused(home, damage, message):
+    (home / "a.bundle").write_bytes(damage((home / "a.bundle").read_bytes()))
+    assert_refused(home, ["join", "a.bundle"], message)
+
+
+def test_a_bundle_for_another_machine_is_refused(tmp_path):
+    run(tmp_path, "init", A, "--machine", "b=192.0.2.12", "--faculties", 0)
+    assert_refused(tmp_path, ["join", "b.bundle"], "is for machine b at 192.0.2.12, which is not an address of this")
+
+
+def test_a_directory_with_data_is_refused(home):
+    assert_refused(home, ["join", "a.bundle", "--dir", "b"], "already has data")
+
+
+def test_a_join_that_fails_halfway_leaves_nothing(home):
+    (home / "empty").mkdir()
+    before = files_in(home)
+    # A log's file is larger than this limit, and the keys are smaller.
+    result = aulario("join", "a.bundle", "--dir", "empty", cwd=home, started_with=["prlimit", "--fsize=20000"])
+    assert "could not create a log" in result.stderr
+    assert files_in(home) == before
+
+
+def test_a_bundle_in_format_1_can_be_joined(tmp_path):
+    run(tmp_path, "join", FORMAT_1)
+    assert secrets_in(tmp_path / "cluster").keys() == {"witness", "faculty:1", "program:1/*"}
+    assert (tmp_path / "cluster/faculty-1/programs.json").exists()
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ([A], "one address for each of the servers a, b"),
+        ([A, "--machine=c=127.0.0.12"], "one address for each of the servers a, b"),
+        ([A, "--machine=b=127.0.0.11"], "two servers have the same address"),
+        ([A, A], "a is given twice"),
+        ([A, "--machine=b=10.0.0.12:5555"], "expected a name and an IPv4 address"),
+        ([A, "--machine=b=10.0.0.300"], "expected a name and an IPv4 address"),
+        ([A, B, WITNESS, "--nats", "nats://127.0.0.1:4222"], "has no witness"),
+        ([A, B, "--nats", "127.0.0.1"], "engine.urls"),
+    ],
+)
+def test_unusable_addresses_are_refused(tmp_path, options, message):
+    assert_refused(tmp_path, ["init", *options], message)
+
+
+def test_init_does_not_overwrite_bundles(home):
+    assert_refused(home, ["init", A, B], "a.bundle already exists")
+
+
+def test_a_nats_cluster_has_no_witness_bundle(tmp_path):
+    (tmp_path / "account.creds").write_text("credentials")
+    run(tmp_path, "init", A, B, "--faculties", 1, "--nats", "nats://127.0.0.1:1", "--nats-credentials", "account.creds")
+    assert {path.name for path in tmp_path.glob("*.bundle")} == {"a.bundle", "b.bundle"}
+    run(tmp_path, "join", "b.bundle")
+    config = next_config(tmp_path / "cluster")
+    assert config.engine.credentials.read_text() == "credentials"
+    assert (config.witness.data.exists(), config.faculty(1).data.exists()) == (False, True)
+
+
+def test_a_replacement_changes_exactly_the_lost_machines_keys_everywhere(home):
+    run(home, "keys", "new", "operator:visitor", "--dir", "b")
+    [visitor] = (home / "b/keys/allowed").glob("operator-visitor.*")
+    for name in ("a", "witness"):
+        run(home, "keys", "allow", visitor, "--dir", name)
+    kept = allowed_in(home / "a") - set(secrets_in(home / "b").values()) | {secrets_in(home / "b")["operator:visitor"]}
+
+    assert "old machine: operator:visitor" in run(home, "replace-machine", "b", "--dir", "a").stdout
+    run(home, "accept-machine", "b.keys", "--dir", "witness")
+    run(home, "join", "b.bundle", "--dir", "new")
+
+    for name in ("a", "witness", "new"):
+        assert allowed_in(home / name) == kept | set(secrets_in(home / "new").values())
+
+
+def test_only_the_latest_keys_file_is_accepted(home):
+    run(home, "replace-machine", "b", "--dir", "a")
+    (home / "b.keys").rename(home / "first.keys")
+    run(home, "replace-machine", "b", "--dir", "a")
+    for _ in range(2):
+        run(home, "accept-machine", "b.keys", "--dir", "witness")
+        assert allowed_in(home / "witness") == allowed_in(home / "a")
+    assert_refused(home, ["accept-machine", "first.keys", "--dir", "witness"], "is outdated")
+    assert_refused(home, ["accept-machine", "b.bundle", "--dir", "witness"], "pass the .keys file")
+    assert_refused(home, ["join", "b.keys"], "has only public keys")
+    run(home, "init", "--dir", "other", "--faculties", 0)
+    assert_refused(home, ["accept-machine", "b.keys", "--dir", "other"], "is for cluster")
+
+
+@pytest.mark.parametrize(
+    ("name", "directory", "message"),
+    [
+        ("a", "a", "this is machine a"),
+        ("witness", "a", "aulario replace-witness"),
+        ("d", "a", "there is no machine 'd'"),
+        ("b", "witness", "run this command on a server"),
+    ],
+)
+def test_an_impossible_replacement_is_refused(home, name, directory, message):
+    assert_refused(home, ["replace-machine", name, "--dir", directory], message)
+
+
+def test_losing_the_second_of_two_machines_calls_for_a_restore(tmp_path):
+    run(tmp_path, "init", A, B, "--faculties", 0)
+    run(tmp_path, "join", "a.bundle")
+    assert_refused(tmp_path, ["replace-machine", "b"], "make a backup here, and restore it")
+
+
+def test_the_first_machine_of_a_cluster_installed_without_bundles_is_replaced(tmp_path):
+    run(tmp_path, "init", "--faculties", 1)
+    settings = tmp_path / "cluster/aulario.toml"
+    before_b, _, rest = settings.read_text().partition('name = "b"')
+    of_b, _, rest = rest.partition("[witness]")
+    parts = [text.replace("127.0.0.1", f"127.0.0.{11 + number}") for number, text in enumerate((before_b, of_b, rest))]
+    settings.write_text(f'{parts[0]}name = "b"{parts[1]}[witness]{parts[2]}')
+    old_keys = secrets_in(tmp_path / "cluster")
+    for name in ("server-a", "witness", "faculty-1"):
+        shutil.rmtree(tmp_path / "cluster" / name)
+    for path in (tmp_path / "cluster/keys/secret").iterdir():
+        if path.name != "server-b.toml":
+            path.unlink()
+
+    run(tmp_path, "replace-machine", "a")
+    run(tmp_path, "join", "a.bundle", "--dir", "new")
+
+    revoked = {name for name, key in old_keys.items() if key not in allowed_in(tmp_path / "cluster")}
+    assert revoked == {"server:a", "web:a", "operator:local", "auditor:local"}
+    assert allowed_in(tmp_path / "new") == allowed_in(tmp_path / "cluster")
+    assert (tmp_path / "new/aulario.toml").read_text() == settings.read_text()

@@ -1,0 +1,108 @@
+"""`aulario restore` to a past moment and to other machines, and the backups that follow it. No cluster runs."""
+
+import json
+import shutil
+from contextlib import closing
+from typing import NamedTuple
+
+import pytest
+
+from es.log.base import LogWrite
+from es.log.lmdb_log import LmdbLog
+from ops.config.directory import next_config
+from ops.log.backup_directory import read_marker
+from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.machine import RoomsMachine
+from tests.unit.ops.cluster.test_bundles import WITNESS, A, B, allowed_in, assert_refused, run, secrets_in
+from tests.unit.rooms.driver import Driver
+
+
+class BackedUp(NamedTuple):
+    home: object
+    batches: list
+    first_booking_seq: int
+
+
+@pytest.fixture
+def backed_up(tmp_path):
+    """A stopped cluster with two bookings, and its backup."""
+    run(tmp_path, "init", "--faculties", 1)
+    config, driver = next_config(tmp_path / "cluster"), Driver(RoomsMachine(default_catalog()))
+    driver.begin_epoch()
+    driver.allocate("t1", 1, 0, term=config.term)
+    first_booking_seq = driver.batches[-1].last_seq
+    driver.allocate("t2", 1, 0, term=config.term)
+    for server in config.servers:
+        with closing(LmdbLog.open(server.data)) as log:
+            log.write(LogWrite(driver.batches, commit_seq=driver.batches[-1].last_seq))
+    run(tmp_path, "backup", "backup")
+    return BackedUp(tmp_path, driver.batches, first_booking_seq)
+
+
+def allocations(home, directory):
+    return [json.loads(line) for line in run(home, "allocations", "--dir", directory, "-o", "json").stdout.splitlines()]
+
+
+def test_restore_at_an_event_omits_later_ones_and_the_next_backup_keeps_them(backed_up):
+    home = backed_up.home
+    old_cluster_id = read_marker(home / "backup").cluster_id
+    run(home, "restore", "backup", "--dir", "new", "--at", backed_up.first_booking_seq)
+    assert [row["transaction_id"] for row in allocations(home, "new")] == ["t1"]
+
+    for _ in range(2):
+        run(home, "backup", "backup", "--dir", "new")
+    assert len(allocations(home, "backup")) == 1
+    run(home, "restore", f"backup/before-restore-{old_cluster_id}", "--dir", "whole")
+    assert len(allocations(home, "whole")) == 2
+
+
+def test_restore_at_a_time(backed_up):
+    run(backed_up.home, "restore", "backup", "--dir", "early", "--at", "1999-01-01")
+    assert allocations(backed_up.home, "early") == []
+    run(backed_up.home, "restore", "backup", "--dir", "late", "--at", "2999-01-01")
+    assert len(allocations(backed_up.home, "late")) == 2
+
+
+def test_impossible_restores_create_nothing(backed_up):
+    batch = next(batch for batch in backed_up.batches if len(batch.entries) > 1)
+    restore = ["restore", "backup", "--dir", "new"]
+    assert_refused(backed_up.home, [*restore, "--at", batch.first_seq], f"or --at {batch.last_seq}")
+    assert_refused(backed_up.home, [*restore, "--at", 999], "there is no event 999")
+    assert_refused(backed_up.home, [*restore, A], "one address for each of the servers")
+
+
+def test_a_cluster_on_one_machine_is_restored_to_three(backed_up):
+    home = backed_up.home
+    run(home, "restore", "backup", "--dir", "new", A, B, WITNESS)
+    for name in ("a", "b", "witness"):
+        run(home, "join", f"new/{name}.bundle", "--dir", name)
+
+    rows = allocations(home, "cluster")
+    assert allocations(home, "a") == rows
+    assert allocations(home, "b") == []
+    assert not (home / "witness/witness/register").exists()
+    registry = json.loads((home / "witness/faculty-1/programs.json").read_bytes())
+    assert registry["programs"] == {row["program"]: row["program_id"] for row in rows}
+    assert allowed_in(home / "a").isdisjoint(secrets_in(home / "new").values())
+
+
+def test_program_ids_are_rebuilt_from_the_log_if_the_backup_lacks_them(backed_up):
+    home = backed_up.home
+    shutil.rmtree(home / "backup/programs")
+    run(home, "restore", "backup", "--dir", "new")
+    registry = json.loads((home / "new/faculty-1/programs.json").read_bytes())
+    assert registry["programs"] == {row["program"]: row["program_id"] for row in allocations(home, "new")}
+
+
+def test_a_key_revoked_between_two_backups_is_not_restored(backed_up):
+    home = backed_up.home
+    for name in ("kept", "revoked"):
+        run(home, "keys", "new", f"operator:{name}")
+    run(home, "backup", "backup")
+    run(home, "keys", "revoke", "operator:revoked")
+    run(home, "backup", "backup")
+    run(home, "restore", "backup", "--dir", "new")
+    assert {key.principal.name for key in allowed_in(home / "new") if key.principal.kind == "operator"} == {
+        "kept",
+        "local",
+    }
