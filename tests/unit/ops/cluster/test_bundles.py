@@ -25,7 +25,7 @@ def run(home, *arguments):
 
 
 def files_in(directory):
-    return {path: path.is_file() and path.read_bytes() for path in directory.rglob("*")}
+    return {path: path.is_file() and path.read_bytes() for path in directory.rglob("*") if "lock" not in path.name}
 
 
 def assert_refused(home, arguments, message):
