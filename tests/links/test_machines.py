@@ -90,7 +90,7 @@ class Grants:
             self.visitor.goto("/hoy")
             results = {
                 "session": self.visitor.texts(".who .name") == ["Reader"],
-                "token": Client(SITE).get("/api/v1/rooms", {"Authorization": f"Bearer {self.token}"}).status == 200,
+                "token": Client(SITE).get("/api/rooms", {"Authorization": f"Bearer {self.token}"}).status == 200,
                 "feed": "Algebra" in Client(SITE).get(self.feed).text,
             }
         return {name for name, is_accepted in results.items() if is_accepted}
@@ -113,7 +113,7 @@ def load_through(machines, machine, token, confirmed):
                 hours = f"{day} {hour:02}:00-{hour:02}:50"
                 body = json.dumps({"program": name, "hours": [hours]}).encode()
                 with suppress(OSError, HTTPException):
-                    response = Client(SITE).request("PUT", f"/api/v1/faculties/1/requests/{name}", body, headers)
+                    response = Client(SITE).request("PUT", f"/api/faculties/1/requests/{name}", body, headers)
                     if response.status < 300 and json.loads(response.text)["status"] == "ACCEPTED":
                         confirmed.append(name)
                 if done.wait(0.1):
@@ -216,7 +216,7 @@ def test_grants_from_a_compromised_machine_are_revoked(machines):
     assert "signs" not in output
     with machines.on("b"):
         headers = {"Authorization": f"Bearer {other_token}"}
-        wait_for(lambda: Client(SITE).get("/api/v1/rooms", headers).status == 200, "the other token")
+        wait_for(lambda: Client(SITE).get("/api/rooms", headers).status == 200, "the other token")
     wait_for(lambda: not grants.accepted_by("b"), "the end of the grants")
 
 

@@ -3,6 +3,7 @@
 import json
 import shutil
 from contextlib import closing
+from pathlib import Path
 from typing import NamedTuple
 
 import pytest
@@ -18,7 +19,7 @@ from tests.unit.rooms.driver import Driver
 
 
 class BackedUp(NamedTuple):
-    home: object
+    home: Path
     batches: list
     first_booking_seq: int
 
@@ -31,6 +32,7 @@ def backed_up(tmp_path):
     driver.begin_epoch()
     driver.allocate("t1", 1, 0, term=config.term)
     first_booking_seq = driver.batches[-1].last_seq
+    driver.now_us += 2 * 24 * 3600 * 1_000_000  # 3 January 1970
     driver.allocate("t2", 1, 0, term=config.term)
     for server in config.servers:
         with closing(LmdbLog.open(server.data)) as log:
@@ -57,10 +59,8 @@ def test_restore_at_an_event_omits_later_ones_and_the_next_backup_keeps_them(bac
 
 
 def test_restore_at_a_time(backed_up):
-    run(backed_up.home, "restore", "backup", "--dir", "early", "--at", "1999-01-01")
-    assert allocations(backed_up.home, "early") == []
-    run(backed_up.home, "restore", "backup", "--dir", "late", "--at", "2999-01-01")
-    assert len(allocations(backed_up.home, "late")) == 2
+    run(backed_up.home, "restore", "backup", "--dir", "early", "--at", "1970-01-02 00:00Z")
+    assert [row["transaction_id"] for row in allocations(backed_up.home, "early")] == ["t1"]
 
 
 def test_impossible_restores_create_nothing(backed_up):
