@@ -12,6 +12,7 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from itertools import chain
 from operator import itemgetter
 from typing import Any, Final, TypeAlias
 
@@ -432,17 +433,18 @@ class RequestHistory:
         columns, tables, interned, catalogs, terms, versions, moves, self.epochs, self._extensions, *later_fields = map(
             list, plain
         )
-        releases, unsatisfiable, dismissed, reinstatements = later_fields[0] if later_fields else ((), (), (), ())
+        # Each layout only appends to its lists, so what an earlier one lacks stays empty.
+        releases, unsatisfiable, dismissed, reinstatements, *_ = chain(*later_fields[:1], [()] * 4)
         self.reinstatements = {row: list(map(Reinstatement.from_plain, saved)) for row, saved in reinstatements}
         self.directory = Directory.from_plain(later_fields[1] if len(later_fields) > 1 else ())
         self.dated_releases = {row: events.Released(*fields) for row, fields in releases}
         self.unsatisfiable, self.dismissed = set(unsatisfiable), dict(dismissed)
-        for name, data in zip(_COLUMNS, columns, strict=True):
+        for name, data in zip(_COLUMNS, columns, strict=False):
             column = getattr(self, name)
             setattr(self, name, array(column.typecode, data) if isinstance(column, array) else bytearray(data))
         for name, items in zip(_TABLES, tables, strict=True):
             setattr(self, name, dict(items))
-        for (name, factory), values in zip(_INTERNED.items(), interned, strict=True):
+        for (name, factory), values in zip(_INTERNED.items(), interned, strict=False):
             getattr(self, name).restore(factory(*value) for value in values)
         self._catalogs = {
             catalog.catalog_id: catalog for catalog in (Catalog.from_rows(CatalogRows(*rows)) for rows in catalogs)
