@@ -63,7 +63,7 @@ def listed_events(site, query):
 def test_filter_lists_the_events_that_affected_the_room_or_date(site, query, steps):
     listed = listed_events(site, query)
     assert [name for name, seq in site.events.items() if seq in listed] == steps
-    assert len(listed) == len(steps) or query == "facultad=1", "only the faculty's list includes proposals"
+    assert len(listed) == len(steps)
 
 
 def test_recording_date_selects_by_the_time_of_the_event(site):

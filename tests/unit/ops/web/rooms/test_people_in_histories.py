@@ -1,0 +1,110 @@
+"""Every history names the person or token behind an event, and can be filtered by that name."""
+
+from __future__ import annotations
+
+import json
+import re
+
+import pytest
+
+from ops.log.event_summaries import row
+from ops.rooms.allocation_output import print_allocations, print_changes
+from ops.rooms.explain import _fields, _find, _lines
+from ops.rooms.options.allocation_filter import AllocationFilter
+from ops.terminal.exit_codes import CommandExit
+from ops.terminal.time_zone import today
+from projections.rooms.commands import Release
+from projections.rooms.domain.attribution import COMMAND, PROXY, TOKEN, Attribution
+from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.history.export import EventExporter
+from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401
+from tests.unit.rooms.attributed_campus import AttributedCampus
+from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, OPERATOR, TODAY
+
+OLGA, SIS, ROOT = Attribution("Olga Núñez", PROXY), Attribution("sis", TOKEN), Attribution("<root>", COMMAND)
+
+
+@pytest.fixture
+def campus():
+    """The token books algebra, Olga moves it, and a command releases it. A faculty's key books the choir."""
+    campus = AttributedCampus()
+    with campus.acting_as(SIS):
+        campus.book("algebra", seats=15)
+    campus.book("choir", hours=hours_of(["TU 08:00-10:00"]))
+    with campus.acting_as(OLGA):
+        campus.move("algebra", "A1", "A2", FROM_TODAY)
+    with campus.acting_as(ROOT):
+        campus.do(Release("algebra", 1, OPERATOR, "ended", since=TODAY))
+    return campus
+
+
+@pytest.fixture
+def site(campus, tmp_path):
+    return Site(campus, tmp_path)
+
+
+def listed_types(site, query):
+    seqs = re.findall(r'id="event-(\d+)"', site.get(f"/registro?{query}"))
+    return [site.follower.log.event(int(seq)).type for seq in reversed(seqs)]
+
+
+def test_log_page_names_each_person_and_has_one_line_for_a_booking(site):
+    text = site.text("/registro")
+    for who in ("Token sis · Ingeniería", "Olga Núñez · Operator (ana)", "<root> (command line) · Operator (ana)"):
+        assert who in text
+    assert "<root>" not in site.get("/registro")
+    assert listed_types(site, "")[-5:] == ["DirectoryActivated", "Confirmed", "Confirmed", "Corrected", "Released"]
+    assert listed_types(site, "tipo=proposed") == ["Reserved", "Reserved"]
+
+
+@pytest.mark.parametrize(("name", "types"), [("olga nunez", ["Corrected"]), ("sis", ["Confirmed"]), ("Olga", [])])
+def test_log_page_filters_by_person(site, name, types):
+    assert listed_types(site, f"persona={name}") == types
+    assert ("The log names no person or token" in site.text(f"/registro?persona={name}")) == (not types)
+
+
+def test_request_page_explain_and_api_name_the_people(campus, site):
+    [explanation] = _find(campus.history(), "algebra", today()).explained
+    for text in (site.text(f"/solicitudes/{explanation.lifecycle.number}"), " ".join(_lines(explanation))):
+        assert all(name in text for name in ("Token sis", "Olga Núñez", "<root> (command line)"))
+    assert [person["name"] for person in _fields(explanation)["people"]] == ["sis", "sis", "Olga Núñez", "<root>"]
+    assert [request.get("person") for request in site.api("/requests")["requests"]] == [None, "sis"]
+
+
+def test_export_adds_the_attribution_and_keeps_the_actor(campus):
+    exporter, row_exporter = EventExporter(), EventExporter()
+    exported = [event for batch in campus.batches for event in exporter.feed(batch)]
+    bodies = [json.loads(fields[-1]) for batch in campus.batches for fields in row_exporter.rows(batch, json.dumps)]
+    assert bodies == json.loads(json.dumps([event["body"] for event in exported]))
+    attributed = [event for event in exported if "attribution" in event["body"]]
+    assert [(event["type"], event["actor"], event["body"]["attribution"]) for event in attributed] == [
+        ("Reserved", "faculty:1", {"name": "sis", "via": "token"}),
+        ("Confirmed", "faculty:1", {"name": "sis", "via": "token"}),
+        ("Corrected", OPERATOR, {"name": "Olga Núñez", "via": "proxy"}),
+        ("Released", OPERATOR, {"name": "<root>", "via": "command"}),
+    ]
+    assert row(attributed[2])["what"].startswith("by Olga Núñez ")
+
+
+def test_listings_name_and_select_people(campus, capsys):
+    history = campus.history()
+    selected = AllocationFilter(None, None, None, None, include_ended=True, person="olga nuñez")
+    print_allocations(history, selected, "json", None)
+    [allocation] = map(json.loads, capsys.readouterr().out.splitlines())
+    assert (allocation["person"], allocation["ended_by_person"], allocation["ended_by"]) == ("sis", "<root>", OPERATOR)
+    # Her move is listed although the booking's net change is none.
+    print_changes(history, list(selected._replace(include_ended=False).changes(history, 0)), "json")
+    [change] = map(json.loads, capsys.readouterr().out.splitlines())
+    assert (change["change"], change["changed_by_person"]) == ("moved", "Olga Núñez")
+    with pytest.raises(CommandExit, match="names no person or token Olga"):
+        selected._replace(person="Olga").check(history)
+
+
+def test_retry_by_another_person_gets_the_first_answer_and_logs_nothing():
+    campus = AttributedCampus()
+    with campus.acting_as(SIS):
+        first_answer = campus.book("algebra")
+    batch_count = len(campus.batches)
+    with campus.acting_as(OLGA):
+        assert campus.book("algebra") == first_answer
+    assert len(campus.batches) == batch_count

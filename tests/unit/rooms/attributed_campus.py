@@ -1,0 +1,32 @@
+"""A campus whose log records who sent each command."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import DirectoryActivated
+from projections.rooms.history.store import RequestHistory
+from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, Campus
+
+
+class AttributedCampus(Campus):
+    attribution = None
+
+    def __init__(self):
+        super().__init__()
+        self.do(ChangeDirectory("activate", DirectoryActivated(), OPERATOR))
+
+    @contextmanager
+    def acting_as(self, attribution):
+        self.attribution = attribution
+        yield
+        self.attribution = None
+
+    def decide(self, command, *, expire_first=True):
+        if self.attribution is not None:
+            command = command._replace(attribution=self.attribution)
+        return super().decide(command, expire_first=expire_first)
+
+    def history(self):
+        return RequestHistory.of(self.batches)
