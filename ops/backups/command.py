@@ -90,7 +90,7 @@ def backup(target: Path, directory: Path) -> None:
     _copy_settings(config, directory, target)
     complete = verify_copy(target / LOG, config.cluster_id)
     _copy_checkpoints(checkpoint_evidence, config, target, complete.seq)
-    write_web_backup(directory, target)
+    write_web_backup(config, directory, target)
     local = next(server for server in servers if server["data"] == str(source.data_dir))
     is_current = local["ready"] or len(source.replicas) == len(config.servers)
     if is_current:  # otherwise the time of the previous backup still applies

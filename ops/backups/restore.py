@@ -16,7 +16,7 @@ from nodes.keys.key_management import make_missing
 from nodes.replication.datadir import initialise, restore_register
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
 from ops.backups.command import verify_copy
-from ops.backups.web_files import print_feeds_and_tokens, read_web_backup, restore_feeds
+from ops.backups.web_files import print_restored_grants, read_web_backup, restore_grants
 from ops.cluster.machines.bundle_contents import print_bundles, write_bundles
 from ops.cluster.machines.options import machine_option
 from ops.config.application_lookup import principals_of
@@ -48,7 +48,7 @@ def restore(target: Path, directory: Path, at: LogPoint | None, hosts: dict[str,
     The new cluster gets new keys and a new cluster id, so it rejects servers of the old one. If only one server was
     lost, use `aulario replace-machine` instead: the new server copies the log from another one.
 
-    Calendar feeds keep their URLs, and API tokens must be created again. Both are listed.
+    Calendar feeds keep their URLs, whereas sign-in links, sessions and API tokens end. All are listed.
 
     The addresses stay the same, unless --machine gives others. If they belong to several machines, the directory also
     gets a bundle for each; see aulario join. To rehearse on one host, run `aulario up --base-port` in the directory.
@@ -77,6 +77,7 @@ def restore(target: Path, directory: Path, at: LogPoint | None, hosts: dict[str,
         shutil.copy(target / backup_directory.ROOMS, config.catalog)
     shutil.copytree(target / "keys", config.keys, dirs_exist_ok=True)
     restore_log(target / LOG, config, end_seq)
+    grants = restore_grants(web, target, config, directory)
     first = config.server(config.preferred)
     restore_register(config, first)
     initialise(config)  # creates the other servers' empty logs; they catch up from the first server
@@ -88,8 +89,6 @@ def restore(target: Path, directory: Path, at: LogPoint | None, hosts: dict[str,
             shutil.copy(registry, faculty.data / PROGRAMS_FILE)
         else:
             create_registry(faculty.data, program_ids.get(faculty.id, {}))
-    if web is not None:
-        restore_feeds(web, directory)
     write_whole(directory / RESTORED_FROM_FILE, f"{complete.cluster_id}\n")
     write_whole(config_path(directory), render(config, directory, for_editing=True))
     bundles = {}
@@ -98,7 +97,7 @@ def restore(target: Path, directory: Path, at: LogPoint | None, hosts: dict[str,
     make_missing(config.keys, principals_of(config))  # only now, so that no bundle allows this directory's keys
 
     click.echo(f"{directory}: cluster {config.cluster_id}, {count(end_seq, 'event')}")
-    print_feeds_and_tokens(web, directory)
+    print_restored_grants(grants, directory)
     start = pasteable_command("up", [], pasteable_option("--dir", directory))
     if bundles:
         print_bundles(bundles)

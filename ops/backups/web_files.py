@@ -1,27 +1,45 @@
-"""The part of a backup that comes from the web interface: calendar feeds, and a list of the API tokens.
+"""The grants in a backup, and their fate in a restore: feeds keep their URLs, and all other grants end.
 
-A feed is stored under the hash of its URL, as in the cluster, so its URL works again after a restore. A token is tied
-to keys that a restored cluster does not have, so only its name and principals are stored.
+The backup's log has the logged grants. Its `web.json` adds the feeds and revocations that are only in files, and the
+names and principals of the tokens.
 """
 
 from __future__ import annotations
 
+from contextlib import closing
+from functools import partial
 from pathlib import Path
-from typing import Annotated, Final, Literal
+from typing import Annotated, Final, Literal, NamedTuple
 
 import click
 import msgspec
 from msgspec import Meta, Struct
 
+from es.codec import BatchBuilder
+from es.log.lmdb_log import LmdbLog
+from nodes.config.cluster import ClusterConfig
+from ops.cluster.grants.commands import open_log
+from ops.cluster.grants.files import GrantFiles
+from ops.cluster.grants.log import GrantLog, grant_from_log
+from ops.cluster.grants.model import FEED, LINK, TOKEN, Grant
+from ops.cluster.grants.store import GrantStore
 from ops.config.directory import write_whole
-from ops.log.backup_directory import WEB
+from ops.log.backup_directory import LOG, WEB
+from ops.log.copying import append_committed
+from ops.log.reader import committed, opened
+from ops.log.subprocess_reader import from_child
 from ops.terminal.exit_codes import INTEGRITY, CommandExit
 from ops.terminal.options import pasteable_command, pasteable_option
 from ops.terminal.output import count, printable
-from ops.web.api.tokens import list_tokens
-from ops.web.calendar_feeds import feeds_by_hash, store_feed
+from projections.rooms.directory.events import GrantsRevoked
+from projections.rooms.directory.grants import REVOKED_AT_ONCE_MAX, grant_id_of
+from projections.rooms.directory.state import Directory
+from projections.rooms.events import NAME, event_of
+from projections.rooms.history.store import RequestHistory
 
-FORMAT: Final = 1
+FORMAT: Final = 2
+_RESTORED: Final = "restored"
+_ACTOR: Final = "operator"
 
 
 class _Feed(Struct):
@@ -37,18 +55,57 @@ class _Token(Struct):
 
 
 class WebBackup(Struct):
-    """The contents of a backup's `web.json`. Feeds and tokens are listed oldest first."""
+    """The contents of a backup's `web.json`. Feeds and tokens are listed oldest first. Format 1 has no `revoked`."""
 
-    format: Literal[1]
+    format: Literal[1, 2]
     feeds: list[_Feed]
     tokens: list[_Token]
+    revoked: list[Annotated[str, Meta(pattern=r"^[0-9a-f]{10}\Z")]] = []
 
 
-def write_web_backup(directory: Path, target: Path) -> None:
-    """Replace the feeds and tokens in the backup `target` with those of the cluster in `directory`."""
-    feeds = [_Feed(digest, feed.kind, feed.name, feed.created_us) for digest, feed in feeds_by_hash(directory).items()]
-    tokens = [_Token(token.name, list(map(str, token.principals))) for token in list_tokens(directory)]
-    write_whole(target / WEB, msgspec.json.encode(WebBackup(FORMAT, feeds, tokens)).decode(), mode=0o600)
+class RestoredGrants(NamedTuple):
+    """The feeds that a restore kept, and the links and tokens that it ended. `is_known` is false for an old backup."""
+
+    feeds: list[Grant]
+    links: list[Grant]
+    tokens: list[_Token]
+    is_known: bool
+
+
+def write_web_backup(config: ClusterConfig, directory: Path, target: Path) -> None:
+    """Write the `web.json` of the backup `target`. A feed that it already has stays unless it was revoked."""
+    files = GrantFiles(directory)
+    # Read the files before the log, because a web interface moves their contents into the log.
+    revoked = set(files.revocations())
+    grants = GrantStore(config, directory, GrantLog(config)).all()
+    store = GrantStore(config, directory, open_log(config))
+    grants += store.all()
+    revoked.update(store.log.directory.revoked)
+
+    feeds = {}
+    if (previous := _read_previous(target)) is not None:
+        revoked.update(previous.revoked)
+        # Releases that wrote format 1 recorded a revocation only by deleting the feed's file.
+        if previous.format > 1 or not files.has_had(FEED):
+            feeds = {feed.hash: feed for feed in previous.feeds}
+    tokens = {}
+    for grant in grants:
+        if grant.kind == FEED:
+            feeds[grant.hash] = _Feed(grant.hash, grant.subject, grant.name, grant.created_us)
+        elif grant.kind == TOKEN and grant.keys and grant.id not in revoked:
+            tokens[grant.hash] = _Token(grant.name, list(map(str, grant.principals)))
+    kept = [feed for feed in feeds.values() if grant_id_of(feed.hash) not in revoked]
+    kept.sort(key=lambda feed: feed.created_us)
+    web = WebBackup(FORMAT, kept, list(tokens.values()), sorted(revoked))
+    write_whole(target / WEB, msgspec.json.encode(web).decode(), mode=0o600)
+
+
+def _read_previous(target: Path) -> WebBackup | None:
+    try:
+        return read_web_backup(target)
+    except CommandExit:
+        click.echo(f"warning: replacing {target / WEB}, which cannot be read", err=True)
+        return None
 
 
 def read_web_backup(target: Path) -> WebBackup | None:
@@ -65,26 +122,72 @@ def read_web_backup(target: Path) -> WebBackup | None:
         ) from None
 
 
-def restore_feeds(web: WebBackup, directory: Path) -> None:
-    for feed in web.feeds:
-        store_feed(directory, feed.hash, feed.kind, feed.name, feed.created_us)
+def restore_grants(web: WebBackup | None, target: Path, config: ClusterConfig, directory: Path) -> RestoredGrants:
+    """End the grants in the restored log except its feeds, and write the backup's other feeds to files.
+
+    The whole backup decides which feeds stay, so that restoring an earlier moment does not revive a revoked URL.
+    """
+    data = config.server(config.preferred).data
+    latest, restored = (from_child(log, partial(_read_directory, log)) for log in (target / LOG, data))
+    revoked = {*latest.revoked, *(web.revoked if web else ())}
+
+    feeds = {}
+    for feed in web.feeds if web else ():
+        feeds[grant_id_of(feed.hash)] = Grant(FEED, feed.hash, feed.name, feed.created_us, subject=feed.kind)
+    feeds |= {grant.id: grant_from_log(grant) for grant in latest.grants.values() if grant.kind == FEED}
+    kept = [feed for feed in feeds.values() if feed.id not in revoked]
+    files = GrantFiles(directory)
+    for feed in kept:
+        if feed.id not in restored.grants:
+            files.write(feed)
+
+    others = {grant.id: grant_from_log(grant) for grant in (*restored.grants.values(), *latest.grants.values())}
+    others = {grant_id: grant for grant_id, grant in others.items() if grant.kind != FEED}
+    if restored.is_active:
+        ending_ids = sorted((others.keys() | revoked) - restored.revoked.keys())
+        from_child(data, partial(_append_revocations, data, ending_ids))
+    ended = [grant for grant in others.values() if grant.id not in revoked and not grant.has_expired]
+    logged_tokens = [_Token(grant.name, list(map(str, grant.principals))) for grant in ended if grant.kind == TOKEN]
+    links = [grant for grant in ended if grant.kind == LINK]
+    return RestoredGrants(kept, links, web.tokens if web else logged_tokens, web is not None or latest.is_active)
 
 
-def print_feeds_and_tokens(web: WebBackup | None, directory: Path) -> None:
-    """List the feeds that were restored into `directory`, and the commands that create the tokens again."""
-    if web is None:
+def _read_directory(data: Path) -> Directory:
+    with opened(data) as log:
+        return RequestHistory.of(committed(log)).directory
+
+
+def _append_revocations(data: Path, grant_ids: list[str]) -> None:
+    """Append the events to a log that no server has opened yet, so that no interface ever accepts these grants."""
+    with closing(LmdbLog.open(data)) as log:
+        for start in range(0, len(grant_ids), REVOKED_AT_ONCE_MAX):
+            head = log.head()
+            # The log's time must not advance: the next primary extends pending proposals by the time since.
+            batch = BatchBuilder(head.epoch, head.seq + 1, head.hash, head.ts_us)
+            revocation = GrantsRevoked(tuple(grant_ids[start : start + REVOKED_AT_ONCE_MAX]), _RESTORED)
+            batch.add_all(NAME, [event_of(revocation, _ACTOR, "")])
+            append_committed(log, iter([batch.seal()]))
+
+
+def print_restored_grants(grants: RestoredGrants, directory: Path) -> None:
+    """List the feeds and the ended links, and the commands that create the tokens again."""
+    if not grants.is_known:
         click.echo("This backup was made by an older version, and has no calendar feeds or API tokens.")
         click.echo("Create any that you need again with `aulario web calendar new` and `aulario web token new`.")
         return
     dir_option = pasteable_option("--dir", directory)
-    click.echo(f"Restored {count(len(web.feeds), 'calendar feed')}{':' if web.feeds else '.'}")
-    for feed in feeds_by_hash(directory).values():
-        click.echo(f"  {feed.id}  {feed.kind} {printable(feed.name)}")
-    if web.feeds:
+    click.echo(f"Restored {count(len(grants.feeds), 'calendar feed')}{':' if grants.feeds else '.'}")
+    for feed in grants.feeds:
+        click.echo(f"  {printable(feed.describe())}")
+    if grants.feeds:
         click.echo("If a feed was revoked after this backup, its URL works again. Revoke it with:")
         click.echo(f"  {pasteable_command('web calendar revoke', ['ID'], dir_option)}")
-    if web.tokens:
-        click.echo("API tokens depend on the old keys. Start the cluster, then create those that you still need:")
-    for token in web.tokens:
+    if grants.links:
+        click.echo("These sign-in links and sessions have ended. Create new links on the page Access:")
+    for link in grants.links:
+        click.echo(f"  {printable(link.describe())}")
+    if grants.tokens:
+        click.echo("All API tokens have ended. Start the cluster, then create those that you still need:")
+    for token in grants.tokens:
         options = [pasteable_option("--as", principal) for principal in token.principals]
         click.echo(f"  {printable(pasteable_command('web token new', [token.name], *options, dir_option))}")

@@ -27,6 +27,7 @@ from nodes.keys.public_keys import (
 )
 from nodes.keys.secret_keys import stored_secrets
 from nodes.rooms.principals import principal
+from ops.cluster.grants.commands import end_grants_of_keys
 from ops.config.application_lookup import kinds_of
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import FILE_THERE, config_option, configuration, directory_option, where_of
@@ -151,17 +152,21 @@ def allow(file: Path, directory: Path, config_file: Path | None) -> None:
 def revoke(principal: Principal, fingerprint: str | None, directory: Path, config_file: Path | None) -> None:
     """Revoke a principal's keys on this host. The secret keys are not deleted, but are no longer accepted here.
 
+    Web sessions that depend on these keys end, and API tokens lose the principal.
+
     \b
     Examples:
       aulario keys revoke operator:ana
       aulario keys revoke server:b --key 4f1c09a2b7d85e63
     """
-    keys_dir = configuration(directory, config_file).keys
+    config = configuration(directory, config_file)
+    keys_dir = config.keys
     revoked_keys = revoke_keys(keys_dir, principal, fingerprint)
     if not revoked_keys:
         problem = f"no key of {principal}" if fingerprint is None else f"{principal} has no key {fingerprint} that"
         raise CommandExit(f"{problem} is allowed in {allowed_directory(keys_dir)}", REFUSED)
     with telling(f"revoked: {principal} {', '.join(revoked_keys)}"):
+        end_grants_of_keys(config, directory, principal, revoked_keys)
         for key in revoked_keys:
             click.echo(f"revoked: {principal} {key}")
         click.echo("next, on every other host of this cluster:")
@@ -184,9 +189,11 @@ def rotate(principal: Principal, keep_old: bool, directory: Path, config_file: P
       aulario keys rotate server:b
       aulario keys rotate server:b --keep-old
     """
-    keys_dir, cluster_option = configuration(directory, config_file).keys, where_of(directory, config_file)
+    config = configuration(directory, config_file)
+    keys_dir, cluster_option = config.keys, where_of(directory, config_file)
     rotated = rotate_keys(keys_dir, principal, keep_old=keep_old)
     with telling(f"{principal} has the key {rotated.public.fingerprint} now; copy its public file to other hosts"):
+        end_grants_of_keys(config, directory, principal, rotated.ended)
         file = _print_created(keys_dir, rotated.public, allowed=True)
         for key in rotated.ended:
             click.echo(f"revoked: {principal} {key}")

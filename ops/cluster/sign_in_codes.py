@@ -56,9 +56,10 @@ def new_code(directory: Path, alone: str = "", *, expires: bool = True) -> str:
     return code
 
 
-def random_code() -> str:
-    letters = "".join(secrets.choice(_LETTERS) for _ in range(_LENGTH))
-    return "-".join(letters[i : i + _GROUP] for i in range(0, _LENGTH, _GROUP))
+def random_code(length: int = _LENGTH) -> str:
+    """Return a code with five random bits for each of its `length` letters."""
+    letters = "".join(secrets.choice(_LETTERS) for _ in range(length))
+    return "-".join(letters[i : i + _GROUP] for i in range(0, length, _GROUP))
 
 
 def hash_of(code_text: str) -> str:

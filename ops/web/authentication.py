@@ -1,15 +1,17 @@
 """Web sessions, and the identities (principals, such as `faculty:1`) that each signed-in person may act as.
 
-    web/key.toml       the secret that signs cookies
-    web/acts.jsonl     audit trail of people's actions; the event log records only keys
+    web/key.toml          the secret that signs cookies
+    web/signed-out/HASH   a console session that has ended, named by the SHA-256 of its cookie
+    web/acts.jsonl        people's actions on this machine
 
-A session is tied to a key: the first operator, auditor, faculty or program key on this host. It ends when that key is
-revoked. Unless its sign-in code was restricted, the session may act as every principal that has a key on this host. A
-session that is restricted to several principals is tied to the key of each, and one that began with an invitation
-(ops.web.invitations) also ends when that is revoked.
+A named link and its session are a grant (ops.cluster.grants). Before the activation, its cookie is the link's signed
+hash, which only this machine can verify.
+
+A console session begins with a code from `aulario web link`, and is only a signed cookie, so it needs no primary. It
+ends when a key that it is tied to is revoked. Unless its code was restricted, it may act as every local principal.
 
 People authenticated by the university's proxy have no session. They may act as the principals listed for them in the
-configuration, provided that those have keys on this host.
+configuration, provided that those are allowed.
 """
 
 from __future__ import annotations
@@ -17,7 +19,9 @@ from __future__ import annotations
 import json
 import os
 import secrets
+import time
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -30,42 +34,55 @@ from nodes.chat.principals import PERSONS
 from nodes.config.cluster import CURVE, ClusterConfig, ConfigError
 from nodes.keys.key_file import read, store, strings_in
 from nodes.keys.principals import principal
-from nodes.keys.public_keys import KeysError, allowed_directory, allowed_files, file_name, owner_of
-from nodes.keys.secret_keys import load_secret, secret_directory
+from nodes.keys.public_keys import KeysError, allowed_files, file_name, has_revoked, owner_of
+from nodes.keys.secret_keys import has_secret, load_secret, secret_directory
 from nodes.rooms.principals import EVERY_PROGRAM, KINDS, Principal, faculty, program
-from ops.cluster.sign_in_codes import link_command, take, web_directory
+from ops.cluster.grants.log import GrantLog
+from ops.cluster.grants.model import LINK, ROLES, Grant, hash_secret, now_us
+from ops.cluster.grants.store import SESSION_PREFIX, SIGNED_OUT, GrantStore
+from ops.cluster.sign_in_codes import hash_of, link_command, random_code, take, web_directory
 from ops.terminal.options import pasteable_command, pasteable_option
-from ops.web.invitations import DAY_S, SESSION_DAYS, Invitation, InvitationStore
+from projections.rooms.domain.attribution import CONSOLE, PROXY, Attribution
 
 _KEY: Final = "session_key"
 _NAMED_KINDS: Final = {**KINDS, **{kind: MESSENGER_KINDS[kind] for kind in PERSONS}}
 """Principal kinds allowed in `[web.people]`: those of the rooms application and the chat roles."""
 
 SESSION_S: Final = 12 * 3600
-INVITED_SESSION_S: Final = SESSION_DAYS * DAY_S
-ROLES: Final = ("operator", "auditor", "faculty", "program")
-"""Principal kinds that people can act as, in order of preference for a session's key."""
+_LINK_LETTERS: Final = 28
+"""140 bits, because the hash of a named link's code is in the log and in backups."""
 
 
 class SignedInUser(NamedTuple):
-    """A signed-in person: either a session tied to the key of `principal`, or a `name` authenticated by the proxy."""
+    """The holder of a `grant`, a console session tied to the key of `principal`, or a `name` from the proxy.
+
+    `code_hash` identifies the link that began a session.
+    """
 
     principal: Principal | None
     fingerprint: str
     speaks_as: tuple[Principal, ...]
     name: str | None = None
     other_keys: tuple[tuple[Principal, str], ...] = ()
-    invitation: Invitation | None = None
+    grant: Grant | None = None
+    code_hash: str = ""
 
     @property
     def label(self) -> str:
         """The name under which the person's actions are recorded."""
-        return self.name or (self.invitation.name if self.invitation else str(self.principal))
+        return self.name or (self.grant.name if self.grant else str(self.principal))
 
     @property
     def grant_id(self) -> str | None:
         """The id of the person's link or token. A console session and a proxy's user have none."""
-        return self.invitation.id[:10] if self.invitation else None
+        return self.grant.id if self.grant else None
+
+    @property
+    def attribution(self) -> Attribution:
+        """How the log names this person."""
+        if self.grant is not None:
+            return Attribution(self.grant.name, self.grant.kind, self.grant.id)
+        return Attribution(self.label, CONSOLE if self.name is None else PROXY)
 
     def may_be(self, identity: Principal) -> bool:
         """Return whether this person may act as the identity `identity`.
@@ -81,98 +98,133 @@ class SignedInUser(NamedTuple):
 class UserSessions:
     """Authenticate the users of a cluster's web interface and record their actions."""
 
-    def __init__(self, config: ClusterConfig, directory: Path) -> None:
-        """Set up authentication for the cluster in `directory`. Raises ConfigError or OSError."""
+    def __init__(self, config: ClusterConfig, directory: Path, log: GrantLog | None = None) -> None:
+        """Set up authentication for the cluster in `directory`. Raises ConfigError or OSError.
+
+        Without `log`, only the grants in files are known.
+        """
         self._config = config
         self._configured_people = dict(_parse_people(config.web.people))
         self._directory = directory
-        self._allowed_dir = str(allowed_directory(config.keys))
+        self._signed_out = web_directory(directory) / "signed-out"
         self._signer = signer_of(directory)
-        self._invitation_signer = signer_of(directory, "invitation")
-        self.invitations = InvitationStore(directory)
+        self._link_signer = signer_of(directory, "invitation")
+        self.grants = GrantStore(config, directory, log or GrantLog(config))
 
     @property
     def link_command(self) -> str:
         """The shell command that prints a sign-in link."""
         return link_command(self._directory)
 
+    def invite(self, creator: SignedInUser, name: str, identities: Sequence[Principal]) -> str:
+        """Create a named link and return its code. Raises KeysError if an identity is not allowed here, or OSError."""
+        keys = dict(self.own_key(str(identity)) for identity in identities)
+        code = random_code(_LINK_LETTERS)
+        self.grants.create(Grant(LINK, hash_of(code), name, now_us(), keys, creator=creator.label), creator.attribution)
+        self.note(creator, "created a sign-in link", whose=name, principals=list(map(str, identities)))
+        return code
+
     def sign_in(self, code: str) -> str | None:
         """Redeem a sign-in code and return the new session's cookie, or None if the code is invalid.
 
-        Raises KeysError if this host has no allowed key, or OSError.
+        Raises NoPrimary, KeysError if this host has no allowed key, or OSError.
         """
         restricted_to = take(self._directory, code)
         if restricted_to is None:
-            return self._accept_invitation(code)
+            return self._redeem_link(code)
         (owner, fingerprint), *other_keys = map(self.own_key, restricted_to.split("\n"))
         self.note(SignedInUser(owner, fingerprint, ()), "signed in")
         others = [[str(other), key] for other, key in other_keys]
-        return self._signer.dumps([str(owner), fingerprint, bool(restricted_to), *others])
+        return self._signer.dumps([str(owner), fingerprint, bool(restricted_to), *others, hash_of(code)])
 
-    def invite(self, creator: SignedInUser, name: str, identities: Sequence[Principal]) -> str:
-        """Create an invitation and return its code. Raises KeysError if an identity has no key here, or OSError."""
-        keys = dict(self.own_key(str(identity)) for identity in identities)
-        self.note(creator, "created a sign-in link", whose=name, principals=list(map(str, identities)))
-        return self.invitations.create(name, keys, creator.label)
+    def _redeem_link(self, code: str) -> str | None:
+        link = self.grants.find(LINK, hash_of(code))
+        if link is None:
+            return None
+        if self.grants.log.is_active:
+            cookie = self.grants.redeem(link)
+        else:
+            cookie = self._link_signer.dumps(link.hash) if self.grants.files.mark_used(link) else None
+        if cookie is not None:
+            self.note(self._holder_of(link), "signed in")
+        return cookie
+
+    def sign_out(self, person: SignedInUser, cookie: str) -> bool:
+        """End a session, and return False if other machines still accept it. Raises OSError."""
+        self.note(person, "signed out")
+        if person.grant is not None:
+            return self.grants.revoke([person.grant], person.attribution, SIGNED_OUT)
+        store(self._signed_out / hash_secret(cookie), {}, directory_mode=0o700, mode=0o600)
+        for path in self._signed_out.iterdir():
+            with suppress(FileNotFoundError):
+                if time.time() - path.stat().st_mtime > SESSION_S:
+                    path.unlink()
+        return True
 
     def person(self, cookie: str) -> SignedInUser | None:
         """Return the person that a session cookie belongs to, or None if it is invalid, expired or revoked."""
+        if not cookie:
+            return None
         try:
             text, fingerprint, is_restricted, *others = self._signer.loads(cookie, max_age=SESSION_S)
+            code_hash = others.pop() if others and isinstance(others[-1], str) else ""  # older cookies have none
             owner = principal(text, KINDS)
             other_keys = {principal(other, KINDS): key for other, key in others}
         except (BadData, ValueError, TypeError):
-            return self._invited_person(cookie)
-        if not self.are_allowed({owner: fingerprint} | other_keys):
+            link = self.grants.find_session(cookie) or self._link_of_signed_cookie(cookie)
+            return None if link is None else self._holder_of(link)
+        if not self._are_allowed({owner: fingerprint} | other_keys):
+            return None
+        if os.path.exists(f"{self._signed_out}/{hash_secret(cookie)}"):
             return None
         speaks_as = (owner, *other_keys) if is_restricted else self.local_principals()
-        return SignedInUser(owner, fingerprint, speaks_as, other_keys=tuple(other_keys.items()))
+        return SignedInUser(owner, fingerprint, speaks_as, other_keys=tuple(other_keys.items()), code_hash=code_hash)
 
-    def _accept_invitation(self, code: str) -> str | None:
-        invitation = self.invitations.redeem(code)
-        if invitation is None:
-            return None
-        cookie = self._invitation_signer.dumps(invitation.id)
-        if (person := self._invited_person(cookie)) is None:
-            return None
-        self.note(person, "signed in")
-        return cookie
+    def is_link_cookie(self, cookie: str) -> bool:
+        """Return whether a cookie may belong to a named link's session, which is known only once the log is read."""
+        return cookie.startswith(SESSION_PREFIX) or self._signed_link_hash(cookie) is not None
 
-    def _invited_person(self, cookie: str) -> SignedInUser | None:
+    def _signed_link_hash(self, cookie: str) -> str | None:
         try:
-            invitation = self.invitations.get(self._invitation_signer.loads(cookie))
+            return str(self._link_signer.loads(cookie))
         except BadData:
             return None
-        if invitation is None or not self.are_allowed(invitation.keys):
-            return None
-        (owner, fingerprint), *other_keys = invitation.keys.items()
-        speaks_as = tuple(invitation.keys)
+
+    def _link_of_signed_cookie(self, cookie: str) -> Grant | None:
+        link_hash = self._signed_link_hash(cookie)
+        link = None if link_hash is None else self.grants.find(LINK, link_hash)
+        if link is not None:
+            self.grants.adopt_cookie(link, cookie)
+        return link
+
+    def _holder_of(self, link: Grant) -> SignedInUser:
+        owner, fingerprint = next(iter(link.keys.items()))
+        speaks_as = link.principals
         if owner.kind == "operator":  # an operator books for every faculty, including those that are added later
             speaks_as += tuple(identity for identity in self.local_principals() if identity.kind != "operator")
-        return SignedInUser(owner, fingerprint, speaks_as, other_keys=tuple(other_keys), invitation=invitation)
+        return SignedInUser(owner, fingerprint, speaks_as, grant=link, code_hash=link.hash)
 
     def named(self, name: str) -> SignedInUser:
         """Return the SignedInUser for a user name authenticated by the university's proxy."""
-        configured_people = self._configured_people.get(composed(name), ())
-        chat_roles = tuple(identity for identity in configured_people if identity.kind in PERSONS)
-        return SignedInUser(
-            None,
-            "",
-            (*(identity for identity in self.local_principals() if identity in configured_people), *chat_roles),
-            name,
-        )
+        listed = self._configured_people.get(composed(name), ())
+        available = self.local_principals()
+        if self.grants.log.is_active:  # the web key acts for the user, whose own secret key need not be here
+            available += tuple(owner for owner in listed if owner.kind in ROLES and self._allowed_key(owner))
+        roles = dict.fromkeys(identity for identity in available if identity in listed)
+        chat_roles = [identity for identity in listed if identity.kind in PERSONS]
+        return SignedInUser(None, "", (*roles, *chat_roles), name)
 
     def lasts(self, person: SignedInUser) -> bool:
-        """Return whether a person's session is still valid, that is, its keys and invitation have not been revoked."""
-        if person.invitation is not None and self.invitations.get(person.invitation.id) is None:
-            return False
+        """Return whether a person's session is still valid, that is, its grant and keys have not been revoked."""
+        if person.grant is not None:
+            return self.grants.find(person.grant.kind, person.grant.hash) is not None
         if person.principal is None:
             return True
-        return self.are_allowed({person.principal: person.fingerprint, **dict(person.other_keys)})
+        return self._are_allowed({person.principal: person.fingerprint, **dict(person.other_keys)})
 
-    def are_allowed(self, keys: Mapping[Principal, str]) -> bool:
-        """Return whether none of these keys, given as fingerprints by owner, has been revoked."""
-        return all(self._is_allowed(owner, fingerprint) for owner, fingerprint in keys.items())
+    def _are_allowed(self, keys: Mapping[Principal, str]) -> bool:
+        grants = self.grants
+        return all(grants.is_key_allowed(*key) and not grants.is_key_revoked(*key) for key in keys.items())
 
     def note(self, person: SignedInUser, act: str, **details: Any) -> None:
         """Append an action to the audit trail. Raises OSError."""
@@ -198,32 +250,40 @@ class UserSessions:
         if candidates and self._config.security != CURVE:
             return candidates[0], ""
         for owner in candidates:
+            if not has_secret(self._config.keys, owner):
+                return owner, self._allowed_key(owner)
             fingerprint = load_secret(self._config.keys, owner).public.fingerprint
-            if self._is_allowed(owner, fingerprint):
+            if self.grants.is_key_allowed(owner, fingerprint):
                 return owner, fingerprint
         owner_text = restricted_to or "an operator, auditor, faculty or program"
         command = pasteable_command("keys new", ("operator:NAME",), pasteable_option("--dir", self._directory))
         raise KeysError(f"no allowed key for {owner_text} in {self._config.keys}; run `{command}` to create one")
 
-    def _is_allowed(self, owner: Principal, fingerprint: str) -> bool:
+    def _allowed_key(self, owner: Principal) -> str:
+        """Return the fingerprint of one of a principal's allowed keys, or an empty string if it has none."""
         if self._config.security != CURVE:
-            return True
-        return os.path.exists(f"{self._allowed_dir}/{file_name(owner)}.{fingerprint}.toml")  # every request gets here
+            return ""
+        return max((key for name, key in allowed_files(self._config.keys) if name == file_name(owner)), default="")
 
     def local_principals(self) -> tuple[Principal, ...]:
-        """Return the key owners that have an allowed key on this host, or all of them if the cluster uses no keys."""
+        """Return the key owners that have an allowed key on this host, or all of them if the cluster uses no keys.
+
+        In an activated cluster, faculties and their programs need no key here, but must not have been revoked.
+        """
+        ids = self._config.faculty_names()
+        of_faculties = [*map(faculty, ids), *map(program, ids)]
         if self._config.security != CURVE:
-            ids = [entry.id for entry in self._config.faculties]
-            people = Principal("operator", "local"), Principal("auditor", "local")
-            return (*people, *map(faculty, ids), *map(program, ids))
-        allowed_names = {name for name, _ in allowed_files(self._config.keys)}
+            return (Principal("operator", "local"), Principal("auditor", "local"), *of_faculties)
+        keys_dir = self._config.keys
+        allowed_names = {name for name, _ in allowed_files(keys_dir)}
         try:
-            names = {Path(name).stem for name in os.listdir(secret_directory(self._config.keys))}
+            names = {Path(name).stem for name in os.listdir(secret_directory(keys_dir))}
         except FileNotFoundError:
             return ()
-        return tuple(
-            sorted(_key_owners(names & allowed_names), key=lambda identity: (ROLES.index(identity.kind), identity.name))
-        )
+        owners = set(_key_owners(names & allowed_names))
+        if self.grants.log.is_active:
+            owners.update([owner for owner in of_faculties if owner not in owners and not has_revoked(keys_dir, owner)])
+        return tuple(sorted(owners, key=lambda identity: (ROLES.index(identity.kind), identity.name)))
 
 
 def _parse_people(people: Mapping[str, Iterable[str]]) -> Iterable[tuple[str, tuple[Principal, ...]]]:

@@ -10,7 +10,9 @@ import click
 
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.principals import Principal
-from nodes.keys.secret_keys import load_secret
+from nodes.keys.secret_keys import has_secret, load_secret
+from ops.cluster.grants.commands import open_log, open_store, warn_if_local
+from ops.cluster.grants.model import FEED
 from ops.cluster.keys import named_principal
 from ops.cluster.listen_address import IpAddress, host_and_port, is_exposed, listen_option, listening
 from ops.cluster.sign_in_codes import link_command, new_code
@@ -22,7 +24,6 @@ from ops.terminal.output import JSON, TABLE, output_option, print_rows, printabl
 from ops.terminal.time_zone import local, warn_if_zone_is_unknown
 from ops.terminal.wrapping import echo
 from ops.web.api.token_command import token
-from ops.web.calendar_feeds import create_feed, list_feeds, revoke_feed
 
 NICENESS = 10
 """Nice value of the web server, which gives the cluster's processes priority over it."""
@@ -106,12 +107,15 @@ def link(directory: Path, principals: tuple[Principal, ...]) -> None:
     """
     directory = directory.absolute()
     config = config_in_force(directory)
-    if config.security == CURVE:
-        for principal in principals:
-            load_secret(config.keys, principal)  # raises if the key is missing
     from ops.web.authentication import UserSessions
 
-    sessions, names = UserSessions(config, directory), list(dict.fromkeys(map(str, principals)))
+    # Only the log shows whether a principal without a key on this machine may act.
+    keyless = [owner for owner in principals if config.security == CURVE and not has_secret(config.keys, owner)]
+    sessions = UserSessions(config, directory, open_log(config) if keyless else None)
+    for owner in keyless:
+        if owner not in sessions.local_principals():
+            load_secret(config.keys, owner)  # raises, and names the missing file
+    names = list(dict.fromkeys(map(str, principals)))
     for name in names or [""]:
         sessions.own_key(name)  # raises if the key is not allowed
     click.echo(new_link(directory, config, "\n".join(names)))
@@ -162,9 +166,10 @@ def new(room: str | None, building: str | None, program: str | None, directory: 
     )  # fmt: skip
     if name is None:
         raise CommandExit(f"there is no {kind} {text}", USAGE)
-    feed, path = create_feed(directory, kind, name)
+    feed, path, is_shared = open_store(config, directory).create_feed(kind, name)
     click.echo(f"Created feed {feed.id} for {kind} {printable(name)}. Its URL is shown only once:", err=True)
     click.echo(f"{_proxy_url(config) or page_url(config)}{path}")
+    warn_if_local(is_shared, "the feed works")
     if _proxy_url(config) is None:
         click.echo("The URL works only on this machine, because aulario.toml configures no proxy ([web]).", err=True)
     if not terms:
@@ -187,10 +192,9 @@ def list_command(directory: Path, output: str) -> None:
     Example:
       aulario web calendar list --dir cluster
     """
-    configuration(directory, None)
     rows = [
-        {"id": feed.id, "kind": feed.kind, "name": feed.name, "created": str(local(feed.created_us).date())}
-        for feed in list_feeds(directory)
+        {"id": feed.id, "kind": feed.subject, "name": feed.name, "created": str(local(feed.created_us).date())}
+        for feed in open_store(configuration(directory, None), directory).all(FEED)
     ]
     print_rows(rows, ("id", "kind", "name", "created"), output)
 
@@ -205,8 +209,10 @@ def revoke(feed_id: str, directory: Path) -> None:
     Example:
       aulario web calendar revoke 3f9a1c07be --dir cluster
     """
-    configuration(directory, None)
-    feed = revoke_feed(directory, feed_id)
+    grants = open_store(configuration(directory, None), directory)
+    feed = next((feed for feed in grants.all(FEED) if feed.id == feed_id), None)
     if feed is None:
         raise CommandExit("no calendar feed has that id; `aulario web calendar list` shows the ids", USAGE)
-    click.echo(f"Revoked feed {feed.id} for {feed.kind} {printable(feed.name)}.")
+    is_shared = grants.revoke([feed])
+    click.echo(f"Revoked feed {feed.id} for {feed.subject} {printable(feed.name)}.")
+    warn_if_local(is_shared, "the revocation applies")

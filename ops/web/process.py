@@ -26,6 +26,7 @@ from ops.web.live_updates import LiveUpdateHub
 from ops.web.monitoring import exporting
 from ops.web.readiness import ReadinessMiddleware
 from ops.web.rooms.app import part
+from ops.web.rooms.live.grant_log import FollowedGrantLog
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import WebApp, build
@@ -119,7 +120,8 @@ def serve(
     """Serve requests until SIGTERM or Ctrl-C. Raises ConfigError, OSError or KeysError."""
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     interrupt_on_signals()  # uvicorn re-raises the signal that stopped it
-    follower, people = LogFollower(config, interface.name), UserSessions(config, directory)
+    follower = LogFollower(config, interface.name)
+    people = UserSessions(config, directory, FollowedGrantLog(config, follower))
     app, hub = build(_parts(directory, config, follower), people, config.web.hosts)
     # On one machine there is no other interface to try, so outdated pages are better than none.
     has_peers = spans_machines(config)

@@ -13,11 +13,11 @@ from starlette.responses import PlainTextResponse, Response
 from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
+from ops.cluster.grants.model import FEED_PATH
 from ops.text.translations import texts_of
 from ops.web import sessions
 from ops.web.api.problems import RETRY_AFTER_S, unavailable
 from ops.web.authentication import UserSessions
-from ops.web.calendar_feeds import FEED_PATH
 from ops.web.security_middleware import is_api_call
 
 READY_PATH: Final = "/readyz"

@@ -22,11 +22,13 @@ from starlette.staticfiles import StaticFiles
 from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
+from ops.cluster.grants.model import ChangeRejected, NoPrimary
 from ops.terminal.time_zone import zone_name
 from ops.text.translations import LANGUAGES, Translations, clock, day, moment, texts_of
 from ops.web import sessions
 from ops.web.authentication import UserSessions
 from ops.web.forked_workers import ForkedWorkerPool
+from ops.web.grant_forwarding import forward_grants
 from ops.web.live_updates import Freshness, LiveUpdateHub, UpdatesMissed, shown
 from ops.web.security_middleware import guarded, is_api_call
 from ops.web.sessions import LOAD_ANEW, person_of
@@ -116,7 +118,12 @@ def build(parts: Sequence[WebApp], people: UserSessions, hosts: Iterable[str] = 
             Middleware(sessions.LoginRequiredMiddleware, people=people, exempt_prefixes=exempt_prefixes),
             Middleware(SharedRefreshMiddleware, hub=site.hub, exempt_prefixes=exempt_prefixes),
         ],
-        exception_handlers={HTTPException: _http_error, Exception: _server_error},
+        exception_handlers={
+            HTTPException: _http_error,
+            NoPrimary: _no_primary,
+            ChangeRejected: _change_rejected,
+            Exception: _server_error,
+        },
         lifespan=_lifespan,
     )
     app.state.site = site
@@ -208,15 +215,16 @@ def _templates(app_folders: tuple[tuple[str, Path], ...]) -> Environment:
 @asynccontextmanager
 async def _lifespan(app: Starlette) -> AsyncIterator[None]:
     site: SiteContext = app.state.site
-    broadcaster = asyncio.create_task(site.hub.run())
+    tasks = [asyncio.create_task(site.hub.run()), asyncio.create_task(forward_grants(site.people.grants))]
     async with AsyncExitStack() as stack:
         for part in site.parts:
             if part.running is not None:
                 await stack.enter_async_context(part.running(site.hub))
         yield
-    broadcaster.cancel()
-    with suppress(asyncio.CancelledError):
-        await broadcaster
+    for task in tasks:
+        task.cancel()
+        with suppress(asyncio.CancelledError):
+            await task
 
 
 async def _status(request: Request) -> Response:
@@ -258,6 +266,14 @@ def error_page(request: Request, error: HTTPException, template: str = "refusal.
 async def _http_error(request: Request, error: Exception) -> Response:
     assert isinstance(error, HTTPException)
     return error_page(request, error)
+
+
+async def _no_primary(request: Request, _error: Exception) -> Response:
+    return error_page(request, HTTPException(503, texts_in(request)("access.no_primary")))
+
+
+async def _change_rejected(request: Request, error: Exception) -> Response:
+    return error_page(request, HTTPException(409, str(error)))
 
 
 async def _server_error(request: Request, _error: Exception) -> Response:

@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Final
+from contextlib import suppress
+from typing import Any, Final
 from urllib.parse import quote
 
 from starlette.concurrency import run_in_threadpool
 from starlette.datastructures import URL
 from starlette.requests import HTTPConnection, Request
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import PlainTextResponse, RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocket
 
-from ops.text.translations import LANGUAGES, wanted_language
-from ops.web.authentication import INVITED_SESSION_S, SESSION_S, SignedInUser, UserSessions
+from ops.cluster.grants.model import LINK, SESSION_DAYS, GrantRefused, NoPrimary
+from ops.cluster.sign_in_codes import hash_of
+from ops.text.translations import LANGUAGES, texts_of, wanted_language
+from ops.web.authentication import SESSION_S, SignedInUser, UserSessions
 from ops.web.forms import form_of
 from ops.web.security_middleware import is_from_proxy
 
@@ -27,6 +30,9 @@ LOAD_ANEW: Final = 4000
 UNSENT: Final = "enviado=no"
 """Query parameter of SIGN_IN: a form was not submitted because the session had ended."""
 
+LOCAL_ONLY: Final = "pendiente=si"
+"""Query parameter of a page after a revocation that no primary confirmed."""
+
 LASTS: Final = "/sesion"
 """Session check: responds with 204 if the person is signed in, and redirects to SIGN_IN otherwise."""
 
@@ -36,7 +42,8 @@ USER_HEADER: Final = "X-Remote-User"
 
 LANGUAGE: Final = "/idioma"
 _LANGUAGE_COOKIE: Final = "aulario-language"
-_YEAR_S: Final = 365 * 24 * 3600
+_DAY_S: Final = 24 * 3600
+_YEAR_S: Final = 365 * _DAY_S
 
 Page = Callable[..., Response]
 
@@ -56,23 +63,46 @@ class LoginRequiredMiddleware:
             return
         connection = HTTPConnection(scope)
         connection.state.people = self._people
-        connection.state.person = self._person(connection)
+        connection.state.person = person = self._person(connection)
         path = scope["path"]  # what the router matches; `connection.url` also depends on the Host header
-        if connection.state.person is not None or _is_public(path) or f"{path}/".startswith(self._exempt_prefixes):
+        if _is_public(path) or f"{path}/".startswith(self._exempt_prefixes):
             await self._app(scope, receive, send)
         elif scope["type"] == "websocket":
-            await turn_away(WebSocket(scope, receive, send), LOAD_ANEW)
+            await (self._app(scope, receive, send) if person else turn_away(WebSocket(scope, receive, send), LOAD_ANEW))
+        elif self._needs_unread_log(connection, person):
+            text = texts_of(language_of(connection))("session.starting")
+            await PlainTextResponse(text, 503, {"Retry-After": "2", "Refresh": "2"})(scope, receive, send)
+        elif person is None:
+            await _redirect_to_sign_in(connection)(scope, receive, send)
         else:
-            is_form = scope["method"] == "POST"
-            return_url = URL(connection.headers.get("referer", "/")) if is_form else connection.url
-            sign_in_url = f"{SIGN_IN}?to={quote(local(return_url), safe='/')}{'&' + UNSENT if is_form else ''}"
-            await RedirectResponse(sign_in_url, 303)(scope, receive, send)
+            grants = self._people.grants
+            if scope["method"] == "POST" and person.grant is not None and grants.is_unlogged(person.grant):
+                await run_in_threadpool(grants.copy_to_log, person.grant)
+            try:
+                await self._app(scope, receive, send)
+            except GrantRefused:
+                response = _redirect_to_sign_in(connection)
+                response.delete_cookie(cookie_name(connection))
+                await response(scope, receive, send)
+
+    def _needs_unread_log(self, connection: HTTPConnection, person: SignedInUser | None) -> bool:
+        """Return whether the part of the log that has not been read since startup may begin or end the session."""
+        log = self._people.grants.log
+        if log.is_complete() or (person is not None and (person.grant is None or not log.is_active)):
+            return False
+        return self._people.is_link_cookie(connection.cookies.get(cookie_name(connection), ""))
 
     def _person(self, connection: HTTPConnection) -> SignedInUser | None:
         name = connection.headers.get(USER_HEADER)
         if name and is_from_proxy(connection.scope):
             return self._people.named(_decode_header(name))
         return self._people.person(connection.cookies.get(cookie_name(connection), ""))
+
+
+def _redirect_to_sign_in(connection: HTTPConnection) -> Response:
+    is_form = connection.scope["method"] == "POST"
+    return_url = URL(connection.headers.get("referer", "/")) if is_form else connection.url
+    return RedirectResponse(f"{SIGN_IN}?to={quote(local(return_url), safe='/')}{'&' + UNSENT if is_form else ''}", 303)
 
 
 def _decode_header(value: str) -> str:
@@ -104,11 +134,10 @@ def language_of(request: HTTPConnection) -> str:
 def routes(page: Page) -> Sequence[BaseRoute]:
     """Return this module's routes. `page` is the template renderer of ops.web.server."""
 
-    def render_form(request: Request, status: int, next_url: str, code: str = "", error: str | None = None) -> Response:
+    def render_form(request: Request, status: int, next_url: str, code: str = "", **values: Any) -> Response:
         people: UserSessions = request.state.people
-        return page(
-            request, "sign_in.html", status, to=next_url, typed=code, error=error, link_command=people.link_command
-        )
+        values = {"error": None, "link_command": people.link_command} | values
+        return page(request, "sign_in.html", status, to=next_url, typed=code, **values)
 
     async def show_form(request: Request) -> Response:
         return render_form(request, 200, request.query_params.get("to", "/"))
@@ -121,17 +150,31 @@ def routes(page: Page) -> Sequence[BaseRoute]:
         people: UserSessions = request.state.people
         next_url = str(form.get("to", "/"))
         code = str(form.get("code", ""))
-        cookie = await run_in_threadpool(people.sign_in, code)
-        if cookie is None:
-            return render_form(request, 403, next_url, code, "session.wrong_code")
         response = RedirectResponse(_safe_redirect(next_url), 303)
-        person = people.person(cookie)
-        max_age_s = INVITED_SESSION_S if person and person.invitation else SESSION_S
-        set_cookie(request, response, cookie_name(request), cookie, max_age_s)
+        if (person := person_of(request)) is not None and person.code_hash == hash_of(code):
+            return response  # the link is the only address that some people have
+        link = people.grants.find(LINK, hash_of(code))
+        if link is not None and link.used_us is None and "automatico" in form:
+            # Mail scanners run a page's scripts, but press no buttons.
+            return render_form(request, 200, next_url, code, invited=link.name)
+        try:
+            cookie = await run_in_threadpool(people.sign_in, code)
+        except NoPrimary:
+            return render_form(request, 503, next_url, code, error="session.no_primary")
+        if cookie is None:
+            # An interface that is behind must not call a new link invalid.
+            error = "session.unknown_code" if people.grants.log.is_behind() else "session.wrong_code"
+            return render_form(request, 403, next_url, code, error=error)
+        set_cookie(request, response, cookie_name(request), cookie, SESSION_DAYS * _DAY_S if link else SESSION_S)
         return response
 
     async def sign_out(request: Request) -> Response:
-        response = RedirectResponse(SIGN_IN, 303)
+        people: UserSessions = request.state.people
+        cookie, is_shared = request.cookies.get(cookie_name(request), ""), True
+        if (person := people.person(cookie)) is not None:
+            with suppress(GrantRefused):  # the session has ended already
+                is_shared = await run_in_threadpool(people.sign_out, person, cookie)
+        response = RedirectResponse(SIGN_IN if is_shared else f"{SIGN_IN}?{LOCAL_ONLY}", 303)
         response.delete_cookie(cookie_name(request))
         return response
 

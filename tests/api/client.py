@@ -16,8 +16,7 @@ from nodes.keys.principals import principal
 from nodes.rooms.principals import KINDS
 from ops.cluster.status_polling import fetch_status
 from ops.config.web_address import listen_port, page_url
-from ops.web.api.tokens import TokenStore
-from ops.web.authentication import UserSessions
+from tests.api.tokens import Tokens
 from tests.process.running_cluster import WITHIN_S, RunningCluster, aulario, cluster, wait_for
 
 NOW = datetime(2026, 8, 24, 10, tzinfo=UTC)
@@ -42,7 +41,7 @@ class Api:
         self._repeats_after_503 = repeats_after_503
         config = running.config
         self.port, self.url = listen_port(config), page_url(config)
-        self.tokens = TokenStore(self.directory, UserSessions(config, self.directory))
+        self.tokens = Tokens(config, self.directory)
         self.reader = self.token("auditor:local")
 
     def token(self, *principals: str, name: str | None = None) -> str:

@@ -26,9 +26,9 @@ def test_each_role_books_for_its_faculties_and_only_operators_create_links(opera
     assert "1" not in faculties_offered(coordinator)
     assert f"{term} Luis" in coordinator.page("/hoy")
     assert "Max-Age=2592000" in coordinator.cookie and "Max-Age=43200" in operator.cookie
-    assert operator.link("/sistema", "Sign-in links") == LINKS
+    assert operator.link("/sistema", "People, API tokens and calendar feeds") == LINKS
     for browser in (coordinator, reader):
-        assert browser.link("/sistema", "Sign-in links") is None
+        assert browser.link("/sistema", "People, API tokens and calendar feeds") is None
         assert browser.get(LINKS).status == 403
         assert browser.post(LINKS, nombre="Mallory", rol="operador").status == 403
 
@@ -56,7 +56,7 @@ def test_coordinator_cannot_create_a_token_that_would_outlast_the_link(api, oper
     ({"nombre": "Ana", "rol": "operador", "facultad": "1"}, "Only a coordinator is limited"),
 ])  # fmt: skip
 def test_invalid_form_names_the_problem_and_creates_no_link(api, operator, fields, message):
-    before = list(api.directory.glob("web/invitations/*"))
+    before = operator.page(LINKS).count("Revoke: ")
     reply = operator.post(LINKS, **fields)
     assert (reply.status, message in reply.content.decode()) == (400, True)
-    assert list(api.directory.glob("web/invitations/*")) == before
+    assert operator.page(LINKS).count("Revoke: ") == before

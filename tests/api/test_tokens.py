@@ -18,9 +18,8 @@ def test_a_token_works_until_it_is_revoked_and_only_its_hash_is_stored(api, term
     assert re.fullmatch(r"aulario_[\w-]{32}\n", printed)
     token = printed.strip()
     assert api.call("GET", "/rooms", token=token).status == 200
-    file = api.directory / "web/tokens" / sha256(token.encode()).hexdigest()
-    assert token not in file.read_text()
-    assert (stat.S_IMODE(file.stat().st_mode), stat.S_IMODE(file.parent.stat().st_mode)) == (0o600, 0o700)
+    assert api.tokens.named(term).hash == sha256(token.encode()).hexdigest()
+    assert stat.S_IMODE((api.directory / "web/tokens").stat().st_mode) == 0o700
     principals_by_name = {row["name"]: row["as"] for row in api.rows("web", "token", "list")}
     assert principals_by_name[term] == ["auditor:local"]
     api.run("web", "token", "new", term, code=USAGE)

@@ -78,7 +78,7 @@ class Grants:
         with machines.on("a"):
             console.sign_in(machines.run("a", "aulario web link").strip())
             console.goto("/sistema")
-            console.click("Enlaces de acceso")
+            console.click("Personas, tokens de la API y suscripciones de calendario")
             console.fill("Persona", "Reader")
             console.select("Facultad que coordina", "1")
             console.press_enter("Persona")

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from ops.log.backup_directory import TIME
-from ops.web.calendar_feeds import find_feed, list_feeds
+from tests.api.feeds import find_feed, list_feeds
 from tests.replay.stored_cluster import unpacked
 from tests.unit.ops.command import aulario
 
@@ -48,14 +48,14 @@ def test_feeds_and_tokens_in_format_1_are_restored_and_listed(backup, tmp_path):
     shutil.copy(WEB_FORMAT_1, backup / "web.json")
     restored = aulario("restore", backup, "--dir", tmp_path / "new")
     feed = find_feed(tmp_path / "new", FEED_CODE)
-    assert (feed.kind, feed.name) == ("program", 'Cálculo "I"')
+    assert (feed.subject, feed.name) == ("program", 'Cálculo "I"')
     assert f'{feed.id}  program Cálculo "I"' in restored.stdout
     assert "aulario web token new sis --as operator:local --as 'program:1/*' --dir " in restored.stdout
 
 
 @pytest.mark.parametrize(
     ("old", "new"),
-    [(b'"format":1', b'"format":2'), (b'"hash":"', b'"hash":"../'), (b"]}]}", b""), ("á".encode(), b"\xe1")],
+    [(b'"format":1', b'"format":3'), (b'"hash":"', b'"hash":"../'), (b"]}]}", b""), ("á".encode(), b"\xe1")],
     ids=["newer format", "invalid hash", "truncated", "not UTF-8"],
 )
 def test_an_unreadable_feed_list_is_refused_before_anything_is_created(backup, tmp_path, old, new):

@@ -86,8 +86,10 @@ def test_link_for_one_principal_grants_only_its_permissions(site, browse):
 
 
 def test_signing_out_ends_the_session(browse):
-    page = browse("/hoy")
+    page = browse("/hoy", "operator:local")
+    cookies = dict(page.cookies)
     page.click("Salir")
+    page.cookies.update(cookies)
     page.goto("/aulas")
     assert HOW in page.text("main")
 

@@ -12,7 +12,6 @@ import msgspec
 from starlette.responses import Response
 
 from nodes.config.cluster import ClusterConfig
-from ops.web.api import token_page
 from ops.web.api.dispatcher import Dispatcher
 from ops.web.api.endpoints import Endpoint
 from ops.web.api.handler_context import ApiContext
@@ -55,7 +54,4 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
         api.is_stopping = lambda: hub.is_closed
         yield
 
-    return WebApp(
-        name="api", folder=Path(__file__).parent, routes=token_page.routes(api.tokens, api.people), running=running,
-        api=Dispatcher(api, ENDPOINTS),
-    )  # fmt: skip
+    return WebApp(name="api", folder=Path(__file__).parent, routes=(), running=running, api=Dispatcher(api, ENDPOINTS))

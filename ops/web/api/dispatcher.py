@@ -16,6 +16,7 @@ from starlette.responses import Response, StreamingResponse
 from starlette.types import Receive, Scope, Send
 
 from nodes.keys.public_keys import KeysError
+from ops.cluster.grants.model import TOKEN, GrantRefused, hash_secret
 from ops.web.api.endpoints import Endpoint, Input
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import EVENT_STREAM, ApiError, forbidden, unauthorized, unavailable
@@ -46,6 +47,8 @@ class Dispatcher:
             return
         except ApiError as error:
             response = self._error_response(request, error)
+        except GrantRefused:
+            response = unauthorized().response()
         except HTTPException as error:  # from code that is shared with the pages
             response = _problem_of(error).response()
         except Exception:
@@ -59,7 +62,7 @@ class Dispatcher:
         endpoint, _ = self._route(method, path)
         arguments: dict[str, Any] = {}
         if not endpoint.is_public:
-            arguments["call"] = self._authenticate(request)
+            arguments["call"] = await self._authenticate(request)
         parse = self._parameters if len(path) + len(query) <= _CACHED_URL_BYTES_MAX else self._parse_parameters
         if (parameters := parse(method, path, query)) is not None:
             arguments["parameters"] = parameters
@@ -103,11 +106,18 @@ class Dispatcher:
             raise ApiError(405, f"this route accepts {allowed_methods}", headers={"Allow": allowed_methods})
         return matches[method]
 
-    def _authenticate(self, request: Request) -> Call:
+    async def _authenticate(self, request: Request) -> Call:
         scheme, _, secret = request.headers.get("authorization", "").partition(" ")
-        token = self._api.tokens.authenticate(secret.strip()) if scheme.lower() == "bearer" else None
-        if token is None:
+        if scheme.lower() != "bearer":
             raise unauthorized()
+        grants = self._api.people.grants
+        token = grants.find(TOKEN, hash_secret(secret.strip()))
+        if token is None:
+            self._api.require_current_data()  # the unread part of the log may have the token
+            raise unauthorized()
+        is_write = request.method not in ("GET", "HEAD")
+        if is_write and grants.is_unlogged(token) and not await asyncio.to_thread(grants.copy_to_log, token):
+            raise unavailable("no primary can be reached")
         return Call(self._api, request, token)
 
 

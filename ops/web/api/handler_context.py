@@ -12,10 +12,11 @@ from starlette.requests import Request
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.principals import Principal
 from nodes.rooms.catalog_file import configured_catalog
+from ops.cluster.grants.model import TOKEN, Grant
 from ops.web.api.problems import forbidden, not_found, unauthorized, unavailable
-from ops.web.api.tokens import Token, TokenStore
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.rooms.actions.commands import CommandSender
+from ops.web.rooms.live.grant_log import FollowedGrantLog
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomMapBuilder
 
@@ -37,8 +38,7 @@ class ApiContext:
         self.room_maps = RoomMapBuilder(follower, config)
         self.configured_rooms = configured_catalog(config).offered
         self.commands = CommandSender(config, follower, WRITE_WAIT_S)
-        self.people = UserSessions(config, directory)
-        self.tokens = TokenStore(directory, self.people)
+        self.people = UserSessions(config, directory, FollowedGrantLog(config, follower))
         self.is_stopping: Callable[[], bool] = lambda: False
         self._services: dict[object, Any] = {}
 
@@ -71,16 +71,16 @@ class Call(NamedTuple):
 
     api: ApiContext
     request: Request
-    token: Token
+    token: Grant
 
     @property
     def person(self) -> SignedInUser:
         """The token as a user, for the permission checks and actions that pages also use."""
-        return SignedInUser(None, "", self.token.principals, f"token:{self.token.name}")
+        return SignedInUser(None, "", self.token.principals, f"token:{self.token.name}", grant=self.token)
 
     def revalidated(self) -> Call:
         """Return the call without the principals that were revoked while it waited. Raises a 401 if none is left."""
-        token = self.api.tokens.still_valid(self.token)
+        token = self.api.people.grants.find(TOKEN, self.token.hash)
         if token is None:
             raise unauthorized()
         return self._replace(token=token)

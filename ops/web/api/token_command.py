@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING
 import click
 
 from nodes.keys.principals import Principal
+from ops.cluster.grants.commands import open_log, warn_if_local
+from ops.cluster.grants.model import TOKEN
 from ops.cluster.keys import named_principal
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import configuration, directory_option
@@ -15,7 +17,7 @@ from ops.terminal.output import JSON, TABLE, output_option, print_rows, printabl
 from ops.terminal.time_zone import local
 
 if TYPE_CHECKING:
-    from ops.web.api.tokens import TokenStore
+    from ops.web.authentication import UserSessions
 
 
 @click.group()
@@ -32,7 +34,7 @@ def token() -> None:
 @token.command()
 @click.argument("name")
 @click.option("--as", "principals", type=named_principal, multiple=True, metavar="PRINCIPAL",
-              help="Act for this key on this machine. May be repeated (default: auditor:local).")  # fmt: skip
+              help="Act for this principal. May be repeated (default: auditor:local).")  # fmt: skip
 @directory_option
 def new(name: str, principals: tuple[Principal, ...], directory: Path) -> None:
     """Create a token and print it. It works at once and is shown only this time.
@@ -45,12 +47,14 @@ def new(name: str, principals: tuple[Principal, ...], directory: Path) -> None:
       aulario web token new sis --as operator:local --as 'program:1/*' --dir cluster
     """
     from ops.text.translations import texts_of
-    from ops.web.api.tokens import READ_ONLY, TokenRefused
+    from ops.web.api.tokens import READ_ONLY, TokenRefused, create_token
 
     try:
-        click.echo(_store(directory).create(name, principals or (READ_ONLY,)))
+        secret, is_shared = create_token(_sessions(directory), name, principals or (READ_ONLY,))
     except TokenRefused as error:
         raise CommandExit(texts_of("en")(error.key, **error.values), USAGE) from None
+    click.echo(secret)
+    warn_if_local(is_shared, "the token works")
 
 
 @token.command("list")
@@ -63,9 +67,9 @@ def list_command(directory: Path, output: str) -> None:
     Example:
       aulario web token list --dir cluster
     """
-    store, rows = _store(directory), []
-    for entry in store.all():
-        principals = list(map(str, store.valid_principals(entry)))
+    rows = []
+    for entry in _sessions(directory).grants.all(TOKEN):
+        principals = list(map(str, entry.principals))
         rows.append({
             "name": entry.name, "as": principals if output == JSON else ", ".join(principals) or "keys revoked",
             "created": str(local(entry.created_us).date()), "created_by": entry.creator or None,
@@ -83,17 +87,20 @@ def revoke(name: str, directory: Path) -> None:
     Example:
       aulario web token revoke door-signs --dir cluster
     """
-    store = _store(directory)
-    entry = store.named(name)
-    if entry is None:
+    from ops.web.api.tokens import tokens_named
+
+    people = _sessions(directory)
+    tokens = tokens_named(people, name)
+    if not tokens:
         raise CommandExit(f"there is no token {printable(name)}; `aulario web token list` shows the names", USAGE)
-    store.revoke(entry)
+    is_shared = people.grants.revoke(tokens)
     click.echo(f"Revoked token {name}.")
+    warn_if_local(is_shared, "the revocation applies")
 
 
-def _store(directory: Path) -> TokenStore:
-    from ops.web.api.tokens import TokenStore
+def _sessions(directory: Path) -> UserSessions:
     from ops.web.authentication import UserSessions
 
     directory = directory.absolute()
-    return TokenStore(directory, UserSessions(configuration(directory, None), directory))
+    config = configuration(directory, None)
+    return UserSessions(config, directory, open_log(config))

@@ -8,8 +8,8 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 from nodes.config.cluster import ClusterConfig
+from ops.cluster.grants.model import FEED_PATH
 from ops.web import live_updates
-from ops.web.calendar_feeds import FEED_PATH
 from ops.web.rooms.actions.commands import CommandSender
 from ops.web.rooms.actions.import_archive import FileStore
 from ops.web.rooms.actions.imports import ImportJob
@@ -20,6 +20,7 @@ from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.live.log_verification import LogVerifier
 from ops.web.rooms.live.overviews import announce_hours
 from ops.web.rooms.pages import (
+    access,
     booking,
     calendars,
     correction_preview,
@@ -38,7 +39,6 @@ from ops.web.rooms.pages import (
     request_actions,
     requests,
     rooms,
-    sign_in_links,
     system_status,
     term_dates,
     terms,
@@ -78,7 +78,7 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
             *today.routes(config, follower, map_builder),
             *rooms.routes(config, follower, map_builder),
             *week.routes(config, follower, map_builder),
-            *calendars.routes(directory, follower, map_builder),
+            *calendars.routes(follower, map_builder),
             *utilization.routes(follower, map_builder),
             *requests.routes(follower, map_builder),
             *new_request.routes(config, follower, map_builder, commands),
@@ -97,7 +97,7 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
             *file_downloads.routes(config, follower, FileStore(directory)),
             *example_files.routes(config),
             *log.routes(follower, map_builder, verifier),
-            *sign_in_links.routes(config, follower.history),
+            *access.routes(config, follower.history),
             *(public_timetable.routes(follower, map_builder) if config.web.public_timetable else ()),
             *system_status.routes(follower, ClusterStatusCache(config)),
         ],

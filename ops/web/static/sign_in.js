@@ -1,4 +1,5 @@
 // Submits the sign-in code from the URL fragment, which never reaches servers or logs, and clears the address bar.
+// The field `automatico` makes the server ask for a button press before it uses a named link.
 
 function enter() {
   const code = decodeURIComponent(location.hash.slice(1));
@@ -6,6 +7,7 @@ function enter() {
   history.replaceState(null, "", location.pathname + location.search);
   const form = document.getElementById("sign-in");
   form.elements.code.value = code;
+  form.append(Object.assign(document.createElement("input"), { type: "hidden", name: "automatico", value: "si" }));
   form.requestSubmit();
 }
 

@@ -130,7 +130,7 @@ class LogFollower:
         """Start following in the background. `on_change` is called in this event loop after each group of events."""
         self._on_change = on_change
         self.primary.try_to_connect()
-        loop = asyncio.get_running_loop()
+        self._loop = loop = asyncio.get_running_loop()
         for server in self._servers:
             name = f"log of {server.name}"
             wakeups, wakeup_pipe = Pipe(duplex=False)
@@ -159,6 +159,12 @@ class LogFollower:
     async def reads(self, seq: int) -> None:
         """Wait until the read model includes event `seq`, for at most READ_WITHIN_S seconds."""
         await self.wait_until(lambda: self.history.seq >= seq)
+
+    def wait_in_thread(self, receipt: Receipt) -> None:
+        """Like `reads` for a reply's event, but called from another thread."""
+        self._loop.call_soon_threadsafe(self.note_receipt, receipt)
+        with suppress(TimeoutError):  # the event loop has stopped
+            asyncio.run_coroutine_threadsafe(self.reads(receipt.seq), self._loop).result(2 * READ_WITHIN_S)
 
     async def wait_until(self, condition: Callable[[], bool]) -> None:
         """Read new events without delay until `condition` holds, for at most READ_WITHIN_S seconds."""

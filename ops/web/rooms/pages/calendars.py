@@ -11,7 +11,6 @@ import asyncio
 from collections.abc import Sequence
 from datetime import date
 from functools import partial
-from pathlib import Path
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlencode
 
@@ -20,6 +19,7 @@ from starlette.requests import Request
 from starlette.responses import PlainTextResponse, RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
+from ops.cluster.grants.model import FEED, FEED_PATH, hash_secret
 from ops.rooms.services.calendar_sections import (
     BUILDING,
     PROGRAM,
@@ -30,16 +30,16 @@ from ops.rooms.services.calendar_sections import (
 )
 from ops.terminal.time_zone import is_zone_unknown
 from ops.web.authentication import SignedInUser, UserSessions
-from ops.web.calendar_feeds import FEED_PATH, create_feed, find_feed, list_feeds, revoke_feed
 from ops.web.conditional_requests import is_unchanged, validators
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import operator_of
+from ops.web.rooms.actions.revocations import revoke_grants
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.downloads import attached
 from ops.web.rooms.views.feed_cache import MEDIA_TYPE, FeedCache, load_calendar_writer
 from ops.web.rooms.views.room_map import RoomMapBuilder, map_for_request
 from ops.web.server import long_page, page, site_of, texts_in
-from ops.web.sessions import person_of
+from ops.web.sessions import LOCAL_ONLY, person_of
 from projections.rooms.domain.term_calendar import InvalidDates
 
 PATH: Final = "/aulas/calendario"
@@ -68,8 +68,8 @@ class _Selection(NamedTuple):
         return next(iter(self.names.items())) if len(self.names) == 1 else None
 
 
-def routes(directory: Path, follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
-    """Return the routes of the calendar page, the download and the feeds of the cluster in `directory`."""
+def routes(follower: LogFollower, map_builder: RoomMapBuilder) -> Sequence[BaseRoute]:
+    """Return the routes of the calendar page, the download and the feeds."""
     history, feed_cache = follower.history, FeedCache(follower.history)
 
     def select(request: Request) -> _Selection:
@@ -88,7 +88,8 @@ def routes(directory: Path, follower: LogFollower, map_builder: RoomMapBuilder) 
 
     def render_page(request: Request, selection: _Selection, status: int = 200, **values: Any) -> Response:
         is_operator = operator_of(person_of(request)) is not None
-        feeds = [feed for feed in list_feeds(directory) if is_operator and (feed.kind, feed.name) == selection.subject]
+        all_feeds = site_of(request).people.grants.all(FEED) if is_operator else []
+        feeds = [feed for feed in all_feeds if (feed.subject, feed.name) == selection.subject]
         defaults = {"error": None, "feed_url": None}
         return page(
             request, "rooms/calendar.html", status, selection=selection, feeds=feeds, is_operator=is_operator,
@@ -127,23 +128,25 @@ def routes(directory: Path, follower: LogFollower, map_builder: RoomMapBuilder) 
         selection = select(request)
         people: UserSessions = request.state.people
         if "revoca" in form:
-            if revoked := await asyncio.to_thread(revoke_feed, directory, str(form["revoca"])):
-                people.note(person, "revoked a calendar feed", feed=revoked.id, **{revoked.kind: revoked.name})
-            return RedirectResponse(f"{PATH}?{urlencode(selection.query)}", 303)
+            feeds = [feed for feed in people.grants.all(FEED) if feed.id == form["revoca"]]
+            is_shared = await asyncio.to_thread(revoke_grants, people, person, feeds)
+            url = f"{PATH}?{urlencode(selection.query)}"
+            return RedirectResponse(url if is_shared else f"{url}&{LOCAL_ONLY}", 303)
         if selection.subject is None:
             raise HTTPException(400)
-        created, path = await asyncio.to_thread(create_feed, directory, *selection.subject)
+        create = partial(people.grants.create_feed, *selection.subject, person.label, person.attribution)
+        created, path, _ = await asyncio.to_thread(create)
         people.note(person, "created a calendar feed", feed=created.id, **selection.names)
         # No redirect: it would put the code in a URL that proxies log.
         return render_page(request, selection, feed_url=f"{request.url.scheme}://{request.url.netloc}{path}")
 
     async def feed(request: Request) -> Response:
-        sections = find_feed(directory, request.path_params["code"])
-        if sections is None:
-            return PlainTextResponse("This calendar does not exist or was revoked.", 404)
         if follower.freshness().since_us is None or not follower.has_caught_up():
             # Subscribers would delete every meeting that a partly read log lacks.
             return PlainTextResponse("The server is starting.", 503, {"Retry-After": "60"})
+        sections = site_of(request).people.grants.find(FEED, hash_secret(request.path_params["code"]))
+        if sections is None:
+            return PlainTextResponse("This calendar does not exist or was revoked.", 404)
         workers = site_of(request).download_workers
         headers = validators(await feed_cache.entity_tag(sections, workers))
         if is_unchanged(request, headers["ETag"]):

@@ -8,9 +8,9 @@ from hashlib import sha256
 from importlib import import_module
 from typing import Final, TypeVar
 
+from ops.cluster.grants.model import Grant
 from ops.rooms.services.calendar_sections import TermSections, select_for_feed
 from ops.terminal.time_zone import zone_name
-from ops.web.calendar_feeds import Feed
 from ops.web.forked_workers import ForkedWorkerPool
 from projections.rooms.history.store import RequestHistory
 
@@ -29,15 +29,15 @@ class FeedCache:
         self._tags: dict[tuple[str, str, int], str] = {}
         self._contents: dict[str, bytes] = {}
 
-    async def entity_tag(self, feed: Feed, workers: ForkedWorkerPool) -> str:
+    async def entity_tag(self, feed: Grant, workers: ForkedWorkerPool) -> str:
         """Return a feed's current ETag. It is derived from the input, so an unchanged feed need not be written."""
-        if (cached_tag := self._tags.get((feed.kind, feed.name, self._history.seq))) is not None:
+        if (cached_tag := self._tags.get((feed.subject, feed.name, self._history.seq))) is not None:
             return cached_tag
         seq, tag = await workers.call(partial(self._compute_tag, feed))
-        _store(self._tags, (feed.kind, feed.name, seq), tag, _TAGS_MAX)
+        _store(self._tags, (feed.subject, feed.name, seq), tag, _TAGS_MAX)
         return tag
 
-    async def content(self, feed: Feed, tag: str, workers: ForkedWorkerPool) -> tuple[str, bytes]:
+    async def content(self, feed: Grant, tag: str, workers: ForkedWorkerPool) -> tuple[str, bytes]:
         """Return the ETag and content of a feed that had the ETag `tag` just now."""
         if tag in self._contents:
             return tag, self._contents[tag]
@@ -46,13 +46,13 @@ class FeedCache:
         _store(self._contents, tag, content, _CONTENTS_MAX)
         return tag, content
 
-    def _compute_tag(self, feed: Feed) -> tuple[int, str]:
-        return self._history.seq, _entity_tag(select_for_feed(self._history, feed.kind, feed.name), feed.name)
+    def _compute_tag(self, feed: Grant) -> tuple[int, str]:
+        return self._history.seq, _entity_tag(select_for_feed(self._history, feed.subject, feed.name), feed.name)
 
-    def _write(self, feed: Feed) -> tuple[str, bytes]:
+    def _write(self, feed: Grant) -> tuple[str, bytes]:
         from ops.rooms.services.calendar_files import feed_calendar
 
-        terms = select_for_feed(self._history, feed.kind, feed.name)
+        terms = select_for_feed(self._history, feed.subject, feed.name)
         return _entity_tag(terms, feed.name), feed_calendar(terms, feed.name)
 
 

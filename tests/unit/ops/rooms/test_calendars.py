@@ -6,7 +6,6 @@ import asyncio
 import re
 import tomllib
 from datetime import date
-from pathlib import Path
 
 import pytest
 from dateutil.parser import parse
@@ -19,7 +18,6 @@ from ops.config.directory import config_in_force
 from ops.rooms.services.calendar_files import dated_calendar, weekly_calendar
 from ops.rooms.services.calendar_sections import select_for_feed, select_sections
 from ops.terminal.time_zone import show_times_in
-from ops.web.calendar_feeds import create_feed, find_feed
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages import calendars
 from ops.web.rooms.views.room_map import RoomMapBuilder
@@ -27,6 +25,7 @@ from projections.rooms.commands import Amendment, Change, CloseTerm, SetTermDate
 from projections.rooms.domain.meeting_times import hours_of
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
+from tests.api.feeds import find_feed
 from tests.unit.ops.command import aulario, json_lines
 from tests.unit.rooms.decisions.test_dates import ANA, FALL, MO_WE, TERM, TWO_WEEKS, Campus, october
 
@@ -251,7 +250,8 @@ def test_a_feed_is_created_listed_and_revoked_and_its_code_is_not_stored(cluster
         assert calendar("new", *invalid_arguments).returncode == 2
     [code] = re.findall(r"^http://127\.0\.0\.1:\d+/calendario/([0-9a-f]{32})\.ics\n\Z", calendar("new", "a-1").stdout)
     [feed_row] = json_lines(calendar("list", "-o", "json").stdout)
-    assert (feed_row["id"], feed_row["kind"], feed_row["name"]) == find_feed(cluster, code)[:3]
+    feed = find_feed(cluster, code)
+    assert (feed_row["id"], feed_row["kind"], feed_row["name"]) == (feed.id, feed.subject, feed.name)
     assert feed_row["name"] == "A-1"
     [feed_file] = (cluster / "web/calendars").iterdir()
     assert code not in feed_file.name + feed_file.read_text()
@@ -260,12 +260,11 @@ def test_a_feed_is_created_listed_and_revoked_and_its_code_is_not_stored(cluster
     assert calendar("revoke", feed_row["id"]).returncode == 2
 
 
-def test_a_feed_is_unavailable_until_the_log_has_been_read(cluster, tmp_path):
+def test_a_feed_is_unavailable_until_the_log_has_been_read(cluster):
     """An empty calendar would make subscribers delete their meetings."""
     config = config_in_force(cluster)
     follower = LogFollower(config)
-    routes = calendars.routes(tmp_path, follower, RoomMapBuilder(follower, config))
+    routes = calendars.routes(follower, RoomMapBuilder(follower, config))
     [feed] = (route.endpoint for route in routes if route.path.startswith("/calendario/"))
-    _, path = create_feed(tmp_path, "room", "A-1")
-    request = Request({"type": "http", "headers": [], "path_params": {"code": Path(path).stem}})
+    request = Request({"type": "http", "headers": [], "path_params": {"code": "0" * 32}})
     assert asyncio.run(feed(request)).status_code == 503

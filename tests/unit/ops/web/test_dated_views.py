@@ -17,7 +17,7 @@ from ops.cluster.sign_in_codes import new_code
 from ops.text.translations import texts_of
 from ops.web.api import app as api_app
 from ops.web.api.handler_context import ApiContext
-from ops.web.api.tokens import READ_ONLY
+from ops.web.api.tokens import READ_ONLY, create_token
 from ops.web.authentication import UserSessions
 from ops.web.chat.program_schedule import ProgramScheduleCache
 from ops.web.chat.room_announcer import ANNOUNCED_TYPES, RoomAnnouncer
@@ -50,7 +50,7 @@ class Site:
             "host": "localhost",
             "accept-language": "en",
             "cookie": f"aulario-http={people.sign_in(new_code(directory, ''))}",
-            "authorization": f"Bearer {ApiContext(config, directory, self.follower).tokens.create('t', [READ_ONLY])}",
+            "authorization": f"Bearer {create_token(people, 't', [READ_ONLY]).secret}",
         }
 
     def read_log(self):

@@ -10,10 +10,10 @@ from click.testing import CliRunner
 from nodes.keys.key_management import make_missing
 from nodes.rooms.principals import principal
 from ops.cli import cli
+from ops.cluster.grants.model import DAY_US
 from ops.config.application_lookup import principals_of
 from ops.config.directory import config_in_force, prepare
 from ops.web.authentication import UserSessions, signer_of
-from ops.web.invitations import DAY_S
 
 COORDINATOR = (principal("faculty:1"), principal("program:1/*"))
 
@@ -76,7 +76,7 @@ def test_invitation_works_once_and_its_session_ends_when_it_is_revoked(people, o
     assert (person.speaks_as, person.label, person.name) == (COORDINATOR, 'Ana "Ñ" \\', None)
     last_act = json.loads((tmp_path / "web/acts.jsonl").read_text().splitlines()[-1])
     assert (last_act["who"], last_act["act"]) == (person.label, "signed in")
-    people.invitations.revoke(person.invitation.id)
+    people.grants.revoke([person.grant])
     assert people.person(cookie) is None and people.sign_in(code) is None
     assert not people.lasts(person)
 
@@ -99,10 +99,10 @@ def test_unused_link_lasts_seven_days_and_its_session_thirty(people, operator, m
     now_ns = time.time_ns()
 
     def names_after(days):
-        monkeypatch.setattr("ops.web.invitations.time.time_ns", lambda: now_ns + int(days * DAY_S * 10**9))
-        return [invitation.name for invitation in people.invitations.all()]
+        monkeypatch.setattr("time.time_ns", lambda: now_ns + int(days * DAY_US * 1_000))
+        return [link.name for link in people.grants.all()]
 
-    assert names_after(6.9) == ["Eva", "Ana"]
+    assert names_after(6.9) == ["Ana", "Eva"]
     assert names_after(7.1) == ["Eva"] and people.sign_in(unused) is None
     assert names_after(29.9) == ["Eva"] and people.person(cookie) is not None
     assert names_after(30.1) == [] and people.person(cookie) is None

@@ -8,7 +8,7 @@ from ops.config.directory import config_in_force
 from ops.web.api.app import ENDPOINTS
 from ops.web.api.dispatcher import Dispatcher
 from ops.web.api.handler_context import ApiContext
-from ops.web.api.tokens import READ_ONLY
+from ops.web.api.tokens import READ_ONLY, create_token
 from ops.web.rooms.live.log_follower import LogFollower
 from tests.unit.ops.command import aulario
 
@@ -21,7 +21,7 @@ def get(tmp_path_factory):
     assert aulario("init", "--dir", directory, "--faculties", 1).returncode == 0
     config = config_in_force(directory)
     api = ApiContext(config, directory, LogFollower(config))
-    valid_token = api.tokens.create("reader", [READ_ONLY])
+    valid_token = create_token(api.people, "reader", [READ_ONLY]).secret
 
     def get(path, accept, token=valid_token):
         headers = [(b"accept", accept.encode()), (b"authorization", f"Bearer {token}".encode())]
@@ -45,5 +45,5 @@ def test_non_stream_requests_get_status_503_during_startup(get, path, accept):
     assert get(path, accept)[:2] == (503, "application/problem+json")
 
 
-def test_a_stream_request_with_an_invalid_token_gets_status_401(get):
-    assert get("/api/events", STREAM, token="revoked")[0] == 401
+def test_unknown_token_is_not_refused_during_startup_because_the_unread_log_may_have_it(get):
+    assert get("/api/rooms", "application/json", token="unread")[0] == 503

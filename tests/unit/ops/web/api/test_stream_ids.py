@@ -13,7 +13,7 @@ from ops.config.directory import config_in_force
 from ops.web.api.handler_context import ApiContext, Call
 from ops.web.api.problems import ApiError
 from ops.web.api.reading.events import EventQuery, EventReaders, list_events
-from ops.web.api.tokens import READ_ONLY
+from ops.web.api.tokens import READ_ONLY, create_token
 from ops.web.rooms.live.log_follower import LogFollower
 from tests.unit.ops.command import aulario
 from tests.unit.rooms.decisions.test_dates import MO_WE, Campus
@@ -47,7 +47,8 @@ def stream_ids(tmp_path_factory):
     config = config_in_force(directory)
     api = ApiContext(config, directory, LogFollower(config))
     api.service(EventReaders)
-    token = api.tokens.authenticate(api.tokens.create("reader", [READ_ONLY]))
+    create_token(api.people, "reader", [READ_ONLY])
+    [token] = api.people.grants.all()
 
     async def follow_log():
         await api.follower.start(lambda update: None)

@@ -1,0 +1,63 @@
+"""Grants as commands use them, with the directory read from this machine's log."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from es.errors import LogError
+from es.log.lmdb_log import DATA_FILE
+from nodes.config.cluster import ROOMS, ClusterConfig
+from nodes.keys.principals import Principal
+from ops.cluster.grants.log import GrantLog
+from ops.cluster.grants.model import ROLES
+from ops.cluster.grants.store import GrantStore
+from ops.config.web_address import local_interface
+from ops.log.most_recent_log import choose_log
+from ops.log.reader import place_of, read_committed
+from ops.log.subprocess_reader import from_child
+from ops.terminal.exit_codes import CommandExit
+from ops.terminal.wrapping import echo
+from projections.rooms.directory.state import Directory
+from projections.rooms.history.store import RequestHistory
+
+
+def open_log(config: ClusterConfig) -> GrantLog:
+    """Read the directory from the longest log on this machine, if there is one. Raises LogError or CommandExit."""
+    logs = [server.data for server in config.servers if (server.data / DATA_FILE).exists()]
+
+    def read_directory() -> Directory:
+        source = choose_log(config, logs)
+        return read_committed(source.data_dir, RequestHistory(), source.held).directory
+
+    directory = from_child(place_of(logs), read_directory) if logs else Directory()
+    return GrantLog(config, directory, local_interface(config).name)
+
+
+def open_store(config: ClusterConfig, directory: Path) -> GrantStore:
+    return GrantStore(config, directory, open_log(config))
+
+
+def warn_if_local(is_shared: bool, effect: str) -> None:
+    """Warn that a change, whose `effect` is such as "the token works", has not reached the other machines."""
+    if not is_shared:
+        echo(
+            f"warning: no primary responded, so {effect} only on this machine; "
+            "its web interface will forward the change when there is a primary",
+            err=True,
+        )
+
+
+def end_grants_of_keys(config: ClusterConfig, directory: Path, owner: Principal, fingerprints: Sequence[str]) -> None:
+    """Log the revocation of keys on which sessions and tokens may depend."""
+    has_server = any(server.data.exists() for server in config.servers)
+    if config.application != ROOMS or owner.kind not in ROLES or not fingerprints or not has_server:
+        return
+    try:
+        log = open_log(config)
+    except (LogError, CommandExit):  # the key is already revoked, so the web interface must still forward that
+        GrantStore(config, directory, GrantLog(config)).revoke_keys(owner, fingerprints)
+        is_shared = False
+    else:
+        is_shared = GrantStore(config, directory, log).revoke_keys(owner, fingerprints)
+    warn_if_local(is_shared, "the key's sessions and tokens end")

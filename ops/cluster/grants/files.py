@@ -1,0 +1,152 @@
+"""The grants and revocations on this machine that its copy of the log may not have yet.
+
+    web/invitations/HASH         a sign-in link, named by the SHA-256 of its code
+    web/invitations/HASH.used    the link was used before the activation, at the file's modification time
+    web/tokens/HASH              an API token
+    web/calendars/HASH           a calendar feed
+    web/revoked/ID               a grant's revocation
+    web/revoked-keys/FINGERPRINT a key's revocation
+
+Until a cluster is activated, these files are its only record of grants, and earlier releases can read the first four.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Final
+from urllib.parse import quote, unquote
+
+from nodes.keys.key_file import flush_directory, make_directory, malformed, read, store, strings_in
+from nodes.rooms.principals import Principal, principal
+from ops.cluster.grants.model import FEED, LINK, TOKEN, Grant
+from ops.cluster.sign_in_codes import web_directory
+
+_FOLDERS: Final = {LINK: "invitations", TOKEN: "tokens", FEED: "calendars"}
+_REVOKED: Final = "revoked"
+_REVOKED_KEYS: Final = "revoked-keys"
+
+
+class GrantFiles:
+    """Read and write the files. Methods raise OSError, or KeysError for a damaged file."""
+
+    def __init__(self, directory: Path) -> None:
+        self._root = web_directory(directory)
+
+    def write(self, grant: Grant) -> None:
+        fields = {"name": quote(grant.name), "created_us": str(grant.created_us)}
+        fields["creator"] = quote(grant.creator, safe=":@")
+        if grant.kind == FEED:
+            fields["kind"] = grant.subject
+        else:
+            fields["keys"] = " ".join(f"{quote(str(owner), safe=':/*')}={key}" for owner, key in grant.keys.items())
+        self._store(_FOLDERS[grant.kind], grant.hash, fields)
+
+    def get(self, kind: str, secret_hash: str) -> Grant | None:
+        path = self._root / _FOLDERS[kind] / secret_hash
+        try:
+            fields = strings_in(path, read(path)[1])
+        except FileNotFoundError:
+            return None
+        try:
+            pairs = [] if kind == FEED else [pair.split("=") for pair in fields["keys"].split()]
+            grant = Grant(
+                kind,
+                secret_hash,
+                name=unquote(fields["name"]),
+                created_us=int(fields["created_us"]),
+                keys={principal(unquote(owner)): key for owner, key in pairs},
+                subject=fields["kind"] if kind == FEED else "",
+                creator=unquote(fields.get("creator", "")),
+            )
+        except (KeyError, ValueError):
+            raise malformed(path, f"it does not describe a {kind}; delete it") from None
+        with suppress(FileNotFoundError):
+            return grant._replace(used_us=os.stat(f"{path}.used").st_mtime_ns // 1_000)
+        return grant
+
+    def names(self) -> list[tuple[str, str]]:
+        """Return the kind and hash of each grant."""
+        return [(kind, name) for kind, folder in _FOLDERS.items() for name in self._list(folder)]
+
+    def has_had(self, kind: str) -> bool:
+        """Return whether a grant of this kind was ever stored on this machine."""
+        return (self._root / _FOLDERS[kind]).exists()
+
+    def mark_used(self, link: Grant) -> bool:
+        """Record that a link was used. Return False if it already was."""
+        folder = self._root / _FOLDERS[LINK]
+        try:
+            os.close(os.open(folder / f"{link.hash}.used", os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
+        except FileExistsError:
+            return False
+        flush_directory(folder)
+        return True
+
+    def delete(self, grant: Grant) -> None:
+        # The marker goes last: without it, a used link would work again.
+        self._delete(_FOLDERS[grant.kind], grant.hash)
+        self._delete(_FOLDERS[grant.kind], f"{grant.hash}.used")
+
+    def add_revocation(self, grant_id: str, reason: str) -> None:
+        self._store(_REVOKED, grant_id, {"reason": reason})
+
+    def is_revoked(self, grant_id: str) -> bool:
+        return os.path.exists(f"{self._root}/{_REVOKED}/{grant_id}")  # every request gets here
+
+    def revocations(self) -> dict[str, str]:
+        """Return the reason of each revocation by grant id."""
+        return self._read_field(_REVOKED, "reason")
+
+    def delete_revocation(self, grant_id: str) -> None:
+        self._delete(_REVOKED, grant_id)
+
+    def add_key_revocation(self, owner: Principal, fingerprint: str) -> None:
+        self._store(_REVOKED_KEYS, fingerprint, {"owner": quote(str(owner))})
+
+    def is_key_revoked(self, fingerprint: str) -> bool:
+        return bool(fingerprint) and os.path.exists(f"{self._root}/{_REVOKED_KEYS}/{fingerprint}")
+
+    def key_revocations(self) -> dict[str, Principal]:
+        """Return the owner of each revoked key by fingerprint."""
+        return {key: principal(unquote(owner)) for key, owner in self._read_field(_REVOKED_KEYS, "owner").items()}
+
+    def delete_key_revocation(self, fingerprint: str) -> None:
+        self._delete(_REVOKED_KEYS, fingerprint)
+
+    @contextmanager
+    def locked(self) -> Iterator[None]:
+        """Exclude other commands and pages on this machine."""
+        make_directory(self._root, 0o700)
+        descriptor = os.open(self._root, os.O_RDONLY)
+        try:
+            fcntl.flock(descriptor, fcntl.LOCK_EX)
+            yield
+        finally:
+            os.close(descriptor)
+
+    def _store(self, folder: str, name: str, fields: dict[str, str]) -> None:
+        make_directory(self._root, 0o700)
+        store(self._root / folder / name, fields, directory_mode=0o700, mode=0o600)
+
+    def _delete(self, folder: str, name: str) -> None:
+        with suppress(FileNotFoundError):
+            (self._root / folder / name).unlink()
+            flush_directory(self._root / folder)
+
+    def _list(self, folder: str) -> list[str]:
+        try:
+            return [name for name in os.listdir(self._root / folder) if "." not in name]
+        except FileNotFoundError:
+            return []
+
+    def _read_field(self, folder: str, field: str) -> dict[str, str]:
+        values = {}
+        for name in self._list(folder):
+            path = self._root / folder / name
+            with suppress(FileNotFoundError):  # forwarded in the meantime
+                values[name] = strings_in(path, read(path)[1])[field]
+        return values

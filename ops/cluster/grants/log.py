@@ -1,0 +1,158 @@
+"""Read the grants in a local copy of the directory, and send changes to the primary."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+from uuid import uuid4
+
+from nodes.config.cluster import CURVE, ClusterConfig
+from nodes.keys.public_keys import KeysError
+from nodes.keys.secret_keys import has_secret
+from nodes.rooms import principals
+from nodes.rooms.clients.operator_client import NoReply, ask_servers
+from nodes.rooms.principals import Principal
+from nodes.rooms.wire.messages import DirectoryRequest, Receipt
+from nodes.rooms.wire.schema import Res
+from nodes.transport import sockets
+from nodes.transport.curve import security_of
+from ops.cluster.grants.model import ChangeRejected, Grant, GrantRefused, NoPrimary
+from projections.rooms.commands import ACCEPTED, LIMIT_REACHED, UNAVAILABLE
+from projections.rooms.directory import events, grants
+from projections.rooms.directory.commands import INVALID_GRANT
+from projections.rooms.directory.state import Directory
+from projections.rooms.domain.attribution import Attribution
+
+_LOCAL_OPERATOR: Final = Principal("operator", "local")
+
+
+class GrantLog:
+    """The directory as a command read it on `machine`.
+
+    Methods that send return False if no primary replied. They raise GrantRefused if the primary rejects the grant of
+    `by`, and ChangeRejected if it rejects the change.
+    """
+
+    def __init__(self, config: ClusterConfig, directory: Directory | None = None, machine: str = "") -> None:
+        self._config, self._machine = config, machine
+        self._directory = directory or Directory()
+
+    @property
+    def directory(self) -> Directory:
+        return self._directory
+
+    @property
+    def is_active(self) -> bool:
+        return self.directory.is_active
+
+    def is_complete(self) -> bool:
+        """Return whether the local log has been read to its end."""
+        return True
+
+    def is_behind(self) -> bool:
+        """Return whether the primary may have grants that were not read here."""
+        return False
+
+    def wait_for(self, receipt: Receipt) -> None:
+        """Wait until `directory` has a change. A command reads it only once, so it does not wait."""
+
+    def get(self, grant_id: str) -> Grant | None:
+        logged = self.directory.grants.get(grant_id)
+        return None if logged is None else grant_from_log(logged)
+
+    def names(self) -> list[tuple[str, str]]:
+        """Return the kind and hash of each grant."""
+        return [(grant.kind, grant.secret_hash) for grant in self._logged_grants()]
+
+    def link_hash_of(self, session_hash: str) -> str | None:
+        return next((grant.secret_hash for grant in self._logged_grants() if grant.session_hash == session_hash), None)
+
+    def _logged_grants(self) -> list[grants.Grant]:
+        return list(self.directory.grants.values())  # a copy, because another thread may apply an event
+
+    def is_revoked(self, grant_id: str) -> bool:
+        return grant_id in self.directory.revoked
+
+    def is_key_revoked(self, owner: Principal, fingerprint: str) -> bool:
+        return (str(owner), fingerprint) in self.directory.revoked_keys
+
+    def create(self, grant: Grant, by: Attribution | None = None) -> bool:
+        logged = grants.Grant(
+            id=grant.id,
+            kind=grant.kind,
+            name=grant.name,
+            secret_hash=grant.hash,
+            scope=tuple((str(owner), key) for owner, key in grant.keys.items()),
+            creator=grant.creator,
+            machine=self._machine,
+            created_us=grant.created_us,
+            expires_us=grant.expires_us,
+            subject=grant.subject,
+            redeemed_us=grant.used_us or 0,
+        )
+        return self._send(events.GrantCreated(logged), by)
+
+    def redeem(self, link: Grant) -> bool:
+        """Log the session of a link that has `used_us` and `session_hash`. Return False if it has another session.
+
+        Raises NoPrimary.
+        """
+        try:
+            change = events.LinkRedeemed(link.id, link.session_hash, link.expires_us)
+            is_answered = self._send(change, Attribution(link.name, link.kind))
+        except ChangeRejected:
+            return False
+        if not is_answered:
+            raise NoPrimary
+        return True
+
+    def revoke(self, grant_ids: Sequence[str], reason: str, by: Attribution | None = None) -> bool:
+        for start in range(0, len(grant_ids), grants.REVOKED_AT_ONCE_MAX):
+            chunk = tuple(grant_ids[start : start + grants.REVOKED_AT_ONCE_MAX])
+            if not self._send(events.GrantsRevoked(chunk, reason), by):
+                return False
+        return True
+
+    def revoke_key(self, owner: Principal, fingerprint: str) -> bool:
+        return self._send(events.KeyRevoked(str(owner), fingerprint), None)
+
+    def _send(self, change: events.DirectoryChange, by: Attribution | None) -> bool:
+        config, sender = self._config, principals.web(self._machine)
+        if config.security == CURVE and not has_secret(config.keys, sender):
+            sender = _LOCAL_OPERATOR
+        try:
+            security = security_of(config, sender)
+        except KeysError:
+            return False
+        request = DirectoryRequest(str(uuid4()), change, by)
+        servers = {server.name: server.requests for server in config.servers}
+        with sockets.context() as context:
+            reply = ask_servers(servers, request, config.timing.answer_ms * 1_000, context=context, security=security)
+        if isinstance(reply, NoReply):
+            return False
+        answer = reply.answer
+        assert isinstance(answer, Res), "only a request about a term gets another reply"
+        if answer.status == ACCEPTED:
+            if answer.receipt is not None:
+                self.wait_for(answer.receipt)
+            return True
+        if answer.status == UNAVAILABLE and answer.code != LIMIT_REACHED:
+            return False
+        if answer.code == INVALID_GRANT and by is not None and by.grant_id:
+            raise GrantRefused(answer.reason)
+        raise ChangeRejected(f"the primary rejected the change: {answer.reason}")
+
+
+def grant_from_log(logged: grants.Grant) -> Grant:
+    return Grant(
+        logged.kind,
+        logged.secret_hash,
+        logged.name,
+        logged.created_us,
+        keys={principals.principal(owner): key for owner, key in logged.scope},
+        subject=logged.subject,
+        creator=logged.creator,
+        machine=logged.machine,
+        used_us=logged.redeemed_us or None,
+        session_hash=logged.session_hash,
+    )

@@ -1,0 +1,222 @@
+"""Create, find, redeem and revoke grants, with or without a primary.
+
+A change is sent to the primary and also written to a file, so that it applies on this machine at once. `forward` sends
+what the primary did not confirm, and deletes each file once the local log has its contents.
+"""
+
+from __future__ import annotations
+
+import os
+import secrets
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from nodes.config.cluster import CURVE, ClusterConfig
+from nodes.keys.principals import Principal
+from nodes.keys.public_keys import KeysError, allowed_directory, file_name
+from ops.cluster.grants.files import GrantFiles
+from ops.cluster.grants.log import GrantLog
+from ops.cluster.grants.model import FEED, FEED_PATH, LINK, ChangeRejected, Grant, NoPrimary, hash_secret, now_us
+from projections.rooms.directory.grants import grant_id_of
+from projections.rooms.domain.attribution import Attribution
+
+REVOKED: Final = "revoked"
+SIGNED_OUT: Final = "signed out"
+COMPROMISED: Final = "compromised"
+SESSION_PREFIX: Final = "session_"
+
+
+class NewFeed(NamedTuple):
+    """A feed with the path of its URL. `is_shared` is the result of `GrantStore.create`."""
+
+    feed: Grant
+    path: str
+    is_shared: bool
+
+
+class GrantStore:
+    """The grants that this machine knows. Methods raise OSError, or KeysError for a damaged file.
+
+    Methods that change a grant block until the primary replies. `by` is the person who acts; if the primary rejects
+    that person's own grant, they raise GrantRefused and change nothing.
+    """
+
+    def __init__(self, config: ClusterConfig, directory: Path, log: GrantLog) -> None:
+        self.log, self.files = log, GrantFiles(directory)
+        self._allowed_dir = str(allowed_directory(config.keys)) if config.security == CURVE else None
+        self._unconfirmed_sessions: dict[str, str] = {}
+        """Session secrets by link id, for a retry after the primary's reply was lost."""
+        self._unlogged_cookies: dict[str, str] = {}
+        """The hashes of cookies from before the activation, by the hash of their link."""
+
+    # -- reading
+
+    def find(self, kind: str, secret_hash: str) -> Grant | None:
+        """Return a grant without its revoked keys, or None if it gives no access."""
+        grant = self._current(kind, secret_hash)
+        return grant if grant is not None and (kind == FEED or grant.keys) else None
+
+    def find_session(self, cookie: str) -> Grant | None:
+        """Return the link whose logged session has this cookie, or None if there is none or it has ended."""
+        link_hash = self.log.link_hash_of(hash_secret(cookie))
+        return None if link_hash is None else self.find(LINK, link_hash)
+
+    def all(self, kind: str | None = None) -> list[Grant]:
+        """Return the grants that have not expired or been revoked, oldest first. Some may have no keys left."""
+        names = self.files.names()  # before the log, because `forward` moves grants from the files to the log
+        names += self.log.names()
+        grants = [self._current(*name) for name in dict.fromkeys(names) if kind in (None, name[0])]
+        return sorted(filter(None, grants), key=lambda grant: grant.created_us)
+
+    def created_on(self, machine: str) -> list[Grant]:
+        """Return the logged grants that were created on the machine of this server."""
+        return [grant for grant in self.all() if grant.machine == machine]
+
+    def is_revoked(self, grant_id: str) -> bool:
+        return self.files.is_revoked(grant_id) or self.log.is_revoked(grant_id)
+
+    def is_key_revoked(self, owner: Principal, fingerprint: str) -> bool:
+        return self.files.is_key_revoked(fingerprint) or self.log.is_key_revoked(owner, fingerprint)
+
+    def is_key_allowed(self, owner: Principal, fingerprint: str) -> bool:
+        """Return whether a key is on this machine's allow-list, or no key is needed."""
+        if self._allowed_dir is None or not fingerprint:
+            return True
+        return os.path.exists(f"{self._allowed_dir}/{file_name(owner)}.{fingerprint}.toml")  # every request gets here
+
+    def _current(self, kind: str, secret_hash: str) -> Grant | None:
+        grant_id = grant_id_of(secret_hash)
+        if self.is_revoked(grant_id):
+            return None
+        logged = self.log.get(grant_id)
+        grant = logged or self.files.get(kind, secret_hash)
+        if grant is None or (grant.kind, grant.hash) != (kind, secret_hash) or grant.has_expired:
+            return None
+        # A logged grant ignores the allow-list, so that it survives the replacement of the machine that created it.
+        keys = {owner: key for owner, key in grant.keys.items() if not self.is_key_revoked(owner, key)}
+        if logged is None:
+            keys = {owner: key for owner, key in keys.items() if self.is_key_allowed(owner, key)}
+        if kind == LINK and len(keys) < len(grant.keys):
+            keys = {}  # a session ends with any of its keys, whereas a token only loses that principal
+        return grant._replace(keys=keys)
+
+    # -- changing
+
+    def create(self, grant: Grant, by: Attribution | None = None) -> bool:
+        """Store a new grant, and return whether every machine will accept it.
+
+        Raises NoPrimary if `by` has a grant that no primary could check.
+        """
+        is_logged = self.log.is_active and self.log.create(grant, by)
+        if self.log.is_active and not is_logged and by is not None and by.grant_id:
+            raise NoPrimary
+        self.files.write(grant)
+        if grant.kind == LINK:
+            self._delete_expired_links()
+        return is_logged or not self.log.is_active
+
+    def _delete_expired_links(self) -> None:
+        for kind, secret_hash in self.files.names():
+            if kind == LINK and (link := self.files.get(kind, secret_hash)) is not None and link.has_expired:
+                self.files.delete(link)
+
+    def create_feed(self, subject: str, name: str, creator: str = "", by: Attribution | None = None) -> NewFeed:
+        """Create the feed of a room, building or program, like `create`."""
+        code = secrets.token_hex(16)
+        feed = Grant(FEED, hash_secret(code), name, now_us(), subject=subject, creator=creator)
+        return NewFeed(feed, f"{FEED_PATH}{code}.ics", self.create(feed, by))
+
+    def redeem(self, link: Grant) -> str | None:
+        """Start a link's session in an activated cluster. Return its secret, or None if the link was already used.
+
+        Raises NoPrimary: only the primary can rule out that another machine accepts the same link.
+        """
+        if link.used_us is not None and link.id not in self._unconfirmed_sessions:
+            return None
+        if not self.copy_to_log(link):
+            raise NoPrimary
+        # `pop` gives an unconfirmed secret to only one of several simultaneous attempts.
+        secret = self._unconfirmed_sessions.pop(link.id, None) or SESSION_PREFIX + secrets.token_urlsafe(24)
+        try:
+            is_first = self.log.redeem(link._replace(used_us=now_us(), session_hash=hash_secret(secret)))
+        except NoPrimary:
+            self._unconfirmed_sessions[link.id] = secret
+            raise
+        return secret if is_first else None
+
+    def adopt_cookie(self, link: Grant, cookie: str) -> None:
+        """Have `forward` log the hash of a cookie that only this machine can verify."""
+        if self.log.is_active and not link.session_hash:
+            self._unlogged_cookies[link.hash] = hash_secret(cookie)
+
+    def revoke(self, grants: Sequence[Grant], by: Attribution | None = None, reason: str = REVOKED) -> bool:
+        """Revoke grants on this machine, and return False if other machines still accept them."""
+        send = partial(self.log.revoke, [grant.id for grant in grants], reason, by)
+        # The primary must check a person first. A command's revocation need not wait for it.
+        is_logged = self.log.is_active and by is not None and send()
+        for grant in grants:
+            self.files.add_revocation(grant.id, reason)
+            self.files.delete(grant)
+        return is_logged or not self.log.is_active or (by is None and send())
+
+    def revoke_keys(self, owner: Principal, fingerprints: Sequence[str]) -> bool:
+        """End the sessions that depend on these keys, and remove the keys from tokens, like `revoke`."""
+        for fingerprint in fingerprints:
+            self.files.add_key_revocation(owner, fingerprint)
+        return not self.log.is_active or all(self.log.revoke_key(owner, key) for key in fingerprints)
+
+    # -- moving files into the log
+
+    def is_unlogged(self, grant: Grant) -> bool:
+        """Return whether a grant must be copied to the log before its holder can write."""
+        return self.log.is_active and self.log.get(grant.id) is None
+
+    def copy_to_log(self, grant: Grant) -> bool:
+        """Log a grant unless the log has it, so that the primary can check it. Return False if no primary replied."""
+        try:
+            return not self.is_unlogged(grant) or self.log.create(grant)
+        except ChangeRejected:
+            return True  # for example, it was revoked; the primary will then reject its requests too
+
+    def forward(self) -> None:
+        """Send this machine's files to the primary, revocations first. Stop when it does not reply."""
+        if self.log.is_active and self._forward_revocations() and self._forward_grants():
+            self._forward_cookies()
+
+    def _forward_revocations(self) -> bool:
+        for grant_id, reason in self.files.revocations().items():
+            if self.log.is_revoked(grant_id):
+                self.files.delete_revocation(grant_id)
+            elif not self.log.revoke([grant_id], reason):
+                return False
+        for fingerprint, owner in self.files.key_revocations().items():
+            if self.log.is_key_revoked(owner, fingerprint):
+                self.files.delete_key_revocation(fingerprint)
+            elif not self.log.revoke_key(owner, fingerprint):
+                return False
+        return True
+
+    def _forward_grants(self) -> bool:
+        for kind, secret_hash in self.files.names():
+            try:
+                stored = self.files.get(kind, secret_hash)
+            except KeysError:
+                continue  # its holder gets the error, and it must not hold up the other files
+            if stored is None:
+                continue
+            if self.log.get(stored.id) is not None or self.log.is_revoked(stored.id):
+                self.files.delete(stored)
+            elif (grant := self.find(kind, secret_hash)) is not None and not self.copy_to_log(grant):
+                return False
+        return True
+
+    def _forward_cookies(self) -> None:
+        for link_hash, session_hash in list(self._unlogged_cookies.items()):
+            if (link := self.find(LINK, link_hash)) is not None:
+                try:
+                    self.log.redeem(link._replace(session_hash=session_hash))
+                except NoPrimary:
+                    return
+            del self._unlogged_cookies[link_hash]

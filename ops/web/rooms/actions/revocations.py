@@ -1,0 +1,23 @@
+"""Revoke grants for a signed-in person."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ops.cluster.grants.model import LINK, TOKEN, Grant
+from ops.web.authentication import SignedInUser, UserSessions
+
+
+def revoke_grants(people: UserSessions, person: SignedInUser, grants: Sequence[Grant]) -> bool:
+    """Revoke grants like `GrantStore.revoke`, and record each in the audit trail."""
+    if not grants:
+        return True
+    is_shared = people.grants.revoke(grants, person.attribution)
+    for grant in grants:
+        if grant.kind == LINK:
+            people.note(person, "revoked a sign-in link", whose=grant.name)
+        elif grant.kind == TOKEN:
+            people.note(person, "revoked an API token", token=grant.name)
+        else:
+            people.note(person, "revoked a calendar feed", feed=grant.id, **{grant.subject: grant.name})
+    return is_shared

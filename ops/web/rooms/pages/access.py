@@ -1,0 +1,226 @@
+"""The page *Access*: sign-in links, sessions, API tokens and calendar feeds.
+
+/sistema/accesos                 everything, for operators
+/sistema/accesos?persona=NAME    a person's links and what they created, with the form that removes them
+/sistema/programas               the same page for every user; others than operators see only their own tokens
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any, Final, NamedTuple
+
+from starlette.concurrency import run_in_threadpool
+from starlette.datastructures import FormData
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from es.name_validation import composed, name_fault
+from nodes.config.cluster import HOST, ClusterConfig
+from nodes.keys.public_keys import KeysError
+from nodes.rooms import principals
+from nodes.rooms.principals import Principal
+from ops.cluster.grants.model import FEED, LINK, LINK_DAYS, ROLES, SESSION_DAYS, TOKEN, Grant
+from ops.text.translations import Translations
+from ops.web.api import tokens
+from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.forms import form_of
+from ops.web.rooms.actions.commands import operator_of
+from ops.web.rooms.actions.revocations import revoke_grants
+from ops.web.rooms.views.faculty_order import ordered_faculties
+from ops.web.server import page, site_of, texts_in
+from ops.web.sessions import LOCAL_ONLY, SIGN_IN, person_of
+from projections.rooms.history.store import RequestHistory
+
+PATH: Final = "/sistema/accesos"
+TOKENS_PATH: Final = "/sistema/programas"
+LINKS_MAX: Final = 1_000
+NAME_CHARS_MAX: Final = 80
+OPERATOR, READER, COORDINATOR = "operador", "lector", "coordinador"
+"""The values of the form's field `rol`."""
+
+
+class _NewLink(NamedTuple):
+    name: str
+    url: str
+    code: str
+
+
+def routes(config: ClusterConfig, history: RequestHistory) -> Sequence[BaseRoute]:
+    """Return the routes of the page."""
+
+    def role_in_words(link: Grant, translate: Translations) -> str:
+        if not link.keys:
+            return translate("access.key_revoked")
+        owner = link.principals[0]
+        if owner.kind != "faculty":
+            return translate(f"access.roles.{OPERATOR if owner.kind == 'operator' else READER}")
+        return translate("access.coordinator_of", faculty=config.faculty_names().get(int(owner.name), owner.name))
+
+    def render(request: Request, status: int = 200, template: str = "rooms/access.html", **values: Any) -> Response:
+        person, people, translate = _signed_in(request), site_of(request).people, texts_in(request)
+        available = set(people.local_principals())
+        faculties = {
+            str(faculty_id): name
+            for faculty_id, name in ordered_faculties(config.faculty_names(), history).items()
+            if {principals.faculty(faculty_id), principals.program(faculty_id)} <= available
+        }
+        grants = _managed_by(person, people)[::-1]
+        defaults: dict[str, Any] = {
+            "links": [grant for grant in grants if grant.kind == LINK],
+            "tokens": [grant for grant in grants if grant.kind == TOKEN],
+            "feeds": [grant for grant in grants if grant.kind == FEED],
+            "is_operator": operator_of(person) is not None,
+            "role_of": lambda link: role_in_words(link, translate),
+            "is_unlogged": people.grants.is_unlogged,
+            "faculties": faculties,
+            "grantable": _grantable(person),
+            "name_max": NAME_CHARS_MAX,
+            "token_name_max": tokens.NAME_CHARS_MAX,
+            "link_days": LINK_DAYS,
+            "session_days": SESSION_DAYS,
+            "is_local": request.url.hostname in (HOST, "localhost", "::1"),
+            "is_timetable_public": config.web.public_timetable,
+            "errors": {},
+            "link": None,
+            "name": "",
+            "role": COORDINATOR,
+            "faculty": "",
+            "secret": None,
+            "token_name": "",
+            "chosen": [str(tokens.READ_ONLY)],
+        }
+        return page(request, template, status, **defaults | values)
+
+    def show(request: Request) -> Response:
+        _require_operator(request)
+        if not (name := composed(request.query_params.get("persona", ""))):
+            return render(request)
+        grants = site_of(request).people.grants.all()
+        own = [grant for grant in grants if _is_link_of(grant, name)]
+        created = [grant for grant in grants if grant.creator == name and grant not in own]
+        return render(request, template="rooms/access_person.html", whose=name, own=own, created=created)
+
+    def change_links(request: Request, form: FormData) -> Response:
+        _require_operator(request)
+        if "retira" in form:
+            name, selected = composed(str(form["retira"])), form.getlist("revoca")
+            return _revoke(request, lambda grant: _is_link_of(grant, name) or grant.id in selected)
+        if "revoca" in form:
+            return _revoke(request, lambda grant: form["revoca"] in (grant.id, grant.hash))
+        return create_link(request, form)
+
+    def create_link(request: Request, form: FormData) -> Response:
+        person, people, translate = _signed_in(request), site_of(request).people, texts_in(request)
+        name = composed(str(form.get("nombre", "")).strip())
+        role, faculty = str(form.get("rol", "")), str(form.get("facultad", ""))
+        if role not in (OPERATOR, READER, COORDINATOR):
+            raise HTTPException(400)
+        errors = {}
+        if name_fault(name) or len(name) > NAME_CHARS_MAX:
+            errors["nombre"] = translate("access.bad_name", limit=NAME_CHARS_MAX)
+        elif len(people.grants.all(LINK)) >= LINKS_MAX:
+            errors["nombre"] = translate("access.too_many", limit=LINKS_MAX)
+        if role == COORDINATOR and faculty not in map(str, config.faculty_names()):
+            errors["facultad"] = translate("access.no_faculty")
+        elif role != COORDINATOR and faculty:  # the operator may believe that the link is limited to this faculty
+            errors["facultad"] = translate("access.needless_faculty")
+        if not errors:
+            try:
+                code = people.invite(person, name, _principals_of(role, faculty, person, people))
+            except KeysError:
+                errors["rol"] = translate("access.no_key")
+            else:  # a redirect would put the code in a URL that servers log
+                url = f"{request.url.scheme}://{request.headers['host']}{SIGN_IN}#{code}"
+                return render(request, link=_NewLink(name, url, code))
+        return render(request, 400, name=name[:NAME_CHARS_MAX], role=role, faculty=faculty, errors=errors)
+
+    def change_tokens(request: Request, form: FormData) -> Response:
+        if "revoca" not in form:
+            return create_token(request, str(form.get("nombre", "")).strip(), list(map(str, form.getlist("como"))))
+        people = site_of(request).people
+        named = tokens.tokens_named(people, str(form["revoca"]))
+        if named and not any(token in named for token in _managed_by(_signed_in(request), people)):
+            raise HTTPException(403)
+        return _revoke(request, lambda grant: grant in named)
+
+    def create_token(request: Request, name: str, chosen: list[str]) -> Response:
+        person, people, translate = _signed_in(request), site_of(request).people, texts_in(request)
+        grantable = _grantable(person)
+        if not grantable.keys() >= set(chosen):
+            raise HTTPException(403)
+        if not chosen:
+            return render(request, 400, token_name=name, chosen=[], errors={"como": translate("tokens.no_principal")})
+        try:
+            token = tokens.create_token(people, name, [grantable[text] for text in chosen], person)
+        except tokens.TokenRefused as error:
+            errors = {"token": translate(error.key, **error.values)}
+            return render(request, 400, token_name=name, chosen=chosen, errors=errors)
+        except KeysError as error:
+            raise HTTPException(403, str(error)) from None
+        people.note(person, "created an API token", token=name, principals=chosen)
+        return render(request, secret=token.secret)  # a redirect would put the token in a URL
+
+    def show_tokens(request: Request) -> Response:
+        return render(request)
+
+    async def post(request: Request) -> Response:
+        change = change_links if request.scope["path"] == PATH else change_tokens
+        return await run_in_threadpool(change, request, await form_of(request))
+
+    return [
+        Route(PATH, show),
+        Route(PATH, post, methods=["POST"]),
+        Route(TOKENS_PATH, show_tokens),
+        Route(TOKENS_PATH, post, methods=["POST"]),
+    ]
+
+
+def _revoke(request: Request, is_selected: Callable[[Grant], bool]) -> Response:
+    person, people = _signed_in(request), site_of(request).people
+    is_shared = revoke_grants(people, person, list(filter(is_selected, _managed_by(person, people))))
+    path = request.scope["path"]
+    return RedirectResponse(path if is_shared else f"{path}?{LOCAL_ONLY}", 303)
+
+
+def _is_link_of(grant: Grant, name: str) -> bool:
+    return grant.kind == LINK and grant.name == name
+
+
+def _managed_by(person: SignedInUser, people: UserSessions) -> list[Grant]:
+    """Return the grants that a person may see and revoke: all for an operator, otherwise their own tokens."""
+    if operator_of(person):
+        return people.grants.all()
+    return [] if person.grant else [token for token in people.grants.all(TOKEN) if token.creator == person.label]
+
+
+def _grantable(person: SignedInUser) -> dict[str, Principal]:
+    if person.grant and not operator_of(person):
+        return {}  # a token would outlast the link
+    return {str(principal): principal for principal in person.speaks_as if principal.kind in ROLES}
+
+
+def _signed_in(request: Request) -> SignedInUser:
+    person = person_of(request)
+    assert person is not None, "this page requires a session"
+    return person
+
+
+def _require_operator(request: Request) -> None:
+    if operator_of(person_of(request)) is None:
+        raise HTTPException(403)
+
+
+def _principals_of(role: str, faculty: str, creator: SignedInUser, people: UserSessions) -> Sequence[Principal]:
+    """Return the principals whose keys a link of this role is tied to."""
+    if role == COORDINATOR:
+        # Programs request rooms, and the faculty changes and cancels them.
+        return principals.faculty(int(faculty)), principals.program(int(faculty))
+    if role == READER:
+        auditors = (identity for identity in people.local_principals() if identity.kind == "auditor")
+        return (next(auditors, Principal("auditor", "local")),)
+    operator = operator_of(creator)
+    assert operator is not None, "only an operator gets here"
+    return (operator,)
