@@ -6,6 +6,7 @@ The rules apply only to new input. Names already in a log are accepted as they a
 from __future__ import annotations
 
 import re
+from itertools import dropwhile
 from typing import Final
 from unicodedata import category, combining, is_normalized, name, normalize
 
@@ -55,6 +56,20 @@ def without_joiners(text: str) -> str:
 def without_invisible(text: str) -> str:
     """Remove soft hyphens, zero-width spaces, direction marks and stray joiners, as found in text from web pages."""
     return text if text.isprintable() else re.sub(_PASTED, r"\1", text)
+
+
+def clean_text(text: str) -> str:
+    """Return typed or pasted text without the characters that a name may not have. The result may be empty or too long.
+
+    Line breaks and special spaces become plain spaces, and invisible characters are dropped.
+    """
+    text = composed(text).strip()
+    if is_name(text):
+        return text
+    line = _INVISIBLE.sub("", " ".join(text.split()))
+    visible = without_invisible("".join(char for char in line if char.isprintable() or char in "\u200c\u200d"))
+    # An accent needs a letter before it.
+    return composed("".join(dropwhile(lambda char: category(char)[0] in "MZ", visible))).strip()
 
 
 def is_name(value: str) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import Final
 
-from es.name_validation import TEXT_CHARS_MAX, composed, is_name
+from es.name_validation import TEXT_CHARS_MAX, clean_text
 from nodes.imports.cells import detect_conversion, is_placeholder
 from nodes.imports.columns import cell_at
 from nodes.imports.extra_columns import extra_field_for_title
@@ -41,7 +41,7 @@ class DetailsReader:
         texts = {}
         for name, indexes in self._columns:
             # Sorted, so that reordering a section's rows is not a change.
-            cells = sorted({clean_text(cell_at(row, index)) for row in rows for index in indexes})
+            cells = sorted({detail_text(cell_at(row, index)) for row in rows for index in indexes})
             if text := "; ".join(filter(None, cells)):
                 texts[name] = text
         return fitted_details(texts, self._notes, rows[0])
@@ -64,23 +64,13 @@ def _name_of(table: DetectedTable, index: int) -> str:
     if table.extra_fields[index] != DETAIL:
         return table.extra_fields[index]
     title = table.columns[index].title.removeprefix(DETAIL_PREFIX)
-    return clean_text(title)[:TEXT_CHARS_MAX].strip() or str(index + 1)
+    return detail_text(title)[:TEXT_CHARS_MAX].strip() or str(index + 1)
 
 
 @lru_cache(maxsize=4_096)
-def clean_text(cell: str) -> str:
-    """Return a cell's text without characters that the log refuses, or an empty string if it has no value."""
-    if is_placeholder(cell) or detect_conversion(cell) == "error":
-        return ""
-    text = composed(cell).strip()
-    if is_name(text):
-        return text
-    kept = ""
-    for character in text[: 2 * TEXT_CHARS_MAX]:
-        # Whether a joiner or an accent is valid depends on the character before it.
-        if is_name(f"{kept[-1:].strip() or 'x'}{character}x") and (kept or is_name(character)):
-            kept += character
-    return composed(kept).strip()
+def detail_text(cell: str) -> str:
+    """Return a cell's clean text, or an empty string if it has no value."""
+    return "" if is_placeholder(cell) or detect_conversion(cell) == "error" else clean_text(cell)
 
 
 def _within_limits(texts: Mapping[str, str]) -> Mapping[str, str]:

@@ -19,9 +19,10 @@ from ops.rooms.services.correction_effects import BookingCommand, DryRun, applie
 from ops.rooms.services.corrections import conflicts
 from ops.rooms.services.effect_records import effect_fields
 from ops.rooms.services.server_requests import request_of
+from ops.rooms.services.shared_closures import moves_before_closing
 from ops.rooms.services.term_dates import calendar_of
 from ops.terminal.exit_codes import OK, REFUSED, CommandExit
-from ops.terminal.options import ClusterOptions, pasteable_option
+from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option
 from ops.terminal.output import JSON, print_json, printable
 from ops.terminal.time_zone import today
 from ops.terminal.wrapping import echo
@@ -60,7 +61,7 @@ class CorrectionDraft(NamedTuple):
     """A correction, the state from which it was built, and the command line that retries it.
 
     `problem` says why the command is empty. A retry can still send it: if the first attempt was applied, the servers
-    look up its result by id.
+    look up its result by id. `during` is the option `--during` as it was given.
     """
 
     command: CorrectPlacements | Release
@@ -68,6 +69,7 @@ class CorrectionDraft(NamedTuple):
     calendar: TermCalendar | None
     seq: int
     problem: str = ""
+    during: str = ""
 
     @staticmethod
     def of(
@@ -158,7 +160,7 @@ def _details(draft: CorrectionDraft, effects: Sequence[BookingEffect] | None, ou
 
 
 def _explain(refusal: Res | Result, draft: CorrectionDraft, sender: SubmissionOptions) -> Iterator[str]:
-    """Yield the lines that follow a refusal: all sections without a room, or both states of those that changed."""
+    """Yield the lines that follow a refusal: the sections that changed or have no room, or the moves to make first."""
     command, reason = draft.command, refusal.reason
     if isinstance(command, Release):
         return
@@ -169,6 +171,13 @@ def _explain(refusal: Res | Result, draft: CorrectionDraft, sender: SubmissionOp
         for old_section, new_section in concurrent_changes:
             yield printable(f"was          {old_section.names[0]}: {state_in_words(old_section, ENGLISH)}")
             yield printable(f"is now       {old_section.names[0]}: {state_in_words(new_section, ENGLISH)}")
+    if isinstance(reason, DetailedReason) and reason.code == ReasonCode.ROOM_IN_OTHER_TERM and command.closes:
+        yield "First move the other term's meetings, then close the room again:"
+        find_moves = partial(moves_before_closing, command=command)
+        for term, room, first, last in from_longest_log(sender.cluster, RequestHistory(), find_moves, quiet=True):
+            scope = pasteable_option("--term", term), f"--from {first} --until {last}", draft.during
+            sent_by = pasteable_option("--reason", command.reason), sender.cluster.where, keys_again(sender.principal)
+            yield printable(f"  {pasteable_command('room move', (room,), *scope, *sent_by)}")
     if isinstance(reason, DetailedReason) and reason.code == ReasonCode.NO_OTHER_ROOM:
         if isinstance(names := reason.values.get("sections"), list | tuple):
             yield from (printable(f"no room      {name}") for name in names)

@@ -26,7 +26,7 @@ from ops.cluster.grants.model import ChangeRejected, NoPrimary
 from ops.terminal.time_zone import zone_name
 from ops.text.translations import LANGUAGES, Translations, clock, day, moment, texts_of
 from ops.web import sessions
-from ops.web.authentication import UserSessions
+from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forked_workers import ForkedWorkerPool
 from ops.web.grant_forwarding import forward_grants
 from ops.web.live_updates import Freshness, LiveUpdateHub, UpdatesMissed, shown
@@ -42,12 +42,14 @@ _WORST_FIRST: Final = ("silent", "reading", "live")
 class NavigationEntry(NamedTuple):
     """A navigation link: its path and the translation key of its label.
 
-    `link` is the page below `path` that the entry opens, if that is not `path` itself.
+    `link` is the page below `path` that the entry opens, if that is not `path` itself. `is_for` selects the users who
+    can use the page; the menu of others leaves it out.
     """
 
     path: str
     text: str
     link: str = ""
+    is_for: Callable[[SignedInUser], bool] = lambda _person: True
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,14 +154,14 @@ def page(request: Request, template: str, status: int = 200, **values: Any) -> H
     """
     site: SiteContext = request.app.state.site
     texts = texts_in(request)
-    path = request.url.path
-    entries = [entry for part in site.parts for entry in part.navigation]
+    path, person = request.url.path, person_of(request)
+    entries = [entry for part in site.parts for entry in part.navigation if person and entry.is_for(person)]
     enclosing_entries = [entry for entry in entries if f"{path}/".startswith(f"{entry.path}/")]
     current_entry = max(enclosing_entries, key=lambda entry: len(entry.path), default=None)
     common_values = {
         "translate": texts.html, "words": texts.table, "number": texts.number,
         "clock": clock, "day": day, "moment": moment, "zone": zone_name(),
-        "person": person_of(request), "asked_for": request.query_params,
+        "person": person, "asked_for": request.query_params,
         "state": shown(site.freshness()), "place": site.hub.place,
         "navigation": [(entry, entry == current_entry) for entry in entries],
         "language": texts.language, "languages": LANGUAGES, "here": sessions.local(request.url),

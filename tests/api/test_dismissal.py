@@ -31,7 +31,7 @@ def test_coordinator_dismisses_from_the_start_page_and_from_the_requests_page(ap
     today = f"/hoy?periodo={term}&ver=no_room"
     form = coordinator.link(today, "Dismiss")
     assert f"Dismiss the request of Choir {term}" in coordinator.page(form)
-    assert coordinator.post(form, motivo="a\u202eb").status == 400
+    assert coordinator.post(form, motivo="a" * 201).status == 400
     assert coordinator.post(form).headers["Location"] == today
     assert f"Choir {term}" not in coordinator.page(today)
     assert pending(api, term) == [f"Dance {term}"]

@@ -109,7 +109,7 @@ def test_double_click_and_resubmission_create_one_request(site: Site, visit: Vis
 
 
 @pytest.mark.parametrize(("label", "typed", "error"), [
-    ("Programa", "x\u200by", "sin caracteres invisibles"),
+    ("Programa", "\u200b", "200 caracteres"),
     ("Programa", "<script>alert(1)</script>" * 20, "200 caracteres"),
     ("Salones", "=1+1", "número de 0 a 1000"),
     ("Salones", "-1", "número de 0 a 1000"),

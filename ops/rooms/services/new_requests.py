@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import date
 
-from es.name_validation import composed, name_fault
+from es.name_validation import clean_text, name_fault
 from ops.terminal.time_zone import today
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.limits import DETAILS_BYTES_MAX, DETAILS_MAX
@@ -65,7 +65,7 @@ def valid_details(pairs: Iterable[tuple[str, str]]) -> NamedTexts:
     """Return details in their stored form, including those with an empty text. Raises ValueError."""
     details: dict[str, str] = {}
     for typed_name, typed_text in pairs:
-        name, text = composed(typed_name).strip(), composed(typed_text).strip()
+        name, text = clean_text(typed_name), clean_text(typed_text)
         if fault := name_fault(name):
             raise ValueError(f"a detail's name {fault}")
         if text and (fault := name_fault(text)):

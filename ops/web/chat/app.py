@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from functools import partial
 from pathlib import Path
 from typing import Final
 from urllib.parse import quote
@@ -108,7 +109,9 @@ def part(chat_state: SharedChatState) -> WebApp:
             Route(PATH + "{name}/salir", sign_out, methods=["POST"]),
             WebSocketRoute(PATH + "{name}/vivo", serve_websocket),
         ],
-        navigation=[NavigationEntry(landing_page.PATH, "chat.people.title")],
+        navigation=[
+            NavigationEntry(landing_page.PATH, "chat.people.title", is_for=partial(landing_page.is_for, people))
+        ],
         running=running,
         own_people=PATH,
     )

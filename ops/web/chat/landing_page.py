@@ -14,6 +14,7 @@ from starlette.routing import BaseRoute, Route
 
 from es.name_validation import plain
 from nodes.keys.principals import Principal
+from ops.web.authentication import SignedInUser
 from ops.web.chat.authentication import ChatUserSessions
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import operator_of
@@ -28,6 +29,11 @@ SHOWN_MAX: Final = 50
 def page_path(name: str) -> str:
     """Return the path of a person's chat page."""
     return f"/chat/{quote(name, safe='')}/"
+
+
+def is_for(people: ChatUserSessions, person: SignedInUser) -> bool:
+    """Return whether a user can create chat links, or has a chat identity."""
+    return operator_of(person) is not None or bool(people.of_university(person))
 
 
 def routes(people: ChatUserSessions) -> Sequence[BaseRoute]:

@@ -13,6 +13,7 @@ from ops.web import live_updates
 from ops.web.rooms.actions.commands import CommandSender
 from ops.web.rooms.actions.import_archive import FileStore
 from ops.web.rooms.actions.imports import ImportJob
+from ops.web.rooms.actions.permissions import may_request, oversees_all
 from ops.web.rooms.actions.unconfirmed_corrections import CorrectionPreviews
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.cluster_status import ClusterStatusCache
@@ -105,11 +106,11 @@ def part(config: ClusterConfig, directory: Path, follower: LogFollower) -> WebAp
             NavigationEntry(today.PATH, "today.title"),
             NavigationEntry("/aulas", "rooms.title"),
             NavigationEntry("/solicitudes", "request.title"),
-            NavigationEntry("/pedir", "layout.book", link=BOOKING_PATH),
-            NavigationEntry(imports.PATH, "layout.import"),
-            NavigationEntry("/periodos", "terms.title"),
+            NavigationEntry("/pedir", "layout.book", link=BOOKING_PATH, is_for=may_request),
+            NavigationEntry(imports.PATH, "layout.import", is_for=may_request),
+            NavigationEntry("/periodos", "terms.title", is_for=oversees_all),
             NavigationEntry("/registro", "log.title"),
-            NavigationEntry("/sistema", "system.title"),
+            NavigationEntry("/sistema", "system.title", is_for=oversees_all),
         ],
         running=running,
         freshness=lambda: _freshness(follower),

@@ -41,6 +41,11 @@ def spelling(name: str) -> str:
     return _LEADING_ZEROS.sub("", _DASH.sub("-", words))
 
 
+def search_key(text: str) -> str:
+    """Reduce a text to its letters and digits, without case and accents, so that `bio101` finds `BIO 101`."""
+    return "".join(filter(str.isalnum, plain(text))) or text
+
+
 def without_optional_zeros(name: str) -> str:
     """Remove the zeros that a spreadsheet drops or adds, as in `01` and `1.0`."""
     return _OPTIONAL_ZEROS.sub("", name)

@@ -217,6 +217,17 @@ def instructor_requests(history: RequestHistory, term: str) -> dict[str, list[in
     return requests
 
 
+def section_requests(history: RequestHistory, term: str) -> dict[str, list[int]]:
+    """Return the numbers of the requests that have rooms in a term, by each name under which they are displayed."""
+    requests: dict[str, list[int]] = {}
+    for row in _active_rows(history, term):
+        requirements = history.wish_of(row).fit or ANY
+        if history.answered[row]:
+            for name in (section_name(history.program_of(row), requirements.group), *requirements.also):
+                requests.setdefault(name, []).append(history.decided[row])
+    return requests
+
+
 def is_listed_under(program: str, also: Sequence[str]) -> bool:
     """Return whether any of a section's further names is `program`, or a section of it."""
     return program in also or program in _course_names(also)

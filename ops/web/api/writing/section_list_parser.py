@@ -12,9 +12,8 @@ from typing import Annotated, Final, NamedTuple
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
-from es.name_validation import TEXT_CHARS_MAX, composed, is_name, without_invisible
-from nodes.imports.columns import one_line
-from nodes.imports.details import clean_text, fitted_details
+from es.name_validation import TEXT_CHARS_MAX, clean_text, without_invisible
+from nodes.imports.details import fitted_details
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import WARNINGS, Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row, Table
@@ -199,17 +198,11 @@ def _clean_details(index: int, row: Section, notes: Diagnostics) -> dict[str, st
     """Return a row's details without the characters that the log refuses."""
     details = {}
     for typed_name, value in (row.details or {}).items():
-        if name := _storable(typed_name)[:TEXT_CHARS_MAX].strip():
-            details[name] = _storable(value if isinstance(value, str) else cell_text(value))
+        if name := clean_text(typed_name)[:TEXT_CHARS_MAX].strip():
+            details[name] = clean_text(value if isinstance(value, str) else cell_text(value))
         else:
             notes.add("unnamed_detail", rows=[Row(index + 1, [])])
     return details
-
-
-def _storable(text: str) -> str:
-    """Clean a text like a file's cell, unless it is valid: a program that sends `N/A` means it."""
-    text = composed(text).strip()
-    return text if is_name(text) else clean_text(one_line(text))
 
 
 @lru_cache(maxsize=256)

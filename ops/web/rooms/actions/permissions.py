@@ -13,6 +13,15 @@ from projections.rooms.history.store import DENIED, RequestHistory
 from projections.rooms.queries.requests import RequestLifecycle
 
 
+def oversees_all(person: SignedInUser) -> bool:
+    """Return whether the user is an operator or an auditor, whose work is not limited to some faculties."""
+    return any(principal.kind in ("operator", "auditor") for principal in person.speaks_as)
+
+
+def may_request(person: SignedInUser) -> bool:
+    return any(principal.kind == "program" for principal in person.speaks_as)
+
+
 def actor_for(person: SignedInUser | None, faculty_id: int) -> Principal | None:
     """Return the identity with which the user may change a faculty's requests: an operator, the faculty, or None."""
     faculty = principals.faculty(faculty_id)

@@ -18,7 +18,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import composed, name_fault
+from es.name_validation import clean_text, name_fault
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
@@ -124,7 +124,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
 
     async def confirm(request: Request) -> Response:
         pending_correction, form, url = pending_of(request), await form_of(request), request.url.path
-        reason, person = composed(str(form.get("motivo", "")).strip()), person_of(request)
+        reason, person = clean_text(str(form.get("motivo", ""))), person_of(request)
         if pending_correction.result_seq is not None:
             return RedirectResponse(url, 303)
         if pending_correction.origin.panel_url:

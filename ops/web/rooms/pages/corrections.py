@@ -15,15 +15,16 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import composed, name_fault
+from es.name_validation import clean_text, name_fault
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.corrections import CorrectionBuilder
 from ops.rooms.services.displaced_sections import return_changes
+from ops.rooms.services.shared_closures import moves_before_closing
 from ops.text.corrections import needs_in_words
-from ops.text.dates import dates_in_words
+from ops.text.dates import dates_in_words, range_in_words
 from ops.text.translations import Translations
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import form_of
@@ -34,12 +35,13 @@ from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.correction_choices import room_choices
 from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD, form_scope, scope_context
+from ops.web.rooms.views.links import url_with
 from ops.web.rooms.views.localization import refused_at
 from ops.web.rooms.views.room_map import RoomMap, RoomMapBuilder, map_buildings, map_for_request
 from ops.web.rooms.views.time_input import hours_typed
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
-from projections.rooms.commands import OVERTAKEN, CorrectPlacements
+from projections.rooms.commands import NOT_FREE, OVERTAKEN, CorrectPlacements
 from projections.rooms.domain.term_calendar import InvalidDates, parse_date
 from projections.rooms.queries.placements import Occupant
 
@@ -101,6 +103,7 @@ def routes(
             if room_view.cell.room.id in checked
         ]
         descriptions = [(occupant.section, _describe(occupant, translate)) for occupant in departing_occupants]
+        is_refused_closure = action_name == CLOSE and fields.get("rechazo") == NOT_FREE
         return page(
             request,
             "rooms/correct.html",
@@ -119,6 +122,7 @@ def routes(
             seq=history.seq,
             calendar=builder.calendar,
             problem=problem,
+            required_moves=_required_moves(builder, selected_rooms, fields, translate) if is_refused_closure else (),
             conflicts=previews.conflict_rows(request),
             limits={name: fields.get(name, "") for name in LIMITS},
             **scope_context(fields, builder.calendar, translate),
@@ -145,7 +149,7 @@ def routes(
             if str(form.get("periodo", "")) in map_builder.terms()
             else None
         )
-        reason, action_name = composed(str(form.get("motivo", "")).strip()), str(form.get("accion", ""))
+        reason, action_name = clean_text(str(form.get("motivo", ""))), str(form.get("accion", ""))
         if room_map is None or action_name not in ACTS:
             raise HTTPException(400)
         rooms = (
@@ -248,6 +252,18 @@ def _command(
     if action_name == SWAP:
         return builder.swap(rooms[0], other)
     return builder.reopen(rooms) if action_name == REOPEN else builder.close(rooms, move=bool(form.get("mudar")))
+
+
+def _required_moves(
+    builder: CorrectionBuilder, rooms: Sequence[str], fields: Mapping[str, str], translate: Translations
+) -> list[tuple[str, str]]:
+    """Return the text and the URL of each move that another term needs before rooms can be closed."""
+    links = []
+    for term, room, first, last in moves_before_closing(builder.history, builder.close(rooms, move=False)):
+        text = translate("correct.move_first", room=room, term=term, dates=range_in_words(first, last, translate))
+        query = {"periodo": term, "accion": MOVE, "aula": room, "desde": str(first), "hasta": str(last)}
+        links.append((text, url_with(PATH, query | {name: fields.get(name, "") for name in ("durante", "motivo")})))
+    return links
 
 
 def _describe(occupant: Occupant, translate: Translations) -> str:

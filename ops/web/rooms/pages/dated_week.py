@@ -1,4 +1,4 @@
-"""One week of a room, course or instructor with its real dates, and the search for them. See `pages.week`."""
+"""One week of a room, course, section or instructor with its real dates, and the search for them. See `pages.week`."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ from ops.web.rooms.views.schedule_blocks import (
 from ops.web.rooms.views.schedule_context import ScheduleContext, schedule_context
 from ops.web.server import page, texts_in
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.name_matching import name_sort_key
+from projections.rooms.domain.name_matching import name_sort_key, search_key
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.dated_schedule import RoomDay
 from projections.rooms.queries.overview import nearest_day
-from projections.rooms.queries.timetable import course_titles, instructor_requests, program_requests
+from projections.rooms.queries.timetable import course_titles, instructor_requests, program_requests, section_requests
 
-ROOM, PROGRAM, BUILDING, INSTRUCTOR = "aula", "programa", "edificio", "docente"
+ROOM, PROGRAM, SECTION, BUILDING, INSTRUCTOR = "aula", "programa", "grupo", "edificio", "docente"
 """The query parameters that select whose schedule is shown."""
 
 SUGGESTIONS_MAX: Final = 60
@@ -67,7 +67,7 @@ def week_page(
     """
     translate, params = texts_in(request), request.query_params
     context = schedule_context(request, history, map_builder, audience)
-    kinds = (ROOM, PROGRAM) if audience.is_public else (ROOM, PROGRAM, INSTRUCTOR)
+    kinds = (ROOM, PROGRAM, SECTION) if audience.is_public else (ROOM, PROGRAM, SECTION, INSTRUCTOR)
     kind = next((kind for kind in kinds if params.get(kind)), None)
     if kind is None:
         return _search_page(request, history, context)
@@ -129,13 +129,14 @@ def _week_of(context: ScheduleContext) -> tuple[date, ...]:
 
 
 def _requests_of(history: RequestHistory, kind: str, name: str) -> set[int]:
-    """Return a course's or instructor's requests in every term, because a week can belong to several."""
+    """Return the requests of a course, section or instructor in every term, because a week can belong to several."""
     requests: set[int] = set()
     for term in history.terms:
         if kind == PROGRAM:
             requests |= program_requests(history, term, name)
         else:
-            requests.update(instructor_requests(history, term).get(name, ()))
+            requests_by_name = section_requests if kind == SECTION else instructor_requests
+            requests.update(requests_by_name(history, term).get(name, ()))
     return requests
 
 
@@ -196,6 +197,8 @@ def _search_page(request: Request, history: RequestHistory, context: ScheduleCon
     if text:
         courses = course_titles(history, term, with_held=not audience.is_public)
         subjects += [Suggestion(PROGRAM, *course) for course in courses.items()]
+        sections = sorted(section_requests(history, term).keys() - courses.keys(), key=name_sort_key)
+        subjects += [Suggestion(SECTION, name) for name in sections]
         subjects += [Suggestion(BUILDING, name) for name in dict.fromkeys(room.building for room in rooms)]
     if text and not audience.is_public:
         subjects += [Suggestion(INSTRUCTOR, name) for name in sorted(instructor_requests(history, term))]
@@ -204,11 +207,13 @@ def _search_page(request: Request, history: RequestHistory, context: ScheduleCon
         path = audience.day_path if subject.kind == BUILDING else audience.week_path
         return context.url(path, None, **{subject.kind: subject.name})
 
-    wanted = plain(text)
-    found = [subject for subject in subjects if wanted in plain(f"{subject.name} {subject.title}")]
-    exact = [subject for subject in found if plain(subject.name) == wanted]
-    if exact:
-        return RedirectResponse(url_of(exact[0]), 303)
+    wanted = search_key(text)
+    found = [subject for subject in subjects if wanted in search_key(f"{subject.name} {subject.title}")]
+    matches = [subject for subject in found if search_key(subject.name) == wanted]
+    # Names such as `A-11` and `A1-1` differ only in what the search ignores.
+    exact = [subject for subject in matches if plain(subject.name) == plain(text)]
+    if exact or len(matches) == 1:
+        return RedirectResponse(url_of((exact or matches)[0]), 303)
     return page(
         request,
         "rooms/week_search.html",

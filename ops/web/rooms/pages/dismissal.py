@@ -12,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import composed, name_fault
+from es.name_validation import clean_text, name_fault
 from nodes.rooms.clients.operator_client import correction_request
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import Res, TermChangeReply
@@ -59,7 +59,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
         assert person is not None, "this route requires a session"
         if not may_dismiss(person, follower.history, lifecycle):  # such as a form that is sent twice
             return RedirectResponse(f"/solicitudes/{lifecycle.number}", 303)
-        typed_reason = composed(str((await form_of(request)).get("motivo", "")).strip())
+        typed_reason = clean_text(str((await form_of(request)).get("motivo", "")))
         reason = typed_reason or translate("dismiss.default_reason")
         if name_fault(reason):
             return render(request, lifecycle, reason[:500], translate("dismiss.bad_reason"))

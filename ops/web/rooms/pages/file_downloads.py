@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from pathlib import PurePath
 from typing import Final
 
+from starlette.concurrency import run_in_threadpool
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
@@ -33,6 +34,10 @@ def may_download(person: SignedInUser | None, file: StoredFile) -> bool:
     """Return whether the user is an operator or could have sent the file. Its other columns may be confidential."""
     owners = map(principals.program, file.faculty_ids)
     return person is not None and (operator_of(person) is not None or all(map(person.may_be, owners)))
+
+
+async def downloadable_files(request: Request, store: FileStore) -> list[StoredFile]:
+    return [file for file in await run_in_threadpool(store.files) if may_download(person_of(request), file)]
 
 
 def routes(config: ClusterConfig, follower: LogFollower, store: FileStore) -> Sequence[BaseRoute]:

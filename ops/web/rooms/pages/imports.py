@@ -18,7 +18,7 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from es.errors import EsError
-from es.name_validation import composed, is_name
+from es.name_validation import clean_text, is_name
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.requests import read_requests
@@ -37,6 +37,7 @@ from ops.web.rooms.actions.imports import PREVIEW_WAIT_S, ImportJob, changeable_
 from ops.web.rooms.actions.new_faculties import UnknownFaculties
 from ops.web.rooms.actions.uploads import Uploads
 from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.pages.file_downloads import downloadable_files
 from ops.web.rooms.pages.import_columns import REQUEST_FILES, ColumnChooser
 from ops.web.rooms.pages.import_preview import ImportView
 from ops.web.rooms.views.faculty_order import ordered_faculties
@@ -104,6 +105,7 @@ class _ImportPages:
             "error": None, "columns": None, "sheets": (), "first_day": None, "term": term,
             "faculty_id": None, "apart": False, "whole_term": False, "list_name": "",
         } | values  # fmt: skip
+        values["files"] = await downloadable_files(request, FileStore(self._directory))
         faculties = self._faculty_choices(request)
         return page(
             request, "rooms/wishes.html", status, faculties=faculties, terms=self._map_builder.terms(), **values
@@ -120,7 +122,7 @@ class _ImportPages:
             return await self.form(request, 400, error=translate("lists.no_file"))
         faculty_id = int(faculty) if faculty in map(str, faculties) else None
         first_day, apart = _day(str(fields.get("desde", ""))), "aparte" in fields
-        list_name = composed(str(fields.get("lista", ""))).strip()
+        list_name = clean_text(str(fields.get("lista", "")))
         if list_name and not is_name(list_name):
             return await self.form(request, 400, error=translate("imports.bad_list_name"), term=term)
         read = partial(

@@ -14,7 +14,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import composed, name_fault
+from es.name_validation import clean_text, name_fault
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.cells import labels_in
 from nodes.rooms import principals
@@ -208,7 +208,7 @@ def _suitable_only(
 ) -> RoomMap:
     """Reduce a map to the rooms that the form's request could get, given its faculty, seats and features."""
     seats = int(values["puestos"] or 0) if _is_count(values["puestos"], SEATS_MAX) else SEATS_MAX + 1
-    requirements = Requirements(seats=seats, needs=tuple(labels_in(values["necesita"])))
+    requirements = Requirements(seats=seats, needs=tuple(labels_in(clean_text(values["necesita"]))))
     faculty_id = next((key for key in faculties if str(key) == values["facultad"]), next(iter(faculties), 0))
     catalog, cells = map_builder.catalog(room_map.term), {cell.room.id: cell for cell in room_map.cells}
     rooms = suitable_rooms(catalog, catalog.open_to(faculty_id), requirements)
@@ -237,9 +237,9 @@ def _values(params: Mapping[str, Any]) -> dict[str, str]:
 def _errors(values: Mapping[str, str]) -> Mapping[str, str | None]:
     """Validate the form, and return the translation key of each field's error, or None for a valid field."""
     errors: dict[str, str | None] = dict.fromkeys(FIELDS)
-    if name_fault(composed(values["programa"])):
+    if name_fault(clean_text(values["programa"])):
         errors["programa"] = "ask.wrong.program"
-    if values["grupo"] and name_fault(composed(values["grupo"])):
+    if values["grupo"] and name_fault(clean_text(values["grupo"])):
         errors["grupo"] = "ask.wrong.group"
     if _weeks(values) is None:
         errors["semanas"] = "ask.wrong.weeks"
@@ -272,14 +272,14 @@ def _request(
 ) -> ProgramRequest:
     requirements = _requested_times(values, time_input, calendar)._replace(
         seats=int(values["puestos"] or 0),
-        needs=tuple(labels_in(values["necesita"])),
-        wishes=tuple(labels_in(values["prefiere"])),
-        group=composed(values["grupo"]),
+        needs=tuple(labels_in(clean_text(values["necesita"]))),
+        wishes=tuple(labels_in(clean_text(values["prefiere"]))),
+        group=clean_text(values["grupo"]),
         also=_further_names(values),
         details=_details(values),
     )
     return ProgramRequest(
-        composed(values["programa"]), int(values["salones"] or 0), int(values["laboratorios"] or 0), term,
+        clean_text(values["programa"]), int(values["salones"] or 0), int(values["laboratorios"] or 0), term,
         transaction_id=values["id"], partial=bool(values["menos"]), fit=requirements,
     )  # fmt: skip
 

@@ -10,7 +10,7 @@ from ops.text.today import closure_in_words, section_in_words
 from ops.text.translations import Translations
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.actions.commands import REOPEN, operator_of
-from ops.web.rooms.actions.permissions import actor_for
+from ops.web.rooms.actions.permissions import actor_for, oversees_all
 from projections.rooms.queries.overview import Overview
 from projections.rooms.queries.pending_decisions import CLOSED_ROOM, KINDS, PendingClosure, PendingSection
 
@@ -42,7 +42,7 @@ class DecisionGroup(NamedTuple):
 
 def own_faculties(person: SignedInUser | None) -> set[int]:
     """Return the faculties to which the user's list is limited. It is empty for operators and auditors."""
-    if person is None or any(principal.kind in ("operator", "auditor") for principal in person.speaks_as):
+    if person is None or oversees_all(person):
         return set()
     return {
         int(identity.name.partition("/")[0]) for identity in person.speaks_as if identity.kind in ("faculty", "program")

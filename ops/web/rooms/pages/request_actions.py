@@ -12,7 +12,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import composed, name_fault
+from es.name_validation import clean_text, name_fault
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res, TermChangeReply
 from ops.rooms.services.amendments import release_command
@@ -82,7 +82,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
         lifecycle, person = requested_lifecycle(request), person_of(request)
         principal = speaker_for(person, lifecycle)
         reason, selected_rooms = (
-            composed(str(form.get("motivo", "")).strip()),
+            clean_text(str(form.get("motivo", ""))),
             {str(room) for room in form.getlist("aula")},
         )
         if principal is None or person is None:

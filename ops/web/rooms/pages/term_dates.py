@@ -14,7 +14,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import composed
+from es.name_validation import clean_text
 from nodes.rooms.wire.schema import DatesRequest, Res
 from ops.text.dates import range_in_words
 from ops.text.effects import schedule_changes_in_words
@@ -110,7 +110,7 @@ def _saved_effects(history: RequestHistory, seq_text: str) -> list[BookingEffect
 
 def _requested_change(term: str, form: FormData) -> DatesRequest:
     """Build the request for whichever of the page's three forms was posted."""
-    form_values = {name: composed(str(value).strip()) for name, value in form.items()}
+    form_values = {name: clean_text(str(value)) for name, value in form.items()}
     change = DatesRequest(str(uuid4()), term)
     if "quita" in form_values:
         return change._replace(drops=(form_values["quita"],))

@@ -14,7 +14,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import composed, name_fault
+from es.name_validation import clean_text, name_fault
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.rooms import RoomImport, read_rooms
 from nodes.rooms.wire.schema import CloseRequest, OpenRequest, Res
@@ -27,7 +27,7 @@ from ops.web.rooms.actions.commands import CHANGED, CommandSender, displayed_seq
 from ops.web.rooms.actions.import_archive import FileStore
 from ops.web.rooms.actions.uploads import FileReview, Uploads
 from ops.web.rooms.live.log_follower import LogFollower
-from ops.web.rooms.pages.file_downloads import may_download
+from ops.web.rooms.pages.file_downloads import downloadable_files
 from ops.web.rooms.pages.import_columns import ROOM_FILES, ColumnChooser
 from ops.web.rooms.views.localization import held, refused, refused_at, sheets_in
 from ops.web.rooms.views.room_map import RoomMapBuilder
@@ -78,9 +78,7 @@ def routes(
     async def terms(request: Request, status: int = 200, **extra_context: object) -> Response:
         linked_term = request.query_params.get("periodo", "")
         context = {"error": None, "columns": None, "sheets": (), "typed": linked_term} | extra_context
-        context["files"] = [
-            entry for entry in await run_in_threadpool(store.files) if may_download(person_of(request), entry)
-        ]
+        context["files"] = await downloadable_files(request, store)
         term_rows = [_term(name, follower, map_builder) for name in reversed(map_builder.terms())]
         return page(
             request,
@@ -97,7 +95,7 @@ def routes(
     async def upload_list(request: Request) -> Response:
         """Parse an uploaded room list and redirect to its preview."""
         form, translate = await form_of(request, accepts_file=True), texts_in(request)
-        term, file = composed(str(form.get("periodo", "")).strip()), await chooser.file_in(request, form)
+        term, file = clean_text(str(form.get("periodo", ""))), await chooser.file_in(request, form)
         show_again = partial(terms, request, 400, typed=term, sheets=sheets_in(form), columns=form.get("columnas"))
         if name_fault(term):
             return await show_again(error=translate("terms.wrong_name"))
@@ -165,7 +163,7 @@ def routes(
 
     async def close(request: Request) -> Response:
         form, person = await form_of(request), person_of(request)
-        name, typed_name = str(form.get("periodo", "")), composed(str(form.get("nombre", "")).strip())
+        name, typed_name = str(form.get("periodo", "")), clean_text(str(form.get("nombre", "")))
         operator = operator_of(person)
         if operator is None or person is None:
             raise HTTPException(403)

@@ -1,4 +1,4 @@
-// Room selection on the map or in a list: shows the selection, capacity warnings and the number of affected sections,
+// Room selection in a list: shows the selection, capacity warnings and the number of affected sections,
 // and selects whole buildings.
 
 const form = document.querySelector("main form");

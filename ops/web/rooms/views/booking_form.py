@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from datetime import date, timedelta
 from typing import Final
 
-from es.name_validation import composed, name_fault
+from es.name_validation import clean_text, name_fault
 from nodes.imports.cells import labels_in
 from nodes.rooms.wire.schema import ProgramRequest
 from ops.rooms.services.new_requests import valid_details, with_days
@@ -77,7 +77,7 @@ class BookingForm:
     def request(self, term: str) -> ProgramRequest:
         """Return the request for the chosen room. The form must have no errors."""
         assert self.room is not None
-        title = composed(self._values["titulo"])
+        title = clean_text(self._values["titulo"])
         details = valid_details([("title", title), ("contact", self._values["contacto"])])
         requirements = self._requirements._replace(details=tuple(pair for pair in details if pair[1]))
         labs = int(self.room.kind == LAB)
@@ -151,7 +151,7 @@ class BookingForm:
 
     def _check_texts(self) -> None:
         title, contact = self._values["titulo"], self._values["contacto"]
-        if name_fault(composed(title)):
+        if name_fault(clean_text(title)):
             self.errors["titulo"] = self._translate("book.wrong.title")
             return
         try:
@@ -166,7 +166,7 @@ class BookingForm:
         return int(text)
 
     def _read_features(self) -> tuple[str, ...]:
-        features = tuple(labels_in(self._values["necesita"]))
+        features = tuple(labels_in(clean_text(self._values["necesita"])))
         if len(features) > LABELS_ASKED_MAX:
             raise InvalidField("necesita", self._translate("book.wrong.features", most=LABELS_ASKED_MAX))
         return features

@@ -12,7 +12,6 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from es.name_validation import plain
 from ops.text.dates import date_in_words
 from ops.text.meeting_times import times_in_words, weeks_in_words
 from ops.text.reasons import translated_reason
@@ -20,6 +19,7 @@ from ops.text.translations import Translations
 from ops.web.rooms.views.links import booking_url, meeting_url, url_with
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import DAYS, SLOT_MINUTES
+from projections.rooms.domain.name_matching import search_key
 from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.queries.dated_schedule import (
     CANCELLED,
@@ -41,7 +41,7 @@ SLOT_MINUTES_MIN: Final = 30
 SYMBOLS: Final = {"single": "◆", "problem": "⚠", "held": "◔"}
 """The marks that distinguish kinds of blocks without relying on color."""
 
-_plain: Final = lru_cache(maxsize=4_096)(plain)  # faculties and titles repeat
+_search_key: Final = lru_cache(maxsize=4_096)(search_key)  # faculties and titles repeat
 
 
 class Audience(NamedTuple):
@@ -126,7 +126,7 @@ class BlockBuilder:
         texts = [meeting.name, *requirements.also, requirements.title]
         if not self.audience.is_public:
             texts += [meeting.faculty, *(text for _, text in requirements.details)]
-        return _plain(self.sought) in " ".join(map(_plain, texts))
+        return _search_key(self.sought) in " ".join(map(_search_key, texts))
 
     def room_blocks(
         self, room: Room, day: date, room_day: RoomDay, hours: range, wanted: tuple[int, int] | None = None
