@@ -144,7 +144,7 @@ class Answer(NamedTuple):
     attribution: Attribution | None = None
 
 
-@added_fields("since", "first", "by_import", later=[("attribution",)])
+@added_fields("since", "first", "by_import", later=[("attribution", "since_minute")])
 class Release(NamedTuple):
     """Release confirmed rooms (requirement A12). `reason` is required unless the actor is the faculty itself.
 
@@ -161,6 +161,7 @@ class Release(NamedTuple):
     first: str = ""
     by_import: bool = False
     attribution: Attribution | None = None
+    since_minute: int = 0
 
 
 class Reinstate(NamedTuple):
@@ -251,6 +252,7 @@ class PlacementChange(NamedTuple):
 @added_fields(
     "first", "last", "dates", "cancels", "skips_breaks", "details", "origin",
     "schedule", "since", "term_start", "cancelled", "earlier_seats",
+    later=[("restores", "needs", "name", "series")],
 )  # fmt: skip
 class Amendment(NamedTuple):
     """Change a confirmed request on the dates of its correction. None keeps a value; others are as in `Requirements`.
@@ -258,9 +260,12 @@ class Amendment(NamedTuple):
     - `hours`, `weeks`, `first`, `last`: change the series. Meetings that were cancelled or moved stay so
     - `dates`: replace the meetings on the correction's dates with these
     - `cancels`: cancel the meetings on the correction's dates; without a last day, this ends the series
+    - `restores`: let these cancelled or moved meetings take place at their original date and time
+    - `needs`, `name`: replace the required features or the displayed name; a room that lacks a feature is replaced
     - `details`: set these details and keep the others; an empty text removes one
 
-    In an `exact` correction every value is stored as it is given. Only then may the fields from `schedule` on be set.
+    In an `exact` correction every value is stored as it is given. Only then may `series` and the fields from
+    `schedule` to `earlier_seats` be set. New times without a `series` discard the stored one.
     """
 
     faculty_id: int
@@ -280,6 +285,10 @@ class Amendment(NamedTuple):
     term_start: str | None = None
     cancelled: tuple[str, ...] | None = None
     earlier_seats: tuple[tuple[str, int], ...] | None = None
+    restores: tuple[DatedSpan, ...] = ()
+    needs: tuple[str, ...] | None = None
+    name: str | None = None
+    series: NamedTexts | None = None
 
     @property
     def values(self) -> dict[str, Any]:
@@ -298,7 +307,7 @@ class RoomPeriod(NamedTuple):
     weeks: Weeks = 0
 
 
-@added_fields("since", "first", "last", "dismisses", later=[("attribution",)])
+@added_fields("since", "first", "last", "dismisses", later=[("attribution", "since_minute")])
 class CorrectPlacements(NamedTuple):
     """A `Correct` that can be limited to dates and hours, and can amend requests.
 
@@ -309,6 +318,7 @@ class CorrectPlacements(NamedTuple):
     - `first`, `last`: limit it to these days (YYYY-MM-DD), in addition to `at`; an empty end is open
     - `since`: the sender's current date, which is the default for `first` while a dated term is running. It does not
       apply if `at` names weeks, or to allocations without meeting times
+    - `since_minute`: the sender's time of day, in minutes since midnight. Meetings that have ended by then stay too
     - `dismisses`: the faculty id and transaction id of denied requests that no longer need a decision
     """
 
@@ -329,6 +339,7 @@ class CorrectPlacements(NamedTuple):
     last: str = ""
     dismisses: tuple[tuple[int, str], ...] = ()
     attribution: Attribution | None = None
+    since_minute: int = 0
 
     @property
     def is_plain(self) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
-from nodes.rooms.wire.field_types import HOURS, ID, WEEKS
+from nodes.rooms.wire.field_types import HOURS, ID, LABELS, WEEKS
 from nodes.rooms.wire.fields import (
     BOOL,
     NONEMPTY,
@@ -29,6 +29,7 @@ from nodes.rooms.wire.requirement_fields import (
     EARLIER_SEATS,
     ORIGIN,
     SCHEDULE,
+    SERIES,
 )
 from nodes.transport.encoding import DEPTH_MAX
 from projections.rooms.commands import Amendment, PlacementChange, RoomPeriod
@@ -95,6 +96,10 @@ _AMENDMENT: Final = declare(
     Field("inicio", "term_start", _DATE_OR_EMPTY, None),
     Field("canceladas", "cancelled", CANCELLED_DAYS, None),
     Field("puestos_antes", "earlier_seats", EARLIER_SEATS, None),
+    Field("restaura", "restores", DATED_SPANS, ()),
+    Field("requiere", "needs", LABELS, None),
+    Field("nombre", "name", TEXT, None),
+    Field("pauta", "series", SERIES, None),
 )  # fmt: skip
 
 

@@ -111,7 +111,7 @@ class Res(NamedTuple):
     days: Days | None = None
 
 
-@added_fields("since", "first", "by_import", later=[("attribution",)])
+@added_fields("since", "first", "by_import", later=[("attribution", "since_minute")])
 class ReleaseRequest(NamedTuple):
     """A request to release a transaction's confirmed rooms (wire type LIB).
 
@@ -125,6 +125,7 @@ class ReleaseRequest(NamedTuple):
     first: str = ""
     by_import: bool = False
     attribution: Attribution | None = None
+    since_minute: int = 0
 
 
 class ReinstateRequest(NamedTuple):
@@ -188,7 +189,7 @@ class CorrectRequest(NamedTuple):
     attribution: Attribution | None = None
 
 
-@added_fields("since", "first", "last", "dismisses", later=[("attribution",)])
+@added_fields("since", "first", "last", "dismisses", later=[("attribution", "since_minute")])
 class PlacementsRequest(NamedTuple):
     """A correction that can be limited to dates and hours, and can amend requests (wire type COR).
 
@@ -212,6 +213,7 @@ class PlacementsRequest(NamedTuple):
     last: str = ""
     dismisses: tuple[tuple[int, str], ...] = ()
     attribution: Attribution | None = None
+    since_minute: int = 0
 
 
 @added_fields("attribution")

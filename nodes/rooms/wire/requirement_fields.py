@@ -37,6 +37,8 @@ from projections.rooms.domain.limits import (
     ORIGIN_BYTES_MAX,
     ORIGIN_VALUES_MAX,
     SCHEDULE_MAX,
+    SERIES_BYTES_MAX,
+    SERIES_PARTS_MAX,
     TEXT_CHARS_MAX,
     WEEKS_MAX,
 )
@@ -150,6 +152,7 @@ CHANGED_DETAILS: Final = _named_texts(2 * DETAILS_MAX, 2 * DETAILS_BYTES_MAX)
 """The details of an amendment, which may remove all existing ones and add as many."""
 
 ORIGIN: Final = _named_texts(ORIGIN_VALUES_MAX, ORIGIN_BYTES_MAX)
+SERIES: Final = _named_texts(SERIES_PARTS_MAX, SERIES_BYTES_MAX)
 FURTHER_NAMES: Final = FieldType(
     list_of(_read_further_name, "name", 0, FURTHER_NAMES_MAX), words=f"up to {FURTHER_NAMES_MAX} [names](#names)"
 )

@@ -57,7 +57,8 @@ def release(state: WriteModel, command: Release, today: date | None = None) -> D
 def _dated_release(term: Term, outcome: TransactionOutcome, command: Release, today: date | None) -> events.Released:
     """Return the event of a release that leaves earlier meetings alone, if there were any. Raises InvalidDates."""
     released_event = events.Released(command.faculty_id, command.reason, by_import=command.by_import)
-    scope = date_scope(term.calendar, command.since, command.first).for_request(outcome.fit, term.calendar)
+    scope = date_scope(term.calendar, command.since, command.first, since_minute=command.since_minute)
+    scope = scope.for_request(outcome.fit, term.calendar)
     if scope.first is None or not requested_times(term.calendar, outcome.hours) - scope.times:
         return released_event
     # The sender's clock may be ahead of the primary's around midnight.

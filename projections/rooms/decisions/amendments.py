@@ -1,8 +1,9 @@
-"""Compute the requirements that result from an amendment. Meetings outside its dates stay as they are."""
+"""Translate an amendment to edits of a booking's `Series`. Meetings outside its dates stay as they are."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
+from dataclasses import replace
 from datetime import timedelta
 from itertools import pairwise
 from typing import Any, Final
@@ -10,41 +11,54 @@ from typing import Any, Final
 from projections.rooms.commands import Amendment
 from projections.rooms.decisions.field_validation import name_on_wire, spoken
 from projections.rooms.domain.date_scope import DateScope
-from projections.rooms.domain.limits import DATES_MAX
-from projections.rooms.domain.meeting_times import Span, spans_of
-from projections.rooms.domain.periods import ALWAYS, Times
+from projections.rooms.domain.limits import DATES_MAX, WEEKS_MAX
+from projections.rooms.domain.meeting_times import Hours, spans_of, week_set
+from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.domain.requested_dates import (
     counting_calendar,
-    dated_spans,
-    listed_dates,
+    day_in_term,
     outside,
-    regular_meetings,
     resolve_dates,
     series_days,
     skips_breaks,
-    span_on,
+    stated_range,
     weekly_summary,
     whole_days,
     with_schedule,
     within,
+    without_meetings,
 )
 from projections.rooms.domain.requirements import DatedSpan, Requirements
-from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, is_weekly, occupied, parse_date
+from projections.rooms.domain.series import Series, dated_span_of, days_within, occurrence_of
+from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar, is_weekly, occupied, parse_date
 
 _SERIES_FIELDS: Final = ("hours", "weeks", "first", "last")
-_EXACT_FIELDS: Final = frozenset(("schedule", "since", "term_start", "cancelled", "earlier_seats"))
+_EXACT_FIELDS: Final = frozenset(("schedule", "since", "term_start", "cancelled", "earlier_seats", "series"))
 _NEVER_ENDS: Final = "9999-12-31"
 
 
 def amended(old: Requirements, amendment: Amendment, scope: DateScope, calendar: TermCalendar | None) -> Requirements:
     """Apply an amendment whose values are valid to the meetings in `scope`. Raises InvalidDates."""
+    new = amended_or_cancelled(old, amendment, scope, calendar)
+    if amendment.cancels and new.is_cancelled:
+        raise InvalidDates("this would cancel every meeting; release the allocation instead")
+    return new
+
+
+def amended_or_cancelled(
+    old: Requirements, amendment: Amendment, scope: DateScope, calendar: TermCalendar | None
+) -> Requirements:
+    """Apply an amendment like `amended`, but allow it to cancel every meeting."""
     values = amendment.values
     if forbidden := sorted(_EXACT_FIELDS & values.keys()):
         raise InvalidDates(f"{spoken(name_on_wire(forbidden[0]))} can be set only by an exact correction")
+    edits = (amendment.cancels, amendment.dates, amendment.restores, any(name in values for name in _SERIES_FIELDS))
+    if sum(map(bool, edits)) > 1:
+        raise InvalidDates("an amendment can change the series, give new dates, cancel or restore, but only one")
     new = old
-    if amendment.cancels or amendment.dates:
-        if (amendment.cancels and amendment.dates) or any(name in values for name in _SERIES_FIELDS):
-            raise InvalidDates("an amendment can change the series, give new dates or cancel meetings, but only one")
+    if amendment.restores:
+        new = _with_restored_meetings(old, amendment.restores, calendar)
+    elif amendment.cancels or amendment.dates:
         new = _with_replaced_meetings(old, amendment.dates or (), scope, calendar)
     elif any(name in values for name in (*_SERIES_FIELDS, "skips_breaks")):
         new = _with_changed_series(old, amendment, scope, calendar)
@@ -54,7 +68,7 @@ def amended(old: Requirements, amendment: Amendment, scope: DateScope, calendar:
     if amendment.details is not None:
         details = dict(old.details) | dict(amendment.details)
         new = new._replace(details=tuple(sorted((name, text) for name, text in details.items() if text)))
-    return new if amendment.origin is None else new._replace(origin=amendment.origin)
+    return new._replace(**{name: values[name] for name in ("origin", "needs", "name") if name in values})
 
 
 def _with_seats(requirements: Requirements, seats: int, scope: DateScope) -> Requirements:
@@ -72,152 +86,203 @@ def _with_seats(requirements: Requirements, seats: int, scope: DateScope) -> Req
 
 
 def _without_dates(requirements: Requirements) -> Requirements:
-    return requirements._replace(skips_breaks=False, schedule=(), since="", first="", last="", dates=(), cancelled=())
+    return requirements._replace(
+        skips_breaks=False, schedule=(), since="", first="", last="", dates=(), cancelled=(), series=()
+    )
+
+
+def _series_of(requirements: Requirements, term_calendar: TermCalendar | None) -> Series:
+    calendar = counting_calendar(requirements, term_calendar)
+    if calendar is None:
+        raise InvalidDates("the term has no dates yet; set them first")
+    return Series.of(requirements, calendar)
+
+
+def _with_series(stated: Requirements, series: Series) -> Requirements:
+    """Return requirements with the schedule of `series`. `stated` has its first day, last day and weeks."""
+    spans, dates = series.expand(), series.irregular_meetings
+    if not spans:
+        raise InvalidDates(f"there would be no meeting{stated.when}")
+    if series.skips_breaks or not dates:
+        regular_days = {meeting.day for meeting in series.occurrences(series.regular_spans)}
+        missing = (*series.cancelled_meetings, *series.moved.values())
+        cancelled = sorted({str(meeting.day) for meeting in missing if meeting.day not in regular_days})
+        new = stated._replace(
+            hours=series.latest_hours or stated.hours,
+            dates=tuple(map(dated_span_of, dates)),
+            cancelled=tuple(cancelled),
+        )
+    elif series.pattern and len(series.meetings) > DATES_MAX:  # an older series that names weeks, and meets in breaks
+        new = stated._replace(dates=())
+    else:
+        # Outside a series, `dates` must list all meetings.
+        series = series.as_dates() if series.pattern else series
+        spans = series.expand()
+        hours, weeks = weekly_summary(spans)
+        dates_listed = tuple(map(dated_span_of, series.irregular_meetings))
+        new = _without_dates(stated)._replace(hours=hours, weeks=weeks, dates=dates_listed)
+    new = with_schedule(new, spans, series.skips_breaks)
+    is_implied = Series.from_schedule(new, series.calendar) == series
+    return new._replace(series=() if is_implied else series.stored())
+
+
+def _with_restored_meetings(
+    old: Requirements, meetings: Sequence[DatedSpan], calendar: TermCalendar | None
+) -> Requirements:
+    series = _series_of(old, calendar)
+    for day, start, end in meetings:
+        series = series.restore(Occurrence(day_in_term(day, series.calendar), start, end))
+    return _with_series(old, series)
 
 
 def _with_replaced_meetings(
     old: Requirements, dates: Sequence[DatedSpan], scope: DateScope, term_calendar: TermCalendar | None
 ) -> Requirements:
     """Replace the meetings in `scope` with meetings on these dates, or cancel them if there are no dates."""
-    calendar = counting_calendar(old, term_calendar)
-    if calendar is None:
-        raise InvalidDates("the term has no dates yet; set them first")
-    is_series, old_spans = is_weekly(old.times), spans_of(old.times)
-    remaining_spans = outside(old_spans, scope.times)
-    if not occupied(calendar, Times.of_spans(remaining_spans), is_series):
-        if not dates:
+    series = _series_of(old, term_calendar)
+    calendar, removed = series.calendar, series.meetings_during(scope.times)
+    if len(removed) == len(series.meetings):
+        if dates:
+            return resolve_dates(_without_dates(old)._replace(dates=tuple(dates)), term_calendar)
+        if not old.hours:
             raise InvalidDates("this would cancel every meeting; release the allocation instead")
-        return resolve_dates(_without_dates(old)._replace(dates=tuple(dates)), term_calendar)
-    removed = listed_dates(calendar, within(old_spans, scope.times), is_series)
+        return without_meetings(old, calendar)._replace(series=series.pause(scope.times).stored())
     if not removed and (scope.last is not None or not dates):
         raise InvalidDates("there is no meeting on these dates")
-    spans = (*remaining_spans, *dated_spans(dates, calendar))
-    if len(set(listed_dates(calendar, spans, False))) < len(listed_dates(calendar, spans, False)):
-        raise InvalidDates("the request already meets at one of the new times")
-    if not is_series:
-        return _as_listed_dates(old, spans, calendar)
-    for day in (parse_date(day) for day, _, _ in dates):
-        if term_break := calendar.break_on(day):
+    for day, _, _ in dates:
+        term_break = calendar.break_on(day_in_term(day, calendar))
+        if term_break and series.skips_breaks:
             raise InvalidDates(f"{day} is in the break {term_break.name}; request that date as a separate event")
-    new = old._replace(dates=tuple(sorted({*(meeting for meeting in old.dates if meeting not in removed), *dates})))
-    if scope.first is not None and scope.times == calendar.days(scope.first):
-        last = str(scope.first - timedelta(days=1))
-        new = new._replace(last=min(old.last or last, last))
-    else:
-        regular_days = {day for day, *_ in set(listed_dates(calendar, remaining_spans, True)) - set(old.dates)}
-        new = new._replace(cancelled=tuple(sorted({*old.cancelled, *(day for day, _, _ in removed)} - regular_days)))
-    return with_schedule(new, spans, True)
+    if not series.skips_breaks and len(series.meetings) <= DATES_MAX:
+        series = series.as_dates()
+    moved = series.moved
+    originals = {meeting: moved.get(meeting, meeting) for meeting in removed}
+    stated, series = _without_scope(old, series, scope)
+    return _with_series(stated, series.with_replacements(originals, map(occurrence_of, dates)))
 
 
-def _as_listed_dates(old: Requirements, spans: Sequence[Span], calendar: TermCalendar) -> Requirements:
-    """Return a booking for specific dates with these meetings."""
-    dates = listed_dates(calendar, spans, False)
-    if len(dates) > DATES_MAX:  # an older series that names weeks, and so meets in breaks
-        return with_schedule(old, spans, False)
-    hours, weeks = weekly_summary(spans)
-    return with_schedule(_without_dates(old)._replace(hours=hours, weeks=weeks, dates=dates), spans, False)
+def _without_scope(stated: Requirements, series: Series, scope: DateScope) -> tuple[Requirements, Series]:
+    """Remove the meetings in `scope`: by exceptions for one date, by a pause for a range, or by ending the series."""
+    calendar, first = series.calendar, scope.first
+    if not series.pattern or (first is not None and first == scope.last):
+        return stated, series.cancel(scope.times)
+    if not any(weeks & week_set([WEEKS_MAX]) for _, _, weeks in scope.times.spans) or scope.last is not None:
+        return stated, series.pause(scope.times)
+    if first is None or calendar.days(first + timedelta(days=1)) - scope.times:  # only some of the weekly hours end
+        series = series.with_pattern(outside(series.pattern, scope.times))
+        return stated, series.cancel(scope.times)
+    keeps_first_day = bool(calendar.days(first) - scope.times)
+    last = str(first if keeps_first_day else first - timedelta(days=1))
+    stated = _without_spanning_weeks(stated, calendar)._replace(last=min(stated.last or last, last))
+    return stated, series.without_days(scope.times)
+
+
+def _without_spanning_weeks(stated: Requirements, calendar: TermCalendar) -> Requirements:
+    """Drop weeks that merely span the first and last day, as imports send them. They would limit a new range."""
+    if not (stated.first or stated.last) or not is_weekly(stated.times):
+        return stated
+    first = max(calendar.first, parse_date(stated.first)) if stated.first else calendar.first
+    last = min(calendar.last, parse_date(stated.last)) if stated.last else calendar.last
+    spanned = week_set(range(calendar.week_of(first), calendar.week_of(last) + 1))
+    if spanned & ~stated.weeks:
+        return stated
+    return stated._replace(weeks=0, schedule=spans_of(stated.times), skips_breaks=True)
 
 
 def _with_changed_series(
     old: Requirements, amendment: Amendment, scope: DateScope, term_calendar: TermCalendar | None
 ) -> Requirements:
     """Change the weekly hours, the weeks, or the first or last day."""
-    changed_fields = {
-        name: value
-        for name, value in amendment.values.items()
-        if name in _SERIES_FIELDS and value != getattr(old, name)
-    }
+    values = amendment.values
+    range_fields = {name: values[name] for name in ("weeks", "first", "last") if name in values}
+    range_fields = {name: value for name, value in range_fields.items() if value != getattr(old, name)}
     calendar = counting_calendar(old, term_calendar)
-    target = _target_series(old, changed_fields, amendment)
-    if calendar is None or not old.hours or not target.hours:
+    if calendar is None or not old.hours or amendment.hours == ():
         if scope.times != ALWAYS:
             raise InvalidDates("a request for all week can get meeting times, or lose them, only for the whole term")
-        undated_requirements = _without_dates(target)._replace(skips_breaks=target.skips_breaks)
-        return resolve_dates(
-            undated_requirements._replace(first=amendment.first or "", last=amendment.last or ""), term_calendar
-        )
-    if scope.last is not None or (old.dates and not is_weekly(old.times) and changed_fields.keys() <= {"hours"}):
-        return _with_hours_on_some_dates(old, amendment, scope, calendar)
-    if scope.first is not None and scope.times != calendar.days(scope.first):
+        target = _stated_series(old, amendment, range_fields)
+        target = _without_dates(target)._replace(skips_breaks=target.skips_breaks)
+        return resolve_dates(target._replace(first=amendment.first or "", last=amendment.last or ""), term_calendar)
+    series = Series.of(old, calendar)
+    if scope.last is not None and range_fields:
+        raise InvalidDates("weeks and a first or last day can be changed from a day on, but not for a range of dates")
+    if scope.last is not None or not (series.pattern or range_fields):
+        return _with_hours_on_some_dates(old, series, amendment.hours, scope)
+    if scope.first is not None and calendar.days(scope.first + timedelta(days=1)) - scope.times:
         raise InvalidDates("a series can be changed from a day on, but not for some hours only")
-    states_start = bool(changed_fields.get("weeks") or changed_fields.get("first"))
-    return _rescheduled(
-        old, target, scope, calendar, has_new_hours=amendment.hours is not None, states_start=states_start
-    )
+    if not series.pattern and (amendment.hours or "weeks" in range_fields):  # single dates become weekly meetings
+        series = series.without_days(scope.times).with_pattern(spans_of(old.hours))
+        range_fields["weeks"] = values.get("weeks", old.weeks)
+    if range_fields and amendment.weeks is None and "weeks" not in range_fields:
+        old = _without_spanning_weeks(old, calendar)
+    target = _stated_series(old, amendment, range_fields)
+    stated_range(target.first, target.last, calendar)
+    if amendment.hours:
+        series = series.with_hours(amendment.hours, scope.times)
+    if range_fields:
+        series = _with_range(series, old, target, range_fields, scope)
+    return _with_series(target, _with_rule_for_breaks(series, target, scope))
 
 
-def _target_series(old: Requirements, changed_fields: Mapping[str, Any], amendment: Amendment) -> Requirements:
-    """Return the series that the amendment describes. New weeks replace an earlier first and last day."""
+def _stated_series(old: Requirements, amendment: Amendment, range_fields: dict[str, Any]) -> Requirements:
+    """Return the values that an amendment states. New weeks replace an earlier first and last day."""
     target, is_series = old, is_weekly(old.times)
-    if "weeks" in changed_fields:
+    if "weeks" in range_fields:
         target = target._replace(first=amendment.first or "", last=amendment.last or "")
-        is_series = not changed_fields["weeks"]  # what weeks mean unless the sender says otherwise
-    if changed_fields.get("weeks") or changed_fields.get("first"):
+        is_series = not range_fields["weeks"]  # what weeks mean unless the sender says otherwise
+    if range_fields.get("weeks") or range_fields.get("first"):
         target = target._replace(since="")
     if amendment.skips_breaks is not None:
         is_series = amendment.skips_breaks
-    return target._replace(**changed_fields, skips_breaks=is_series, dates=old.dates if is_weekly(old.times) else ())
+    hours = old.hours if amendment.hours is None else amendment.hours
+    return target._replace(**range_fields, hours=hours, skips_breaks=is_series, cancelled=())
 
 
-def _with_hours_on_some_dates(
-    old: Requirements, amendment: Amendment, scope: DateScope, calendar: TermCalendar
-) -> Requirements:
-    """Give the meetings in a limited scope, or those of a list of dates, other hours. They become exceptions."""
-    if any(getattr(amendment, name) not in (None, getattr(old, name)) for name in ("weeks", "first", "last")):
-        raise InvalidDates("weeks and a first or last day can be changed from a day on, but not for a range of dates")
-    if amendment.hours is None or (amendment.hours == old.hours and scope.last is None):
-        return old
-    is_series = is_weekly(old.times)
-    if is_series or scope.last is not None:
-        days = scope.times & series_days(old._replace(cancelled=()), calendar)
-    else:
-        days = scope.times & whole_days((parse_date(day) for day, _, _ in old.dates), calendar)
-    dates = listed_dates(calendar, within(spans_of(amendment.hours), days), is_series)
-    old_days = {day for day, _, _ in listed_dates(calendar, within(spans_of(old.times), scope.times), is_series)}
-    if not dates or (scope.last is None and old_days - {day for day, _, _ in dates}):
-        raise InvalidDates("the new hours fall on other weekdays than these dates; give the new dates instead")
-    return _with_replaced_meetings(old, dates, scope, calendar)
-
-
-def _rescheduled(
-    old: Requirements,
-    target: Requirements,
-    scope: DateScope,
-    calendar: TermCalendar,
-    *,
-    has_new_hours: bool,
-    states_start: bool,
-) -> Requirements:
-    """Replace the regular meetings in `scope` with those of `target`. Meetings that were moved stay."""
-    old_spans, was_series = spans_of(old.times), is_weekly(old.times)
-    regular = regular_meetings(target, calendar)
-    is_series = skips_breaks(target, regular, calendar)
+def _with_range(
+    series: Series, old: Requirements, target: Requirements, range_fields: dict[str, Any], scope: DateScope
+) -> Series:
+    """Apply new weeks, or a new first or last day."""
+    calendar = series.calendar
     new_days = series_days(target, calendar)
-    added_days = new_days - series_days(old, calendar)
+    if "weeks" in range_fields:
+        kept_days, added_days = new_days, new_days - series.days
+    else:  # a new last day does not affect the series' beginning, nor the reverse
+        kept_days = series_days(Requirements(**range_fields), calendar)
+        added_days = new_days - series_days(old._replace(cancelled=()), calendar)
     # A start that the user states is booked as given, even if it is over.
-    booked = scope.times | added_days if scope.is_default and states_start else scope.times
-    if has_new_hours or (old.dates and not was_series):
-        changed = added = within(regular, booked)
-    else:  # the series may already have other hours from a later day on
-        added = within(regular, booked & added_days)
-        changed = (*within(old_spans, scope.times & new_days), *added)
-    unchanged_spans = outside(old_spans, scope.times)
-    moved_spans = {meeting: span_on(parse_date(meeting[0]), *meeting[1:], calendar) for meeting in target.dates}
-    regular_times = Times.of_spans(added)
-    moved = {meeting: span for meeting, span in moved_spans.items() if not regular_times.overlaps(Times((span,)))}
-    class_days = occupied(calendar, ALWAYS, class_days_only=True)
-    breaks = occupied(calendar, ALWAYS) - class_days
-    # One flag covers all meetings, so those that stay must not start or stop meeting in breaks.
-    if was_series and not is_series:
-        unchanged_spans = outside(unchanged_spans, breaks)
-        # A break may have been added over a moved meeting. It resumes only where a regular meeting would.
-        skipped_days = breaks - (scope.times & series_days(target._replace(cancelled=()), calendar))
-        moved = {meeting: span for meeting, span in moved.items() if not skipped_days.overlaps(Times((span,)))}
-    elif is_series and not was_series and within(unchanged_spans, breaks):
-        changed, is_series = outside(changed, breaks), False
-    spans = (*unchanged_spans, *changed, *moved.values())
-    if not spans:
-        raise InvalidDates(f"there would be no meeting{target.when}")
-    if not is_series and moved:
-        return _as_listed_dates(target, spans, calendar)
-    return with_schedule(target._replace(dates=tuple(moved)), spans, is_series)
+    if not (scope.is_default and (range_fields.get("weeks") or range_fields.get("first"))):
+        added_days &= days_within(scope.times)
+    return series.without_days(scope.times - kept_days).with_days(added_days)
+
+
+def _with_rule_for_breaks(series: Series, stated: Requirements, scope: DateScope) -> Series:
+    """Decide again whether a series skips breaks. Meetings outside `scope` must not start or stop meeting in them."""
+    calendar = series.calendar
+    is_series = bool(series.pattern) and skips_breaks(stated, within(series.pattern, series.days), calendar)
+    if is_series == series.skips_breaks:
+        return series
+    breaks = occupied(calendar, ALWAYS) - occupied(calendar, ALWAYS, class_days_only=True)
+    if not is_series:
+        series = series.without_days(breaks - (scope.times & series.days))
+    elif series.meetings_during(breaks - scope.times):
+        return series.without_days(breaks & scope.times)
+    return replace(series, skips_breaks=is_series)
+
+
+def _with_hours_on_some_dates(old: Requirements, series: Series, hours: Hours | None, scope: DateScope) -> Requirements:
+    """Give other hours to the meetings of a range of dates, of one date, or of a booking for single dates."""
+    if hours is None or (hours == old.hours and scope.last is None):
+        return old
+    old_days = {meeting.day for meeting in series.meetings_during(scope.times)}
+    days = scope.times
+    if series.pattern and scope.first != scope.last:
+        days &= series.days
+    elif scope.last is None:
+        days &= whole_days(old_days, series.calendar)
+    spans = outside(spans_of(hours), ALWAYS - days)
+    meetings = [meeting for meeting in series.occurrences(spans) if series.meets_on(meeting.day)]
+    if not meetings or (scope.last is None and old_days - {meeting.day for meeting in meetings}):
+        raise InvalidDates("the new hours fall on other weekdays than these dates; give the new dates instead")
+    if series.pattern and scope.first != scope.last:
+        return _with_series(old, series.with_hours(hours, scope.times))
+    return _with_replaced_meetings(old, list(map(dated_span_of, meetings)), scope, series.calendar)

@@ -23,6 +23,8 @@ from projections.rooms.domain.limits import (
     ORIGIN_VALUES_MAX,
     ROOMS_PER_REQUEST_MAX,
     SCHEDULE_MAX,
+    SERIES_BYTES_MAX,
+    SERIES_PARTS_MAX,
     TEXT_CHARS_MAX,
     WEEKS_MAX,
 )
@@ -67,6 +69,8 @@ _ENGLISH: Final = {
     "canceladas": "cancelled",
     "puestos_antes": "earlier_seats",
     "origen": "origin",
+    "nombre": "name",
+    "pauta": "series",
 }
 """The English name of each field whose wire name differs."""
 
@@ -86,6 +90,7 @@ _RULES: Final = {
     "detalles": f"must be at most {DETAILS_MAX} named texts of one line each, and {DETAILS_BYTES_MAX} bytes in all",
     "origen": f"must be at most {ORIGIN_VALUES_MAX} named texts, and {ORIGIN_BYTES_MAX} bytes in all",
     "calendario": f"must be at most {SCHEDULE_MAX} sorted meetings that do not overlap in any week",
+    "pauta": f"must have at most {SERIES_BYTES_MAX} bytes; the booking has too many exceptions",
     "canceladas": "must be dates such as 2026-08-31",
     "puestos_antes": f"must be ascending dates, each with a number from 0 to {SEATS_MAX}",
     "salones": _COUNT_RULE,
@@ -197,7 +202,7 @@ def bad_requirements_field(requirements: Requirements) -> str | None:
 
 
 def _bad_later_field(requirements: Requirements) -> str | None:
-    for name, value in zip(_LATER_FIELDS, requirements[FLAT_FIELDS:], strict=True):
+    for name, value in zip(_LATER_FIELDS, requirements[FLAT_FIELDS:], strict=False):
         if value and name in _LATER_FIELD_CHECKS and not _LATER_FIELD_CHECKS[name](value):
             return name_on_wire(name)
     return None
@@ -264,4 +269,6 @@ _LATER_FIELD_CHECKS: Final[dict[str, Callable[[Any], bool]]] = {
     "cancelled": _are_days,
     "earlier_seats": _are_earlier_seats,
     "origin": partial(_are_named_texts, count_max=ORIGIN_VALUES_MAX, bytes_max=ORIGIN_BYTES_MAX),
+    "name": is_name,
+    "series": partial(_are_named_texts, count_max=SERIES_PARTS_MAX, bytes_max=SERIES_BYTES_MAX),
 }

@@ -10,7 +10,7 @@ from projections.rooms import commands
 from projections.rooms.commands import Amendment, CorrectPlacements, PlacementChange
 from projections.rooms.decisions.amendments import amended
 from projections.rooms.decisions.field_validation import bad_field_reason, bad_requirements_field
-from projections.rooms.decisions.scratch_occupancy import section_name
+from projections.rooms.decisions.scratch_occupancy import FreeRooms, section_name
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.date_scope import DateScope, date_scope
 from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX as PLACEMENT_CHANGES_MAX
@@ -134,7 +134,8 @@ def scope_of(term: Term, command: CorrectPlacements) -> Times:
 def _date_scope(term: Term, command: CorrectPlacements) -> DateScope:
     calendar = term.calendar
     try:
-        scope = date_scope(calendar, command.since if command.at is None else "", command.first, command.last)
+        since = command.since if command.at is None else ""
+        scope = date_scope(calendar, since, command.first, command.last, command.since_minute)
     except InvalidDates as error:
         raise CorrectionRefused(commands.BAD_FIELD, str(error)) from None
     if command.at is None:
@@ -163,7 +164,7 @@ class RequestedChanges:
     def __init__(self, state: WriteModel, term: Term, command: CorrectPlacements) -> None:
         self._state, self._term, self._command = state, term, command
         self._date_scope = _date_scope(term, command)
-        self.scope = self._date_scope.times
+        self.scope = self._closure_scope()
         self.sections: dict[TransactionKey, AffectedAllocation] = {}
         self.steps: list[Step] = []
         for amendment in command.amendments:
@@ -175,6 +176,17 @@ class RequestedChanges:
         is_undivided = all(section.scope == ALWAYS for section in self.sections.values())
         if is_undivided and not (command.closes or command.reopens):
             self.scope = ALWAYS  # the default had no effect, so the event needs no dates
+
+    def _closure_scope(self) -> Times:
+        """Return the correction's times. A closure begins now, not at midnight, if its rooms were in use today."""
+        scope, calendar, catalog = self._date_scope, self._term.calendar, self._term.catalog
+        if scope.now is None or calendar is None or not self._command.closes:
+            return scope.times
+        remaining_times = scope.after(scope.now.end, calendar).times
+        rooms = catalog.mask(position_of(catalog, room) for room in self._command.closes)
+        earlier_today = (scope.times - remaining_times) & calendar.days(scope.now.day)
+        was_in_use = rooms & ~FreeRooms(self._term).free_in_term(earlier_today, ())
+        return remaining_times if was_in_use else scope.times
 
     def add(self, step: Step) -> None:
         self.steps.append(step)
@@ -221,19 +233,27 @@ class RequestedChanges:
 
     def _add_amendment(self, amendment: Amendment) -> None:
         section = self._section(amendment.faculty_id, amendment.transaction_id)
-        if section.is_amended or not (amendment.values or amendment.cancels):
+        if section.is_amended or not (amendment.values or amendment.cancels or amendment.restores):
             rule = "must name each transaction once, with a value to change"
             raise CorrectionRefused(commands.BAD_FIELD, f"amendments (necesita) {rule}")
         calendar = self._term.calendar
         if self._command.exact:
             requirements = section.fit._replace(**amendment.values)
+            if amendment.series is None and requirements.times != section.fit.times:
+                requirements = requirements._replace(series=())
         else:
             _check_values(section.fit._replace(**amendment.values | {"details": ()}))
+            _check_values(Requirements(dates=amendment.restores))
             try:
                 requirements = self._amended(section.fit, amendment)
             except InvalidDates as error:
                 name = section_name(self._state, section.key)
                 raise CorrectionRefused(commands.BAD_FIELD, f"{name}: {error}") from None
+        if not IS_ACTIVE:  # older releases must be able to read the event
+            if (requirements.name, requirements.needs) != (section.fit.name, section.fit.needs):
+                message = "a name or features can be changed only after the upgrade; run aulario upgrade finish"
+                raise CorrectionRefused(commands.BAD_FIELD, message)
+            requirements = requirements._replace(series=())
         _check_values(requirements)
         section.placements = rescheduled(section.placements, section.fit.times, requirements.times)
         section.fit, section.is_amended, section.sets_seats = requirements, True, amendment.seats is not None
@@ -248,9 +268,10 @@ class RequestedChanges:
         new = amended(old, amendment, scope, calendar)
         # A section that has not met yet must not get a past either: new hours may fall on an earlier day of this week,
         # and a last day may leave only meetings in breaks, which then take place.
-        may_add_past = bool(old.hours and (amendment.hours or amendment.last))
-        if may_add_past and scope != default_scope == default_scope.for_request(new, calendar):
-            return amended(old, amendment, default_scope, calendar)
+        if old.hours and (amendment.hours or amendment.last):
+            new_scope = default_scope.for_request(new, calendar)
+            if scope.times - new_scope.times:
+                return amended(old, amendment, new_scope._replace(times=new_scope.times & scope.times), calendar)
         return new
 
     def _add_change(self, change: PlacementChange) -> None:

@@ -46,7 +46,7 @@ from projections.rooms.domain.tuple_compatibility import all_fields
 _STATED_FIELDS: Final = ("hours", "weeks", "skips_breaks", "since", "first", "last", "dates", "term_start")
 """The fields of `Requirements` from which its meetings follow."""
 
-_TIME_FIELDS: Final = (*_STATED_FIELDS, "schedule", "cancelled", "earlier_seats")
+_TIME_FIELDS: Final = (*_STATED_FIELDS, "schedule", "cancelled", "earlier_seats", "series")
 _time_values: Final = itemgetter(*map(Requirements._fields.index, _TIME_FIELDS))
 
 
@@ -236,12 +236,17 @@ def skips_breaks(requirements: Requirements, spans: tuple[Span, ...], calendar: 
     return count > 1 and bool(occupied(calendar, Times.of_spans(spans), class_days_only=True))
 
 
-def with_schedule(requirements: Requirements, spans: Iterable[Span], is_series: bool) -> Requirements:
-    """Return requirements with exactly these meetings, in the shortest form. Raises InvalidDates."""
+def merged_spans(spans: Iterable[Span]) -> tuple[Span, ...]:
+    """Sort meetings, and join the weeks of those at the same weekly time."""
     weeks_by_meeting = defaultdict[tuple[int, int], Weeks](int)
     for start, end, weeks in spans:
         weeks_by_meeting[start, end] |= weeks
-    schedule = tuple((start, end, weeks) for (start, end), weeks in sorted(weeks_by_meeting.items()))
+    return tuple((start, end, weeks) for (start, end), weeks in sorted(weeks_by_meeting.items()))
+
+
+def with_schedule(requirements: Requirements, spans: Iterable[Span], is_series: bool) -> Requirements:
+    """Return requirements with exactly these meetings, in the shortest form. Raises InvalidDates."""
+    schedule = merged_spans(spans)
     if len(schedule) > SCHEDULE_MAX:
         raise InvalidDates(f"a request may meet at up to {SCHEDULE_MAX} different weekdays and times")
     if (overlap := overlapping_meeting(schedule)) is not None:

@@ -47,7 +47,7 @@ _DATED_FIELDS: Final = (
 )  # fmt: skip
 
 
-@added_fields("also", later=[_DATED_FIELDS])
+@added_fields("also", later=[_DATED_FIELDS, ("name", "series")])
 class Requirements(NamedTuple):
     """The requirements for each room of a request, and when the rooms are needed. Dates are YYYY-MM-DD.
 
@@ -72,6 +72,8 @@ class Requirements(NamedTuple):
       weekly pattern. Use `times` for the exact meetings
     - `cancelled`: the days on which a series' regular meetings were cancelled or moved
     - `earlier_seats`: the enrollments before `seats`, each with the day on which the next one took effect
+    - `name`: the displayed name, if an amendment set one. The program and the group stay as they are
+    - `series`: the stored form of `series.Series`, if the other fields do not imply it; replay only stores it
     """
 
     seats: int = 0
@@ -92,6 +94,8 @@ class Requirements(NamedTuple):
     cancelled: tuple[str, ...] = ()
     earlier_seats: tuple[tuple[str, int], ...] = ()
     origin: NamedTexts = ()
+    name: str = ""
+    series: NamedTexts = ()
 
     def __str__(self) -> str:
         """Describe the capacity and required labels, as in `40 seats and projector`; empty if there are none."""
@@ -107,6 +111,7 @@ class Requirements(NamedTuple):
             "schedule": list(map(span_text, self.schedule)),
             "dates": list(map(dated_span_text, self.dates)),
             "origin": dict(self.origin),
+            "series": dict(self.series),
         }
         return {name: value for name, value in fields.items() if value}
 
@@ -206,6 +211,11 @@ def allocation_requirements(requirements: Requirements | None) -> Requirements |
 def section_name(program: str, group: str | None) -> str:
     """Return a section's display name: its program, followed by its group if it has one (`Física 02`)."""
     return f"{program} {group}" if group else program
+
+
+def display_name(program: str, requirements: Requirements | None) -> str:
+    """Return the name under which a booking is shown: its `section_name`, unless it was renamed."""
+    return (requirements.name or section_name(program, requirements.group)) if requirements else program
 
 
 def span_text(span: Span) -> str:

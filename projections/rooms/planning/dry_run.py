@@ -161,4 +161,4 @@ def as_sent(requirements: Requirements | None, since: str) -> Requirements | Non
     """Return a row's requirements as they are sent. The primary derives their schedule again."""
     if not since:
         return requirements
-    return (requirements or ANY)._replace(since=since, schedule=(), cancelled=(), earlier_seats=())
+    return (requirements or ANY)._replace(since=since, schedule=(), cancelled=(), earlier_seats=(), series=())

@@ -344,11 +344,9 @@ def occupants_of(sections: Iterable[PlacedSection], rooms: Container[str], scope
         for room, dated_times in section.placements:
             if room in rooms and (scope.times == ALWAYS or dated_times.times.overlaps(scope.times)):
                 section_times = scope.for_request(section.fit, dated_times.calendar).times
-                yield Occupant(
-                    section,
-                    room,
-                    dated_times._replace(stored=dated_times.stored & whole_meetings(dated_times.hours, section_times)),
-                )
+                times = dated_times.stored & whole_meetings(dated_times.hours, section_times)
+                if scope.now is None or dated_times._replace(stored=times).times:  # its last meeting may have ended
+                    yield Occupant(section, room, dated_times._replace(stored=times))
 
 
 def _by_time(meeting: DatedMeeting) -> tuple[date, int, int, int, str]:

@@ -1,0 +1,376 @@
+"""A booking's meetings as the user described them: weekly hours, a range of days, and exceptions.
+
+As in iCalendar (RFC 5545, RECURRENCE-ID), an exception names a regular meeting by its original date and time. The
+stored schedule stays authoritative, so replay does not depend on this module. Internal.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from datetime import date, timedelta
+from itertools import product
+
+from projections.rooms.domain.limits import SCHEDULE_MAX, WEEKS_MAX
+from projections.rooms.domain.meeting_times import (
+    SLOT_MINUTES,
+    SLOTS_A_DAY,
+    Hours,
+    Span,
+    each_week,
+    sorted_hours,
+    spans_of,
+    week_set,
+)
+from projections.rooms.domain.periods import ALWAYS, NEVER, WHOLE_DAYS, Times, union
+from projections.rooms.domain.requested_dates import merged_spans, outside, series_days, span_on, whole_days, within
+from projections.rooms.domain.requirements import (
+    DatedSpan,
+    NamedTexts,
+    Requirements,
+    dated_span_text,
+    parse_dated_span,
+    parse_span,
+    span_text,
+)
+from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar, is_weekly, parse_date
+
+
+@dataclass(slots=True, frozen=True)
+class Series:
+    """The parts from which a booking's schedule is expanded. Each edit returns a new series.
+
+    - `pattern`: the weekly hours in force in each week, also outside the range
+    - `days`: the range, as whole days. `Requirements` has the first day, last day and weeks that were stated last
+    - `paused`: the days that were cancelled as a range, whatever the pattern becomes
+    - `exceptions`: for a regular meeting, the date and time that it was moved to, or None if it was cancelled
+    - `added`, `cancelled_dates`: the meetings that replace none, and those of them that were cancelled
+    """
+
+    calendar: TermCalendar
+    skips_breaks: bool
+    pattern: tuple[Span, ...] = ()
+    days: Times = NEVER
+    paused: Times = NEVER
+    exceptions: Mapping[Occurrence, Occurrence | None] = field(default_factory=dict)
+    added: frozenset[Occurrence] = frozenset()
+    cancelled_dates: frozenset[Occurrence] = frozenset()
+
+    # -- Conversion
+
+    @staticmethod
+    def of(requirements: Requirements, calendar: TermCalendar) -> Series:
+        """Return the stored series of a booking with meeting times, unless it has none that matches its schedule."""
+        if requirements.series:
+            with suppress(ValueError):  # an exact amendment may have stored any text
+                series = _parse_series(dict(requirements.series), calendar)
+                if series.expand() == spans_of(requirements.times):
+                    return series
+                if requirements.is_cancelled and not series.meetings:
+                    return series
+        return Series.from_schedule(requirements, calendar)
+
+    @staticmethod
+    def from_schedule(requirements: Requirements, calendar: TermCalendar) -> Series:
+        """Return a series with the same meetings. Cancelled days become pauses, and moved meetings added dates."""
+        series = Series(calendar, is_weekly(requirements.times))
+        spans = () if requirements.is_cancelled else spans_of(requirements.times)
+        listed = set(map(occurrence_of, requirements.dates))
+        if listed:
+            series = replace(series, added=frozenset(listed.intersection(series.occurrences(spans))))
+            spans = outside(spans, series._times(series.added))
+            if not spans and not series.skips_breaks:
+                return series
+        regular_days = days_touching(Times.of_spans(spans))
+        days = series_days(requirements._replace(cancelled=()), calendar) | regular_days
+        paused = whole_days(map(parse_date, requirements.cancelled), calendar) - regular_days
+        pattern = merged_spans((*spans, *outside(spans_of(requirements.hours), days - paused)))
+        return replace(series, pattern=pattern, days=days, paused=paused)
+
+    def stored(self) -> NamedTexts:
+        moves = sorted((original, actual) for actual, original in self.moved.items())
+        parts = {
+            "added": map(_meeting_text, sorted(self.added)),
+            "cancelled": [_meeting_text(key) for key in sorted(self.exceptions) if self.exceptions[key] is None],
+            "cancelled_dates": map(_meeting_text, sorted(self.cancelled_dates)),
+            "moved": [f"{_meeting_text(original)}>{_meeting_text(actual)}" for original, actual in moves],
+            "patterns": map(span_text, self.pattern),
+            "pauses": self._range_texts(self.paused),
+            "range": self._range_texts(self.days),
+            "skips_breaks": ["yes"] if self.skips_breaks else [],
+        }
+        texts = ((name, ";".join(items)) for name, items in parts.items())
+        return tuple((name, text) for name, text in texts if text)
+
+    def _range_texts(self, days: Times) -> list[str]:
+        ranges: list[tuple[date, date]] = []
+        for day, _, _ in self.occurrences(days.spans):
+            continues = ranges and ranges[-1][1] == day - timedelta(days=1)
+            ranges.append((ranges.pop()[0] if continues else day, day))
+        return [f"{first}..{last}" for first, last in ranges]
+
+    # -- Meetings
+
+    def expand(self) -> tuple[Span, ...]:
+        """Return the schedule. It includes the meetings in breaks, because the breaks may change."""
+        return merged_spans((*self.regular_spans, *map(self._span, self.irregular_meetings)))
+
+    @property
+    def regular_spans(self) -> tuple[Span, ...]:
+        return outside(within(self.pattern, self.days - self.paused), self._times(self.exceptions))
+
+    @property
+    def irregular_meetings(self) -> list[Occurrence]:
+        return sorted((*self.added, *filter(None, self.exceptions.values())))
+
+    @property
+    def meetings(self) -> list[Occurrence]:
+        """The meetings that take place."""
+        return [meeting for meeting in self.occurrences(self.expand()) if self.meets_on(meeting.day)]
+
+    @property
+    def moved(self) -> dict[Occurrence, Occurrence]:
+        """The original date and time of each moved meeting."""
+        return {actual: original for original, actual in self.exceptions.items() if actual is not None}
+
+    @property
+    def cancelled_meetings(self) -> list[Occurrence]:
+        """The cancelled meetings within the range that would take place."""
+        paused = set(self.occurrences(within(self.pattern, self.days & self.paused))) - self.exceptions.keys()
+        cancelled = {key for key, actual in self.exceptions.items() if actual is None and self._is_in(self.days, key)}
+        meetings = (paused | cancelled | self.cancelled_dates).difference(self.meetings)
+        return sorted(meeting for meeting in meetings if self.meets_on(meeting.day))
+
+    @property
+    def latest_hours(self) -> Hours:
+        return sorted_hours((start, end) for start, end, weeks in self.pattern if weeks & week_set([WEEKS_MAX]))
+
+    def meets_on(self, day: date) -> bool:
+        return day in self.calendar and not (self.skips_breaks and self.calendar.break_on(day))
+
+    def meetings_during(self, times: Times) -> list[Occurrence]:
+        return [meeting for meeting in self.meetings if self._is_in(times, meeting)]
+
+    def occurrences(self, spans: Iterable[Span]) -> list[Occurrence]:
+        """List weekly meetings by date, including those outside the term."""
+        meetings = []
+        for start, end, weeks in spans:
+            weekday, slot = divmod(start, SLOTS_A_DAY)
+            minutes = slot * SLOT_MINUTES, (slot + end - start) * SLOT_MINUTES
+            for week in each_week(weeks):
+                meetings.append(Occurrence(self.calendar.date_of(week.bit_length(), weekday), *minutes))
+        return sorted(meetings)
+
+    def _span(self, meeting: Occurrence) -> Span:
+        return span_on(*meeting, self.calendar)
+
+    def _times(self, meetings: Iterable[Occurrence]) -> Times:
+        return Times.of_spans(merged_spans(map(self._span, meetings)))
+
+    def _is_in(self, times: Times, meeting: Occurrence) -> bool:
+        start, end, week = self._span(meeting)
+        return bool(times.weeks_during(start, end) & week)
+
+    def _is_in_pattern(self, meeting: Occurrence) -> bool:
+        start, end, week = self._span(meeting)
+        return any(span[:2] == (start, end) and span[2] & week for span in self.pattern)
+
+    # -- Edits
+
+    def with_hours(self, hours: Hours, scope: Times) -> Series:
+        """Replace every pattern in `scope`."""
+        new_spans = outside(spans_of(hours), ALWAYS - scope)
+        # On a day that is partly over, a meeting that has ended must not take place again at its new time.
+        partial_days = days_touching(scope) - days_within(scope)
+        old_meetings = self.occurrences(within(self.pattern, partial_days))
+        new_meetings = self.occurrences(within(spans_of(hours), partial_days))
+        for old, new in pair_meetings(old_meetings, new_meetings).items():
+            if not self._is_in(scope, old):
+                new_spans = outside(new_spans, self._times([new]))
+        return self.with_pattern((*outside(self.pattern, scope), *new_spans))
+
+    def with_pattern(self, spans: Iterable[Span]) -> Series:
+        """Replace the pattern. Exceptions follow their meetings, and a moved meeting without a partner is added."""
+        series = replace(self, pattern=merged_spans(spans))
+        exceptions, added = {}, set(self.added)
+        for original, successor in self.successors(series).items():
+            actual = self.exceptions[original]
+            if successor is not None:
+                exceptions[successor] = actual
+            elif actual is not None:
+                added.add(actual)
+        return replace(series, exceptions=exceptions, added=frozenset(added))._without_overlaps()
+
+    def successors(self, new: Series) -> dict[Occurrence, Occurrence | None]:
+        """Return the regular meeting of `new` that corresponds to each meeting with an exception, if there is one."""
+        partners: dict[Occurrence, Occurrence] = {}
+        for week in {self._span(original)[2] for original in self.exceptions}:
+            partners |= pair_meetings(self._week_of(self, week), self._week_of(new, week))
+        return {original: partners.get(original) for original in sorted(self.exceptions)}
+
+    def _week_of(self, series: Series, week: int) -> list[Occurrence]:
+        meetings = self.occurrences((start, end, weeks & week) for start, end, weeks in series.pattern)
+        return [meeting for meeting in meetings if meeting in self.exceptions or self._is_in(self.days, meeting)]
+
+    def with_days(self, days: Times) -> Series:
+        """Extend the range by these whole days."""
+        return replace(self, days=self.days | days)._without_overlaps()
+
+    def without_days(self, scope: Times) -> Series:
+        """Take `scope` out of the range, with the meetings that were moved into it."""
+        days = days_within(scope)
+        series = self.cancel(scope - days)
+        exceptions = dict(series.exceptions)
+        for actual, original in series.moved.items():
+            if self._is_in(days, actual):
+                exceptions[original] = None
+        added, cancelled_dates = (
+            frozenset(meeting for meeting in meetings if not self._is_in(days, meeting))
+            for meetings in (series.added, series.cancelled_dates)
+        )
+        return replace(
+            series, days=self.days - days, exceptions=exceptions, added=added, cancelled_dates=cancelled_dates
+        )
+
+    def cancel(self, scope: Times) -> Series:
+        """Cancel each meeting whose actual date and time is in `scope`."""
+        exceptions = dict(self.exceptions)
+        for original in self.occurrences(within(self.regular_spans, scope)):
+            exceptions[original] = None
+        for actual, original in self.moved.items():
+            if self._is_in(scope, actual):
+                exceptions[original] = None
+        dates = frozenset(meeting for meeting in self.added if self._is_in(scope, meeting))
+        return replace(
+            self, exceptions=exceptions, added=self.added - dates, cancelled_dates=self.cancelled_dates | dates
+        )
+
+    def pause(self, scope: Times) -> Series:
+        """Cancel the meetings in `scope`, and any that a later pattern puts on its whole days."""
+        return replace(self, paused=self.paused | days_within(scope)).cancel(scope)
+
+    def with_replacements(self, removed: Mapping[Occurrence, Occurrence], meetings: Iterable[Occurrence]) -> Series:
+        """Add meetings in the place of those that were just removed, which are given with their original times."""
+        exceptions, added, cancelled_dates = dict(self.exceptions), set(meetings), set(self.cancelled_dates)
+        if added.intersection(self.meetings):
+            raise InvalidDates("the request already meets at one of the new times")
+        for old, new in pair_meetings(removed, added).items():
+            if old in cancelled_dates:
+                cancelled_dates.remove(old)
+            elif self._is_in_pattern(removed[old]) and exceptions.get(removed[old]) is None:
+                exceptions[removed[old]] = new
+                added.remove(new)
+        series = replace(
+            self, exceptions=exceptions, added=self.added | added, cancelled_dates=frozenset(cancelled_dates - added)
+        )
+        return series._without_idle_moves()
+
+    def restore(self, original: Occurrence) -> Series:
+        """Let one cancelled or moved meeting take place at its original time. Raises InvalidDates."""
+        if self.skips_breaks and (term_break := self.calendar.break_on(original.day)):
+            raise InvalidDates(f"{original.day} is in the break {term_break.name}")
+        is_moved = self.exceptions.get(original) not in (None, original) and self._is_in(self.days, original)
+        if not (is_moved and original not in self.meetings) and original not in self.cancelled_meetings:
+            raise InvalidDates(f"{_meeting_text(original)} is not a cancelled or moved meeting of the series")
+        if original in self.cancelled_dates and not is_moved:
+            return replace(self, added=self.added | {original}, cancelled_dates=self.cancelled_dates - {original})
+        day = self.calendar.days(original.day, original.day)
+        # The day leaves its pause, so its other meetings must be cancelled one by one.
+        exceptions = dict.fromkeys(self.occurrences(within(self.pattern, self.paused & day))) | dict(self.exceptions)
+        del exceptions[original]
+        return replace(self, paused=self.paused - day, exceptions=exceptions)
+
+    def as_dates(self) -> Series:
+        """Return the same meetings as a booking for single dates."""
+        return Series(
+            self.calendar, False, added=frozenset(self.meetings), cancelled_dates=frozenset(self.cancelled_meetings)
+        )
+
+    def _without_idle_moves(self) -> Series:
+        """Drop the exceptions of meetings that are back at their regular time."""
+        running_days = self.days - self.paused
+        exceptions = {
+            original: actual
+            for original, actual in self.exceptions.items()
+            if actual != original or not self._is_in(running_days, original)
+        }
+        return replace(self, exceptions=exceptions)
+
+    def _without_overlaps(self) -> Series:
+        """Drop the moved and added meetings that a regular meeting now overlaps."""
+        series = self._without_idle_moves()
+        regular_times = Times.of_spans(series.regular_spans)
+        exceptions = dict(series.exceptions)
+        for actual, original in series.moved.items():
+            if self._is_in(regular_times, actual):
+                exceptions[original] = None
+        added = frozenset(meeting for meeting in series.added if not self._is_in(regular_times, meeting))
+        return replace(series, exceptions=exceptions, added=added)
+
+
+def pair_meetings(old: Iterable[Occurrence], new: Iterable[Occurrence]) -> dict[Occurrence, Occurrence]:
+    """Pair old with new meetings one to one: on the same day by the nearest start, then the rest in order."""
+    unpaired_old, unpaired_new = set(old), set(new)
+    same_day = [(left, right) for left, right in product(unpaired_old, unpaired_new) if left.day == right.day]
+    pairs = {}
+    for left, right in sorted(same_day, key=lambda pair: (abs(pair[0].start - pair[1].start), pair)):
+        if left in unpaired_old and right in unpaired_new:
+            pairs[left] = right
+            unpaired_old.remove(left)
+            unpaired_new.remove(right)
+    return pairs | dict(zip(sorted(unpaired_old), sorted(unpaired_new), strict=False))
+
+
+def days_touching(times: Times) -> Times:
+    return Times.of_spans(within(spans_of(WHOLE_DAYS), times))
+
+
+def days_within(times: Times) -> Times:
+    return ALWAYS - days_touching(ALWAYS - times)
+
+
+def occurrence_of(meeting: DatedSpan) -> Occurrence:
+    return Occurrence(parse_date(meeting[0]), meeting[1], meeting[2])
+
+
+def dated_span_of(meeting: Occurrence) -> DatedSpan:
+    return str(meeting.day), meeting.start, meeting.end
+
+
+def _meeting_text(meeting: Occurrence) -> str:
+    return dated_span_text(dated_span_of(meeting))
+
+
+def _parse_series(texts: Mapping[str, str], calendar: TermCalendar) -> Series:
+    """Reverse `Series.stored`. Raises ValueError."""
+
+    def items(name: str) -> list[str]:
+        return texts[name].split(";") if name in texts else []
+
+    def meeting(text: str) -> Occurrence:
+        occurrence = occurrence_of(parse_dated_span(text))
+        if not 1 <= calendar.week_of(occurrence.day) <= WEEKS_MAX:
+            raise ValueError(f"{text} is in no week of the term")
+        return occurrence
+
+    def days(name: str) -> Times:
+        ranges = (text.partition("..") for text in items(name))
+        return union(calendar.days(parse_date(first), parse_date(last)) for first, _, last in ranges)
+
+    if len(items("patterns")) > SCHEDULE_MAX:
+        raise ValueError("too many patterns")
+    exceptions: dict[Occurrence, Occurrence | None] = dict.fromkeys(map(meeting, items("cancelled")))
+    for text in items("moved"):
+        original, _, actual = text.partition(">")
+        exceptions[meeting(original)] = meeting(actual)
+    return Series(
+        calendar=calendar,
+        skips_breaks="skips_breaks" in texts,
+        pattern=merged_spans(map(parse_span, items("patterns"))),
+        days=days("range"),
+        paused=days("pauses"),
+        exceptions=exceptions,
+        added=frozenset(map(meeting, items("added"))),
+        cancelled_dates=frozenset(map(meeting, items("cancelled_dates"))),
+    )
