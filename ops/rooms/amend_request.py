@@ -1,9 +1,8 @@
-"""`aulario request --change`: amend the enrollment, meetings or details of a confirmed request."""
+"""`aulario request --change`: amend the enrollment, meetings, features, name or details of a confirmed request."""
 
 from __future__ import annotations
 
 import re
-from datetime import date
 from typing import Final, NamedTuple
 from uuid import uuid4
 
@@ -23,13 +22,13 @@ from ops.rooms.operator_requests import OPERATOR
 from ops.rooms.options.booking_times import dates_typed
 from ops.rooms.options.correction_scope import ScopeOptions
 from ops.rooms.options.meeting_times import hours_typed, weeks_typed
-from ops.rooms.services.amendments import amendment_command, move_to_dates, series_bounds_command
+from ops.rooms.services.booking_editor import BookingEditor
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.terminal.abbreviations import full_id
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions, pasteable_command, pasteable_option, require_name
 from ops.terminal.output import printable
-from projections.rooms.commands import Amendment, CorrectPlacements
+from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.effects import Booking
 from projections.rooms.domain.requirements import NamedTexts
 from projections.rooms.history.store import CONFIRMED, RequestHistory
@@ -38,6 +37,7 @@ from projections.rooms.queries.requests import RequestLifecycle, RequestQuery
 
 _OPTIONS: Final = frozenset((
     "--change", "--seats", "--when", "--weeks", "--detail", "--from", "--until", "--on", "--whole-term", "--reason",
+    "--during", "--restore", "--need", "--no-needs", "--name",
     "--dry-run", "--faculty", "--term", "--transaction-id", "--as", "--dir", "--config", "--output",
 ))  # fmt: skip
 
@@ -46,38 +46,57 @@ _TIMES_ONLY: Final = re.compile(rf"{_CLOCK}(-|\N{{EN DASH}}|to){_CLOCK}", re.IGN
 """Times without a day, such as `10-12`. With `--on`, they mean that day."""
 
 
-class _NewValues(NamedTuple):
+class NewValues(NamedTuple):
+    """The options that state a change. None keeps a value."""
+
     seats: int | None
     when: str | None
     weeks: str | None
     details: NamedTexts
+    needs: tuple[str, ...] | None
+    name: str | None
+    restores: bool
 
     def retry_options(self) -> list[str]:
-        values = {"--seats": self.seats, "--when": self.when, "--weeks": self.weeks}
+        values = {"--seats": self.seats, "--when": self.when, "--weeks": self.weeks, "--name": self.name}
         options = [pasteable_option(name, value) for name, value in values.items() if value is not None]
-        return options + [pasteable_option("--detail", f"{name}={text}") for name, text in self.details]
+        options += [pasteable_option("--detail", f"{name}={text}") for name, text in self.details]
+        options += [pasteable_option("--need", need) for need in self.needs or ()]
+        flags = {"--no-needs": self.needs == (), "--restore": self.restores}
+        return options + [flag for flag, is_given in flags.items() if is_given]
 
     @property
     def default_reason(self) -> str:
-        has_times = self.when is not None or self.weeks is not None
-        kinds = {"new enrollment": self.seats is not None, "new meeting times": has_times, "new details": self.details}
+        kinds = {
+            "new enrollment": self.seats is not None,
+            "new meeting times": self.when is not None or self.weeks is not None,
+            "new details": self.details or self.name is not None,
+            "new features": self.needs is not None,
+            "meeting restored": self.restores,
+        }
         reasons = [reason for reason, is_changed in kinds.items() if is_changed] or ["new dates"]
         return reasons[0] if len(reasons) == 1 else "request amended"
 
 
 def amend(
     changed: str, cluster: ClusterOptions, principal: str | None, output: str, *, faculty_id: int | None,
-    term: str | None, seats: int | None, when: str | None, weeks: str | None, transaction_id: str | None,
-    first: date | None, last: date | None, whole_term: bool, details: NamedTexts, reason: str | None, is_dry_run: bool,
+    term: str | None, values: NewValues, limits: ScopeOptions, transaction_id: str | None, reason: str | None,
+    is_dry_run: bool,
 ) -> None:  # fmt: skip
     """Amend the request with the transaction id `changed`, print the result and raise click's Exit."""
     _reject_other_options()
     actor = OPERATOR if principal is None else named_principal(principal)
     sender = SubmissionOptions(actor, cluster, output, is_dry_run)
-    values, limits = _NewValues(seats, when, weeks, details), ScopeOptions(first, last, is_whole_term=whole_term)
-    if not values.retry_options() and first == last:
-        raise click.UsageError("--change requires --seats, --when, --weeks, --detail, or a new --from or --until")
-    weeks_typed(weeks)  # report a typing error before the log is read
+    if not values.retry_options() and (limits.first == limits.last or limits.during):
+        raise click.UsageError(
+            "--change requires --seats, --when, --weeks, --detail, --need, --name, --restore, "
+            "or a new --from or --until"
+        )
+    if values.restores and (len(values.retry_options()) > 1 or not limits.first or limits.first != limits.last):
+        raise click.UsageError("--restore requires --on, and cannot be combined with other changes")
+    weeks_typed(values.weeks)  # report a typing error before the log is read
+    if values.name:
+        require_name("--name", values.name)
     if reason is not None:
         require_name("--reason", reason)
     cluster.configuration()  # sets the time zone, on which today's date depends
@@ -103,25 +122,33 @@ def amend(
     submit(read_draft(cluster, build, is_retry=transaction_id is not None and not is_dry_run), sender)
 
 
-def _command(
-    base: CorrectPlacements, booking: Booking, values: _NewValues, scope: CorrectionScope
-) -> CorrectPlacements:
+def _command(base: CorrectPlacements, booking: Booking, values: NewValues, scope: CorrectionScope) -> CorrectPlacements:
     """Raise InvalidCorrection or click.UsageError."""
+    editor = BookingEditor(booking, base)
     if not values.retry_options():
-        return series_bounds_command(base, booking, scope)
+        return editor.change_range(scope)
+    if values.restores:
+        assert scope.first is not None, "--restore requires --on"
+        return editor.restore(scope.first, during=scope.hours)
     scope.check(base.term, booking.calendar)
     times_text, weeks = values.when, weeks_typed(values.weeks)
-    amendment = Amendment(booking.faculty_id, booking.transaction_id, values.seats, details=values.details or None)
     is_one_day = scope.first is not None and scope.first == scope.last
     if times_text is not None and is_one_day and _TIMES_ONLY.fullmatch(times_text):
         times_text = f"{scope.first} {times_text}"
     dates, _ = dates_typed(times_text or "", weeks, lambda: booking.calendar)
-    if dates:
-        amendment = move_to_dates(booking, amendment, dates, scope)
-    else:
-        hours = hours_typed(times_text, weeks or booking.requirements.weeks, is_quiet=is_one_day)
-        amendment = amendment._replace(hours=hours or None, weeks=weeks or None)
-    return amendment_command(base, booking, amendment, scope)
+    hours = () if dates else hours_typed(times_text, weeks or booking.requirements.weeks, is_quiet=is_one_day)
+    if scope.hours and not dates:
+        raise click.UsageError("--during chooses the meeting to move; give its new date and time with --when")
+    return editor.change(
+        scope,
+        seats=values.seats,
+        hours=hours or None,
+        weeks=weeks or None,
+        dates=dates or None,
+        details=values.details or None,
+        needs=values.needs,
+        name=values.name,
+    )
 
 
 def _reject_other_options() -> None:

@@ -14,7 +14,7 @@ from ops.log.most_recent_log import from_longest_log
 from ops.rooms.correction_submission import ENGLISH, CorrectionDraft, SubmissionOptions, dry_run_option, submit
 from ops.rooms.operator_requests import FACULTY_ID, as_option, keys_again
 from ops.rooms.options.correction_scope import ScopeOptions, scope_options
-from ops.rooms.services.amendments import needs_calendar, release_command
+from ops.rooms.services.booking_editor import needs_calendar, release_command
 from ops.rooms.services.correction_scope import InvalidCorrection
 from ops.terminal.abbreviations import full_id, may_be_abbreviated
 from ops.terminal.exit_codes import REFUSED, CommandExit

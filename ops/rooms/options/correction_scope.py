@@ -10,9 +10,8 @@ from typing import Any, NamedTuple, TypeVar
 import click
 
 from ops.rooms.options.meeting_times import hours_typed
-from ops.rooms.services.correction_scope import CorrectionScope
+from ops.rooms.services.correction_scope import WHOLE_TERM, CorrectionScope
 from ops.terminal.options import DATE, pasteable_option
-from ops.terminal.time_zone import today
 
 F = TypeVar("F", bound=Callable[..., None])
 
@@ -34,7 +33,8 @@ class ScopeOptions(NamedTuple):
         if self.is_whole_term and first:
             raise click.UsageError("--whole-term cannot be combined with --from or --on")
         hours = hours_typed(self.during, option="--during", is_quiet=first is not None)
-        return CorrectionScope(first, last, hours, None if self.is_whole_term else today())
+        default = WHOLE_TERM if self.is_whole_term else CorrectionScope.from_now()
+        return default._replace(first=first, last=last, hours=hours)
 
     def retry_options(self) -> Iterator[str]:
         for name, day in (("--from", self.first), ("--until", self.last), ("--on", self.day)):

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import date
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
+from ops.terminal.time_zone import now
 from ops.text.translations import Translations
 from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.date_scope import DateScope, date_scope
@@ -32,29 +33,33 @@ class CorrectionScope(NamedTuple):
     """The dates and weekly hours to which a user limits a change.
 
     While the term is running, `today` is the default for `first`. It is None if the user chose the whole term.
+    Meetings that have ended by `minute`, the time of day, are past too.
     """
 
     first: date | None = None
     last: date | None = None
     hours: Hours = ()
     today: date | None = None
+    minute: int = 0
+
+    @staticmethod
+    def from_now() -> CorrectionScope:
+        time = now()
+        return CorrectionScope(today=time.date(), minute=time.hour * 60 + time.minute)
 
     def limit(
         self, command: CorrectPlacements, calendar: TermCalendar | None, *, amends: bool = False
     ) -> CorrectPlacements:
         """Return the command limited to this scope. Raises InvalidCorrection."""
         self.check(command.term, calendar)
-        first, last, hours, _ = self
+        first, last, hours, *_ = self
         if first and last and calendar and not amends:  # the form that older servers understand too
             return command._replace(at=calendar.periods(first, last, hours))
-        since_date, first_text, last_text = self._texts(calendar)
-        return command._replace(
-            at=(Period(hours),) if hours else None, since=since_date, first=first_text, last=last_text
-        )
+        return command._replace(at=(Period(hours),) if hours else None, **self._fields_of_command(calendar))
 
     def resolve(self, calendar: TermCalendar | None) -> DateScope:
         """Return the times to which the servers apply a valid scope."""
-        scope = date_scope(calendar, *self._texts(calendar))
+        scope = date_scope(calendar, **self._fields_of_command(calendar))
         return scope._replace(times=scope.times & Times.of(self.hours), is_default=False) if self.hours else scope
 
     def check(self, term: str, calendar: TermCalendar | None) -> None:
@@ -79,12 +84,20 @@ class CorrectionScope(NamedTuple):
             raise InvalidCorrection("outside", values, error.suggestion if first <= last else None) from None
 
     def _default_day(self, calendar: TermCalendar | None) -> date | None:
-        is_running = self.today is not None and calendar is not None and calendar.has_past(self.today)
-        return self.today if is_running and self.first is None else None
+        if self.today is None or self.first is not None or calendar is None:
+            return None
+        has_begun_today = self.today == calendar.first and self.minute > 0
+        return self.today if has_begun_today or calendar.has_past(self.today) else None
 
-    def _texts(self, calendar: TermCalendar | None) -> tuple[str, str, str]:
-        """Return `since`, `first` and `last` of a command. A default without an effect is left out."""
-        return str(self._default_day(calendar) or ""), str(self.first or ""), str(self.last or "")
+    def _fields_of_command(self, calendar: TermCalendar | None) -> dict[str, Any]:
+        """Return the days of a command. A default without an effect is left out."""
+        today = self._default_day(calendar)
+        return {
+            "since": str(today or ""),
+            "since_minute": self.minute if today else 0,
+            "first": str(self.first or ""),
+            "last": str(self.last or ""),
+        }
 
 
 WHOLE_TERM: Final = CorrectionScope()

@@ -102,7 +102,7 @@ def hold_request(config: ClusterConfig, faculty_id: int, program_id: int, reques
 def request_of(command: CorrectPlacements | Release) -> RegistrarRequest:
     """Return the message for a correction or a release."""
     if isinstance(command, Release):
-        return ReleaseRequest(command.transaction_id, command.faculty_id, command.reason, command.since, command.first)
+        return ReleaseRequest(**{name: getattr(command, name) for name in ReleaseRequest._fields})
     return correction_request(command)
 
 

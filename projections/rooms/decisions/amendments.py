@@ -30,7 +30,14 @@ from projections.rooms.domain.requested_dates import (
 )
 from projections.rooms.domain.requirements import DatedSpan, Requirements
 from projections.rooms.domain.series import Series, dated_span_of, days_within, occurrence_of
-from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar, is_weekly, occupied, parse_date
+from projections.rooms.domain.term_calendar import (
+    InvalidDates,
+    Occurrence,
+    TermCalendar,
+    is_weekly,
+    occupied,
+    parse_date,
+)
 
 _SERIES_FIELDS: Final = ("hours", "weeks", "first", "last")
 _EXACT_FIELDS: Final = frozenset(("schedule", "since", "term_start", "cancelled", "earlier_seats", "series"))

@@ -49,9 +49,7 @@ from projections.rooms.domain.limits import CHANGES_MAX
 from projections.rooms.domain.meeting_times import Hours, hour_texts, week_texts
 from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times
 from projections.rooms.domain.placements import Move, meeting_periods, move_during
-from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
-from projections.rooms.policies.best_fit import suited
 from projections.rooms.state import outcomes
 from projections.rooms.state.term import Term, TransactionKey
 from projections.rooms.state.write_model import WriteModel
@@ -269,7 +267,9 @@ class _Correction:
             move = Move(room, None, all_times - section.untouched, as_lab)
             if not move.times or (section.is_rescheduled and not self._try_to_stay(free_rooms, section, move)):
                 continue
-            if not exact and self._lacks_new_feature(section, room) and free_rooms.in_effect(move.times, section.fit.times):
+            lacks_feature = section.rooms_without_new_features(self._catalog) >> room & 1
+            if not exact and lacks_feature and free_rooms.in_effect(move.times, section.fit.times):
+                free_rooms.leave_during(self._catalog.bits[room], move.times, section.fit.times)
                 self._requested_changes.add(Step(section, move, is_open=True))
                 continue
             is_too_small = self._catalog.rooms[room].seats < section.seats_during(move.times)
@@ -283,10 +283,6 @@ class _Correction:
                 self._requested_changes.add(
                     Step(section, Move(None, None, times, as_lab), is_open=True, preferred=preferred_room)
                 )
-
-    def _lacks_new_feature(self, section: AffectedAllocation, room: int) -> bool:
-        new_needs = tuple(need for need in section.fit.needs if need not in section.stored.fit.needs)
-        return bool(new_needs) and not suited(self._catalog, Requirements(needs=new_needs)) >> room & 1
 
     def _needs_larger_room(self, free_rooms: FreeRooms, section: AffectedAllocation, move: Move) -> bool:
         """Return whether an amendment is a reason to leave a room that is too small. New details are not."""

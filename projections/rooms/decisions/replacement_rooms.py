@@ -131,6 +131,8 @@ class ReplacementSearch:
         new_room = (
             preferred_room if preferred_room is not None and not catalog.bits[preferred_room] & ~free_rooms else None
         )
+        if new_room is not None and step.section.rooms_without_new_features(catalog) >> new_room & 1:
+            new_room = None
         if new_room is None or catalog.rooms[new_room].seats < requirements.seats:
             free_rooms &= catalog.open_to(step.section.key[0])
             if (

@@ -11,6 +11,7 @@ from projections.rooms.commands import Amendment, CorrectPlacements, PlacementCh
 from projections.rooms.decisions.amendments import amended
 from projections.rooms.decisions.field_validation import bad_field_reason, bad_requirements_field
 from projections.rooms.decisions.scratch_occupancy import FreeRooms, section_name
+from projections.rooms.directory.commands import NOT_ACTIVATED, NOT_ACTIVATED_REASON
 from projections.rooms.domain.catalog import LAB, Catalog
 from projections.rooms.domain.date_scope import DateScope, date_scope
 from projections.rooms.domain.limits import PLACEMENT_CHANGES_MAX as PLACEMENT_CHANGES_MAX
@@ -30,6 +31,7 @@ from projections.rooms.domain.requirements import Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, is_weekly, occupied, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import is_operator
+from projections.rooms.policies.best_fit import suited
 from projections.rooms.state import outcomes
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term, TransactionKey
@@ -85,6 +87,11 @@ class AffectedAllocation:
 
     def seats_during(self, times: Times) -> int:
         return seats_during(self.fit, times, self.calendar)
+
+    def rooms_without_new_features(self, catalog: Catalog) -> int:
+        """Return the rooms that lack a feature that the amendment adds. Other features may have been waived."""
+        new_needs = tuple(need for need in self.fit.needs if need not in self.stored.fit.needs)
+        return ~suited(catalog, Requirements(needs=new_needs)) if new_needs else 0
 
     def extends(self, room: int, times: Times) -> bool:
         """Return whether having `room` at `times` is more than the section had before the correction."""
@@ -249,10 +256,9 @@ class RequestedChanges:
             except InvalidDates as error:
                 name = section_name(self._state, section.key)
                 raise CorrectionRefused(commands.BAD_FIELD, f"{name}: {error}") from None
-        if not IS_ACTIVE:  # older releases must be able to read the event
+        if not self._state.directory.is_active:  # older releases must be able to read the event
             if (requirements.name, requirements.needs) != (section.fit.name, section.fit.needs):
-                message = "a name or features can be changed only after the upgrade; run aulario upgrade finish"
-                raise CorrectionRefused(commands.BAD_FIELD, message)
+                raise CorrectionRefused(NOT_ACTIVATED, NOT_ACTIVATED_REASON)
             requirements = requirements._replace(series=())
         _check_values(requirements)
         section.placements = rescheduled(section.placements, section.fit.times, requirements.times)

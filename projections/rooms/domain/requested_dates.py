@@ -35,6 +35,7 @@ from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, WHOLE_DAYS, Time
 from projections.rooms.domain.requirements import DatedSpan, Requirements
 from projections.rooms.domain.term_calendar import (
     InvalidDates,
+    MeetingsOverlap,
     TermCalendar,
     is_weekly,
     occupied,
@@ -251,7 +252,7 @@ def with_schedule(requirements: Requirements, spans: Iterable[Span], is_series: 
         raise InvalidDates(f"a request may meet at up to {SCHEDULE_MAX} different weekdays and times")
     if (overlap := overlapping_meeting(schedule)) is not None:
         day = DAYS[overlap[0] // SLOTS_A_DAY]
-        raise InvalidDates(f"two meetings of the request overlap on {day} of week {runs(overlap[2])[0][0]}")
+        raise MeetingsOverlap(f"two meetings of the request overlap on {day} of week {runs(overlap[2])[0][0]}")
     if schedule == spans_of(in_weeks(requirements.hours, requirements.weeks)) and (is_series or requirements.weeks):
         return requirements._replace(schedule=(), skips_breaks=is_series and bool(requirements.weeks))
     return requirements._replace(schedule=schedule, skips_breaks=is_series)

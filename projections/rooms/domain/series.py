@@ -34,7 +34,14 @@ from projections.rooms.domain.requirements import (
     parse_span,
     span_text,
 )
-from projections.rooms.domain.term_calendar import InvalidDates, Occurrence, TermCalendar, is_weekly, parse_date
+from projections.rooms.domain.term_calendar import (
+    InvalidDates,
+    MeetingsOverlap,
+    Occurrence,
+    TermCalendar,
+    is_weekly,
+    parse_date,
+)
 
 
 @dataclass(slots=True, frozen=True)
@@ -254,7 +261,7 @@ class Series:
         """Add meetings in the place of those that were just removed, which are given with their original times."""
         exceptions, added, cancelled_dates = dict(self.exceptions), set(meetings), set(self.cancelled_dates)
         if added.intersection(self.meetings):
-            raise InvalidDates("the request already meets at one of the new times")
+            raise MeetingsOverlap("the request already meets at one of the new times")
         for old, new in pair_meetings(removed, added).items():
             if old in cancelled_dates:
                 cancelled_dates.remove(old)

@@ -51,6 +51,10 @@ class InvalidDates(ValueError):
         self.suggestion = suggestion
 
 
+class MeetingsOverlap(InvalidDates):
+    """Raised if two meetings of one request would overlap."""
+
+
 class InvalidCalendar(InvalidDates):
     """Raised for dates that do not form a calendar. `code` and `values` let a caller write its own message."""
 

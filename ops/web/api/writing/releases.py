@@ -12,7 +12,7 @@ from msgspec import Meta
 from es.name_validation import composed
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res, TermChangeReply
-from ops.rooms.services.amendments import needs_calendar, release_command
+from ops.rooms.services.booking_editor import needs_calendar, release_command
 from ops.rooms.services.correction_effects import applied_effects
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.effect_records import SectionEffect, effect_records

@@ -7,8 +7,7 @@ from typing import Annotated
 
 from msgspec import Meta
 
-from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
-from ops.terminal.time_zone import today
+from ops.rooms.services.correction_scope import WHOLE_TERM, CorrectionScope, InvalidCorrection
 from ops.text.translations import texts_of
 from ops.web.api.problems import ApiError, bad_field
 
@@ -24,7 +23,8 @@ def parse_scope(first: date | None, last: date | None, day: date | None, is_whol
         raise bad_field("on", "on cannot be combined with from or until")
     if is_whole_term and (day or first):
         raise bad_field("whole_term", "whole_term cannot be combined with from or on")
-    return CorrectionScope(day or first, day or last, today=None if is_whole_term else today())
+    default = WHOLE_TERM if is_whole_term else CorrectionScope.from_now()
+    return default._replace(first=day or first, last=day or last)
 
 
 def scope_error(error: InvalidCorrection, scope: CorrectionScope, *, is_one_day: bool) -> ApiError:

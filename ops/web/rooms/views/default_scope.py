@@ -17,7 +17,7 @@ WHOLE_TERM_FIELD: Final = "entero"
 
 
 def form_scope(fields: Mapping[str, object]) -> CorrectionScope:
-    return CorrectionScope(today=None if fields.get(WHOLE_TERM_FIELD) else today())
+    return CorrectionScope() if fields.get(WHOLE_TERM_FIELD) else CorrectionScope.from_now()
 
 
 def scope_context(
