@@ -26,6 +26,7 @@ from projections.rooms.domain.term_calendar import (
     MeetingsOverlap,
     Occurrence,
     TermCalendar,
+    parse_date,
     requested_times,
 )
 

@@ -42,7 +42,7 @@ EXACT_AMENDMENT = Amendment(
     1, "t1", seats=0, **{name: getattr(RESOLVED, name) for name in Amendment._fields[3:17] if name != "cancels"}
 )._replace(restores=(EXAM,), needs=(), name="", series=(("patterns", "MO 08:00-10:00 1-53;" * 20),))
 CLEARING_AMENDMENT = Amendment(
-    1, "t1", **{name: getattr(Requirements(), name) for name in Amendment._fields[2:] if name != "cancels"}
+    1, "t1", **{name: getattr(Requirements(), name) for name in Amendment._fields[2:] if name in Requirements._fields}
 )
 RELEASE = ReleaseRequest("t1", 1, "leak")
 CORRECTION = PlacementsRequest("c1", "spring", "leak")
