@@ -59,7 +59,8 @@ from ops.terminal.wrapping import echo
 @click.command()
 @click.argument("target", type=click.Path(file_okay=False, path_type=Path))
 @directory_option
-def backup(target: Path, directory: Path) -> None:
+@click.option("--final", is_flag=True, help="The other servers are lost for good: copy this log to its very end.")
+def backup(target: Path, directory: Path, final: bool) -> None:
     """Copy a cluster's committed log, configuration and calendar feeds to TARGET, and verify the copy.
 
     The cluster may be running. Run it again to append the events committed since. The backup is complete only if the
@@ -86,7 +87,9 @@ def backup(target: Path, directory: Path) -> None:
     # Collect the checkpoints before copying the log, so that the copy covers them.
     checkpoint_evidence = evidence(source.data_dir, config)
     _set_aside_restored_backup(directory, target)
-    from_child(source.data_dir, partial(_copy_log, source.data_dir, source.held, target, config.cluster_id))
+    from_child(
+        source.data_dir, partial(_copy_log, source.data_dir, source.held, target, config.cluster_id, final=final)
+    )
     _copy_settings(config, directory, target)
     complete = verify_copy(target / LOG, config.cluster_id)
     _copy_checkpoints(checkpoint_evidence, config, target, complete.seq)
@@ -125,8 +128,11 @@ def _set_aside_restored_backup(directory: Path, target: Path) -> None:
 # -- copying the log
 
 
-def _copy_log(source: Path, held: int, target: Path, cluster_id: str) -> None:
-    """Append the events committed since the last backup. Raise LogContradicted if the two histories differ."""
+def _copy_log(source: Path, held: int, target: Path, cluster_id: str, *, final: bool) -> None:
+    """Append the events committed since the last backup. Raise LogContradicted if the two histories differ.
+
+    With `final`, also append later ones: a lost primary may have confirmed them without informing this server.
+    """
     try:
         copy = LmdbLog.open(target / LOG)
     except LogMissing:
@@ -144,7 +150,8 @@ def _copy_log(source: Path, held: int, target: Path, cluster_id: str) -> None:
             )
         if not is_ours:
             raise LogContradicted(f"{target} holds a different history than {source}: choose another target")
-        append_committed(copy, committed(log, head.seq + 1, end_of_reading(log, held)))
+        end_seq = log.head().seq if final else end_of_reading(log, held)
+        append_committed(copy, committed(log, head.seq + 1, end_seq))
 
 
 def _check_remote_servers(local: Plain, servers: Sequence[Plain], target: Path, seq: int) -> None:

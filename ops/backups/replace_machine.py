@@ -66,7 +66,7 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
     program_ids = read_program_ids(local_logs[0]) if machine.faculties else {}
     unrecorded_keys = _unrecorded_keys(config)
     also_revoke = []
-    if config.servers[0] in machine.servers:
+    if config.servers[0] in machine.servers and not recorded_fingerprints(config.keys, name):
         # Clusters installed without bundles kept the default users' keys on the first machine.
         also_revoke = [key.fingerprint for key in unrecorded_keys if key.principal in LOCAL]
 
@@ -140,7 +140,7 @@ def _apply(config: ClusterConfig, name: str, new_keys: Sequence[PublicKeys], als
 
 
 def _check_replaceable(config: ClusterConfig, machine: Machine, *, compromised: bool) -> None:
-    restore_advice = "make a backup here, and restore it to all machines: see aulario restore --help"
+    restore_advice = "run `aulario backup --final` here, and restore that backup to all machines"
     if is_local_host(machine.host) and any(server.data.exists() for server in machine.servers):
         raise CommandExit(f"this is machine {machine.name}; run this command on another server's machine", REFUSED)
     if machine.has_witness and machine.servers:

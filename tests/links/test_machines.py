@@ -208,6 +208,7 @@ def test_grants_from_a_compromised_machine_are_revoked(machines):
     grants.wait_until_accepted("b")
     other_token = machines.run("b", "aulario web token new signs").strip()
 
+    assert "is still running" in machines.attempt("b", "aulario replace-machine a").stderr
     output = machines.run("b", "aulario replace-machine a --compromised")
     machines.run("b", "scp a.keys 10.0.0.13:")
     machines.run("witness", "aulario accept-machine a.keys")
@@ -247,6 +248,7 @@ def test_joining_again_with_original_bundles_never_makes_an_empty_machine_lead(m
     machines.stop("b")
     book(machines, "a", "Biology")
     machines.stop("a")
+    assert "only machine a has the newest events" in machines.attempt("b", "aulario replace-machine a").stderr
     join_again("witness")
     machines.run("witness", "aulario up")
     machines.run("b", "aulario up")
@@ -284,19 +286,34 @@ def test_all_machines_are_restored_from_a_backup(machines):
     assert len(machines.run("a", "aulario allocations cluster-backup -o json").splitlines()) == 3
 
 
-@pytest.mark.parametrize(
-    ("heading", "names"), [("Two machines", ["a", "b"]), ("Three servers", ["witness", "c", "b", "a"])]
-)
-def test_other_layouts_serve(machines, heading, names):
-    machines.follow(commands_in("install.md", heading))
+def start_with_bundles(machines, names, folder="."):
     for name in names:
-        if name != "a":
-            machines.run("a", f"scp {name}.bundle {ADDRESSES[name]}:")
-        machines.run(name, f"aulario join {name}.bundle")
+        machines.run("a", f"scp {folder}/{name}.bundle {ADDRESSES[name]}:own.bundle")
+        machines.run(name, "aulario join own.bundle")
         machines.run(name, "aulario up")
     machines.run("a", "aulario status --wait")
+
+
+def test_three_servers_start_in_any_order(machines):
+    machines.follow(commands_in("install.md", "Three servers"))
+    start_with_bundles(machines, ["witness", "c", "b", "a"])
     book(machines, "a", "Algebra")
-    wait_for_programs(machines, "c" if "c" in names else "b", ["Algebra"])
+    wait_for_programs(machines, "c", ["Algebra"])
+
+
+def test_two_machines_are_restored_from_the_survivor(machines):
+    machines.follow(commands_in("install.md", "Two machines"))
+    start_with_bundles(machines, ["a", "b"])
+    machines.run("a", "aulario switchover")
+    book(machines, "a", "Algebra")
+    machines.destroy("b")
+
+    machines.run("a", "aulario backup --final cluster-backup")
+    machines.stop("a")
+    machines.run("a", "mv cluster cluster.old")
+    machines.run("a", "aulario restore cluster-backup --dir restored")
+    start_with_bundles(machines, ["a", "b"], "restored")
+    wait_for_programs(machines, "b", ["Algebra"])
 
 
 def test_a_pair_grows_to_three_servers(machines):

@@ -75,9 +75,11 @@ def test_restored_backup_serves_with_the_same_allocations(backed_up: BackedUp, t
     assert aulario("audit", "check", "--dir", tmp_path / "new").returncode == 0
 
 
-@pytest.mark.parametrize(("servers_with_event", "expected_count"), [("ab", 1), ("a", 0)])
-def test_backup_includes_events_after_the_commit_point_only_if_every_server_has_them(
-    tmp_path: Path, servers_with_event: str, expected_count: int
+@pytest.mark.parametrize(
+    ("servers_with_event", "options", "expected_count"), [("ab", [], 1), ("a", [], 0), ("a", ["--final"], 1)]
+)
+def test_backup_includes_events_after_the_commit_point_only_if_final_or_on_every_server(
+    tmp_path: Path, servers_with_event: str, options: list[str], expected_count: int
 ) -> None:
     directory, target = tmp_path / "c", tmp_path / "target"
     assert aulario("init", "--dir", directory, "--faculties", 1).returncode == 0
@@ -90,7 +92,7 @@ def test_backup_includes_events_after_the_commit_point_only_if_every_server_has_
         with closing(LmdbLog.open(server.data)) as log:
             log.write(LogWrite(batches, commit_seq=committed_batches[-1].last_seq))
 
-    result = aulario("backup", target, "--dir", directory)
+    result = aulario("backup", target, "--dir", directory, *options)
     assert result.returncode == 0, result.stderr
     assert aulario("restore", target, "--dir", tmp_path / "new").returncode == 0
     assert len(allocations(tmp_path / "new")) == expected_count

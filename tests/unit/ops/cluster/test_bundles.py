@@ -209,7 +209,7 @@ def test_an_impossible_replacement_is_refused(home, name, directory, message):
 def test_losing_the_second_of_two_machines_calls_for_a_restore(tmp_path):
     run(tmp_path, "init", A, B, "--faculties", 0)
     run(tmp_path, "join", "a.bundle")
-    assert_refused(tmp_path, ["replace-machine", "b"], "make a backup here, and restore it")
+    assert_refused(tmp_path, ["replace-machine", "b"], "run `aulario backup --final` here")
 
 
 def test_the_first_machine_of_a_cluster_installed_without_bundles_is_replaced(tmp_path):
