@@ -5,6 +5,7 @@ from __future__ import annotations
 import click
 
 from nodes.config.cluster import ClusterConfig
+from nodes.keys.secret_keys import has_secret
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import ProgramRequest, Res
 from nodes.transport.sockets import Context
@@ -17,8 +18,11 @@ from ops.terminal.options import ClusterOptions
 from ops.terminal.output import printable
 from ops.text.room_ranges import room_list
 from projections.rooms.commands import Answer, Proposal
+from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.limits import HOLD_MS_MAX
 from projections.rooms.history.store import RequestHistory
+
+OPERATOR = principals.principal("operator:local")
 
 
 def program_number(cluster: ClusterOptions, faculty_id: int, program: str) -> int:
@@ -38,11 +42,16 @@ def program_number(cluster: ClusterOptions, faculty_id: int, program: str) -> in
 def review_proposal(
     config: ClusterConfig, faculty_id: int, program_id: int, request: ProgramRequest, sockets: Context
 ) -> tuple[Res, int]:
-    """Hold rooms for a few minutes and ask the user whether to accept them. This needs the faculty's own key.
+    """Hold rooms for a few minutes and ask the user whether to accept them.
 
+    Use the faculty's key or, if that is on another machine, the operator's.
     Return the result and the time spent waiting for the servers, in µs.
     """
     reserve, principal = hold_request(config, faculty_id, program_id, request), principals.faculty(faculty_id)
+    attribution = None
+    if not has_secret(config.keys, principal) and has_secret(config.keys, OPERATOR):
+        # The servers accept an operator's request only by the program's name, and its answer only with an attribution.
+        reserve, principal, attribution = reserve._replace(by_name=True), OPERATOR, Attribution()
     proposal, elapsed_us = ask_primary(config, reserve, principal, sockets)
     if not isinstance(proposal, Proposal):
         return proposal, elapsed_us
@@ -52,6 +61,7 @@ def review_proposal(
     if lacks_hours(request.fit, proposal.fit):
         click.echo(FOR_WHOLE_WEEK, err=True)
     accept = is_yes(f"They are held for {HOLD_MS_MAX // 60_000} minutes. Take them?")
-    result, answer_us = ask_primary(config, Answer(reserve.transaction_id, faculty_id, accept), principal, sockets)
+    answer = Answer(reserve.transaction_id, faculty_id, accept, attribution)
+    result, answer_us = ask_primary(config, answer, principal, sockets)
     assert not isinstance(result, Proposal), "an answer ends a proposal"
     return result, elapsed_us + answer_us

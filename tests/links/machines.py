@@ -88,11 +88,10 @@ class Machines:
             return result.stdout
         return ""
 
-    def attempt(self, machine: str, command: str) -> subprocess.CompletedProcess[str]:
+    def attempt(self, machine: str, command: str, stdin: int = subprocess.DEVNULL) -> subprocess.CompletedProcess[str]:
+        options = self._options(machine, command) | {"stdin": stdin}
         with self.on(machine):
-            return subprocess.run(
-                **self._options(machine, command), capture_output=True, text=True, timeout=WITHIN_S, check=False
-            )
+            return subprocess.run(**options, capture_output=True, text=True, timeout=WITHIN_S, check=False)
 
     def allocations(self, machine: str) -> list[dict]:
         return [json.loads(line) for line in self.run(machine, "aulario allocations --all -o json").splitlines()]

@@ -1,6 +1,7 @@
 """The commands of docs/operate/install.md and backup.md install, replace and restore separate machines."""
 
 import json
+import os
 import re
 import shutil
 import time
@@ -299,6 +300,21 @@ def test_three_servers_start_in_any_order(machines):
     start_with_bundles(machines, ["witness", "c", "b", "a"])
     book(machines, "a", "Algebra")
     wait_for_programs(machines, "c", ["Algebra"])
+
+
+def test_a_proposal_is_reviewed_on_a_machine_without_the_facultys_key(machines):
+    machines.install()
+    book(machines, "a", "Algebra")
+    wait_for_programs(machines, "a", ["Algebra"])
+    keyboard, terminal = os.openpty()
+    try:
+        os.write(keyboard, b"y\n")
+        result = machines.attempt("a", "aulario request --faculty 1 Algebra 1 0 --when 'Tu 8-10' --review", terminal)
+    finally:
+        os.close(keyboard)
+        os.close(terminal)
+    assert result.returncode == 0, result.stdout + result.stderr
+    wait_for(lambda: len(machines.allocations("a")) == 2, "the reviewed booking")
 
 
 def test_two_machines_are_restored_from_the_survivor(machines):
