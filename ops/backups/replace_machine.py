@@ -19,6 +19,8 @@ from nodes.keys.key_management import LOCAL
 from nodes.keys.machine_keys import PROCESS_KINDS, create_machine_keys, recorded_fingerprints, replace_machine_keys
 from nodes.keys.public_keys import PublicKeys, save_allowed
 from nodes.keys.secret_keys import stored_secrets
+from ops.cluster.grants.commands import open_store, warn_if_local
+from ops.cluster.grants.store import COMPROMISED
 from ops.cluster.machines import bundle
 from ops.cluster.machines.bundle_contents import add_program_ids, copy_public_keys, copy_settings, principals_on
 from ops.cluster.status_polling import observe
@@ -88,6 +90,7 @@ def replace_machine(name: str, directory: Path, compromised: bool) -> None:
         )
         bundle.pack(announcement, keys_path)
     _apply(config, name, new_keys, revoked)
+    _review_grants(config, directory, name, compromised=compromised)
 
     if other_owners := sorted({str(key.principal) for key in unrecorded_keys if key.fingerprint not in revoked}):
         echo(f"still allowed; revoke any whose secret was on the old machine: {', '.join(other_owners)}")
@@ -137,6 +140,21 @@ def _apply(config: ClusterConfig, name: str, new_keys: Sequence[PublicKeys], als
     for key in new_keys:
         if key.signing is not None:
             click.echo(f"new key: {key.principal} {key.fingerprint}")
+
+
+def _review_grants(config: ClusterConfig, directory: Path, name: str, *, compromised: bool) -> None:
+    """List the links, tokens and feeds that were created on a machine, and revoke them if it was compromised."""
+    store = open_store(config, directory)
+    grants = store.created_on(name)
+    if not grants:
+        return
+    if compromised:
+        warn_if_local(store.revoke(grants, reason=COMPROMISED), "the revocation applies")
+        click.echo(f"revoked, because they were created on machine {name}:")
+    else:
+        click.echo(f"created on machine {name}, and still valid unless you repeat this with --compromised:")
+    for grant in grants:
+        click.echo(f"  {grant.describe()}")
 
 
 def _check_replaceable(config: ClusterConfig, machine: Machine, *, compromised: bool) -> None:
