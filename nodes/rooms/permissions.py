@@ -49,15 +49,7 @@ ROLES: Final[RolePermissions] = _RoomsRoles(
     KINDS,
     {
         REQUESTS: {
-            "faculty": (
-                Reserve,
-                Answer,
-                ReleaseRequest,
-                ReinstateRequest,
-                CorrectRequest,
-                PlacementsRequest,
-                DirectoryRequest,
-            ),
+            "faculty": (*_OF_FACULTIES, DirectoryRequest),
             "operator": (*OF_OPERATORS, Reserve, Answer, DirectoryRequest),
             "web": (*OF_OPERATORS, Reserve, Answer, DirectoryRequest),
         },

@@ -18,6 +18,7 @@ from es.replication import events as kernel
 from es.replication.log_invariants import BrokenRule
 from projections.rooms import events
 from projections.rooms.audit import date_rules
+from projections.rooms.audit.checked_directory import CheckedDirectory
 from projections.rooms.audit.client_observations import EVENTS_OF_ENDINGS as EVENTS_OF_ENDINGS
 from projections.rooms.audit.client_observations import SETTLED, ReceiptMatchKey, name_of, what_was_seen
 from projections.rooms.audit.client_observations import ObservedAllocation as ObservedAllocation
@@ -196,8 +197,10 @@ def check_rooms(
     """Check a committed log, and the results that clients `observed`, and return the rule violations.
 
     Violations within the log come first, in log order, followed by the observed results that the log contradicts. The
-    rules are named conservation, double-grant, one-outcome, receipt, expiry, actor, calendar, past, limit and
-    reference. With `across_terms`, a room that two terms ever use at once is a double grant too; that is slow, and
+    rules are named conservation, double-grant, one-outcome, receipt, expiry, actor, calendar, past, limit, reference,
+    activation, grant, import and program.
+
+    With `across_terms`, a room that two terms ever use at once is a double grant too; that is slow, and
     the logs of older releases may fail it.
     """
     return audit_rooms(batches, observed, across_terms=across_terms).violations
@@ -232,6 +235,7 @@ class RoomsChecker:
         self._terms: dict[int, _Term] = {}
         self._term_names: set[str] = set()
         self._term_by_transaction: dict[Transaction, _Term] = {}
+        self._directory = CheckedDirectory(self._report)
         self._receipts = receipts
         self._opened_seq = 0
         self._keeps_dates = False
@@ -248,6 +252,7 @@ class RoomsChecker:
             self.seq = batch.first_seq + entry.offset
             if entry.application == NAME:
                 record = record_of(entry)
+                self._directory.check(entry, record, batch.ts_us)
                 if entry.version > events.ATTRIBUTED:
                     entry = entry._replace(version=entry.version - events.ATTRIBUTED)
                 try:

@@ -43,7 +43,7 @@ REQUIREMENTS = {
 CANDIDATES = [
     None, True, 0, 7, 500, 5_000, -1, 1.0, "", "t", "ACCEPT", "ACCEPTED", "2026-10-14", "é" * 201, "\ud800" * 201,
     b"a", [], ["A1"], [1], ["A1\tlab\tB\t20"], ["2026-10-14 08:00-09:50"], {}, {"hoy": "2026-10-14"},
-    {"epoch": 1, "seq": 2, "hash": "ab", "copias": 2}, *REQUIREMENTS.values(),
+    {"epoch": 1, "seq": 2, "hash": "ab", "copias": 2}, {"tipo": "activar"}, *REQUIREMENTS.values(),
 ]  # fmt: skip
 
 
