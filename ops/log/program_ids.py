@@ -8,6 +8,7 @@ from typing import TypeAlias
 from nodes.rooms.faculty import program_registry
 from ops.log.reader import opened
 from ops.log.subprocess_reader import from_child
+from projections.rooms.decisions.request_resolution import ASSIGNED_IDS
 
 ProgramIds: TypeAlias = dict[str, int]
 """The ids of one faculty's programs, by name."""
@@ -18,15 +19,21 @@ def read_program_ids(data: Path) -> dict[int, ProgramIds]:
 
     def read() -> dict[int, ProgramIds]:
         registered_names: dict[tuple[int, int], str] = {}
+        aliases: dict[tuple[int, int], int] = {}
         with opened(data) as log:
             for batch in log.batches(1):
                 for entry in batch.entries:
                     if entry.type == "ProgramRegistered":
                         faculty_id, program_id, name = entry.body[:3]
                         registered_names.setdefault((faculty_id, program_id), name)
+                    elif entry.type == "ProgramAliased":
+                        faculty_id, alias, program_id = entry.body
+                        if program_id in ASSIGNED_IDS and alias not in ASSIGNED_IDS:
+                            aliases.setdefault((faculty_id, program_id), alias)
         ids: dict[int, ProgramIds] = {}
         for (faculty_id, program_id), name in registered_names.items():
-            ids.setdefault(faculty_id, {}).setdefault(name, program_id)
+            # A program's key names the id that its faculty chose, not the one that the primary assigned.
+            ids.setdefault(faculty_id, {}).setdefault(name, aliases.get((faculty_id, program_id), program_id))
         return ids
 
     return from_child(data, read)

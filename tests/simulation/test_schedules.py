@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import get_args
+
 import pytest
 
 from es.testing.directed_schedules import DIRECTED
@@ -10,6 +12,7 @@ from es.testing.scripted_scenario import play
 from ops.lab.sim import suite
 from ops.lab.sim.process_pool import open_pool
 from ops.lab.sim.suite import (
+    DIRECTORY,
     FACULTIES,
     LEDGER,
     LOADS,
@@ -19,6 +22,7 @@ from ops.lab.sim.suite import (
     run_schedule,
     run_schedules,
 )
+from projections.rooms.directory.events import DirectoryChange
 from tests.simulation.known_schedules import REGRESSIONS, Regression
 
 SEEDS_PER_LOAD = 20
@@ -52,6 +56,18 @@ def test_every_invariant_holds_with_one_round_trip(load: str, monkeypatch: pytes
             if result.status == "ACCEPTED" and journal.reserves[key].accept
         }
     assert was_proposed == ({False, True} if load == FACULTIES else {False}), "only older servers still propose"
+
+
+def test_directory_workload_makes_every_change_and_loses_every_race(monkeypatch: pytest.MonkeyPatch) -> None:
+    machines, new_workload = LOADS[DIRECTORY]
+    workloads = {seed: new_workload(seed) for seed in range(6)}
+    monkeypatch.setitem(LOADS, DIRECTORY, (machines, workloads.get))
+    for seed in workloads:
+        run_schedule(SeededSchedule(DIRECTORY, seed))
+    outcomes = {outcome for workload in workloads.values() for outcome in workload.outcomes}
+    assert outcomes >= {(kind.__name__, "ACCEPTED") for kind in get_args(DirectoryChange)}
+    assert outcomes >= {("Reserve", code) for code in ("ACCEPTED", "INVALID_GRANT", "SUPERSEDED")}
+    assert ("LinkRedeemed", "INVALID_GRANT") in outcomes
 
 
 @pytest.mark.parametrize("name", DIRECTED)

@@ -22,6 +22,7 @@ from projections.rooms.commands import (
 )
 from projections.rooms.domain.transaction_ids import transaction_id_of
 from projections.rooms.machine import NAME
+from projections.rooms.upcast import record_of
 
 OperatorCommand = OpenTerm | Correct | commands.CorrectPlacements | commands.SetTermDates
 
@@ -205,12 +206,12 @@ class ClientJournal:
         for batch in log.batches():
             batch_us = self.checker.born_us[batch.hash]
             for entry in batch.entries:
-                if entry.application != NAME or not entry.request_id:
+                if entry.application != NAME or entry.type not in ("Reserved", "Expired"):
                     continue
                 key = entry.body[0], entry.request_id
-                if entry.type == "Reserved":
-                    holds[key] = (previous_batch_us, events.Reserved(*entry.body).hold_ms)
-                elif entry.type == "Expired":
+                if isinstance(record := record_of(entry), events.Reserved):
+                    holds[key] = (previous_batch_us, record.hold_ms)
+                else:
                     start_us, hold_ms = holds.pop(key)
                     if batch_us - start_us < hold_ms * 1_000:
                         raise InvariantViolation(

@@ -19,6 +19,7 @@ from es.testing.ledger_workload import LedgerLoad
 from es.testing.mutants import applied
 from es.testing.scripted_scenario import play
 from ops.lab.sim.chat_load import ChatLoad
+from ops.lab.sim.directory_load import DirectoryLoad
 from ops.lab.sim.end_to_end_load import EndToEndLoad
 from ops.lab.sim.mutants import MUTANTS
 from ops.lab.sim.operator_changes_load import OperatorChangesLoad
@@ -31,6 +32,7 @@ LEDGER = "ledger"
 ROOMS = "rooms"
 FACULTIES = "faculties"
 TERMS = "terms"
+DIRECTORY = "directory"
 CHAT = "chat"
 
 LOADS: dict[str, tuple[Callable[[], Sequence[Machine]], Callable[[int], Workload]]] = {
@@ -38,6 +40,7 @@ LOADS: dict[str, tuple[Callable[[], Sequence[Machine]], Callable[[int], Workload
     ROOMS: (lambda: (machine(),), RoomsLoad),
     FACULTIES: (lambda: (machine(),), EndToEndLoad),
     TERMS: (lambda: (machine_with_joined_rooms(),), OperatorChangesLoad),
+    DIRECTORY: (lambda: (machine(),), DirectoryLoad),
     CHAT: (lambda: (GroupRegistry(),), ChatLoad),
 }
 """For each workload name, a factory for the application's machines and a factory for a seed's clients."""

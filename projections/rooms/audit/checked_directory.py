@@ -85,7 +85,7 @@ class CheckedDirectory:
             others = [self._grants.get(other_id) for other_id in record.grant_ids if other_id != grant_id]
             return bool(principals) and all(other is not None and other.kind == FEED for other in others)
         if isinstance(record, directory.ImportStarted):
-            return all(events.faculty_actor(faculty_id) in principals for faculty_id in record.faculty_ids)
+            return all(principals & {f"faculty:{number}", f"program:{number}/*"} for number in record.faculty_ids)
         if entry.type in directory.DIRECTORY_TYPES:
             return False
         all_programs = f"program:{entry.actor.removeprefix('faculty:')}/*"

@@ -21,7 +21,7 @@ from es.log.base import EMPTY, LogHead
 from es.replication import events as kernel
 from projections.rooms import events
 from projections.rooms.correction_results import allocations_after, closure_scopes, closures_after
-from projections.rooms.directory.events import DirectoryEvent, public_fields
+from projections.rooms.directory.events import DirectoryEvent, GrantsRevoked, LinkRedeemed, public_fields
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import LAB, Catalog, CatalogRows
@@ -214,8 +214,7 @@ class RequestHistory:
                 entry, record
             )
         if isinstance(record, DirectoryEvent):
-            self.directory.apply(record, self.seq, self._times[-1])
-            return self._add_note(entry, public_fields(record))
+            return self._add_note(entry, self._apply_directory_event(record))
         match record:
             case events.CatalogAdopted():
                 self._catalogs[record.catalog_id] = Catalog.from_rows(CatalogRows(*record[1:]))
@@ -244,6 +243,15 @@ class RequestHistory:
                 self.programs.setdefault(program, record.program)
                 self._asked_as[program] = record.program
         return self._add_note(entry, record._asdict())
+
+    def _apply_directory_event(self, record: DirectoryEvent) -> dict[str, Any]:
+        """Apply an event and return its summary. It names the grants, because the directory forgets revoked ones."""
+        summary, grants = public_fields(record), self.directory.grants
+        if isinstance(record, LinkRedeemed | GrantsRevoked):
+            grant_ids = record.grant_ids if isinstance(record, GrantsRevoked) else (record.grant_id,)
+            summary["names"] = tuple(grants[each].name if each in grants else each for each in grant_ids)
+        self.directory.apply(record, self.seq, self._times[-1])
+        return summary
 
     def _add_note(self, entry: LogEntry, body: dict[str, Any]) -> _Subject:
         return NOTE, self.notes.number(NonRequestEvent(entry.type, entry.actor, tuple(body.items())))

@@ -94,6 +94,11 @@ def event_in_words(event: LogEvent, follower: LogFollower, translate: Translatio
         for key in ("amended", "dismissed"):
             if key in fields:
                 return translate(f"log.what.{key}", count=fields[key], term=fields["term"], reason=fields["reason"])
+    if event.type == "GrantCreated":
+        return translate(f"log.what.{fields['kind']}_created", name=fields["name"])
+    if event.type in ("LinkRedeemed", "GrantsRevoked", "FacultiesAdded"):
+        names = fields.get("names") or [name for _, name in fields["faculties"]]
+        return translate(f"log.what.{event.type}", count=len(names), names=", ".join(dict.fromkeys(names)))
     if event.type == "EpochStarted":
         return translate(f"log.epochs.{fields['cause']}", server=fields["primary"])
     if event.type == "InSyncChanged":

@@ -42,7 +42,8 @@ def forge(campus, event_type, edit, actor=None):
     assert check_rooms(campus.batches, across_terms=True) == []
     target, batches, previous_hash = campus.events(event_type)[-1], [], GENESIS_HASH
     body = all_fields(edit(record_of(target)))
-    forged_entry = target._replace(version=events.VERSIONS[event_type], actor=actor or target.actor, body=body)
+    version = 3 if event_type == "Corrected" else events.VERSIONS[event_type]  # version 4 needs the activation
+    forged_entry = target._replace(version=version, actor=actor or target.actor, body=body)
     for batch in campus.batches:
         entries = [forged_entry if entry is target else entry for entry in batch.entries]
         batches.append(encode_batch(1, batch.first_seq, previous_hash, batch.ts_us, entries))

@@ -41,7 +41,7 @@ MS = 1_000
 RETRY_MS, ANSWER_MS, SILENCE_MS = 1_000, 10_000, 400
 ENDPOINTS = {"a": "tcp://127.0.0.1:5555", "b": "tcp://127.0.0.1:5565"}
 REQUEST = ProgramRequest("Sistemas", 7, 2, None, "t1")
-RESERVE = Reserve("t1", 3, "Ingeniería", 1, "Sistemas", "2025-2", 7, 2)
+RESERVE = Reserve("t1", 3, "Ingeniería", 1, "Sistemas", "2025-2", 7, 2, default_term=True)
 FULL_PROPOSAL = Proposal("t1", tuple(f"C{n}" for n in range(7)), ("L1", "L2"), (), 99)
 PARTIAL_PROPOSAL = FULL_PROPOSAL._replace(labs=("L1",))
 ACCEPTED = Res("t1", "ACCEPTED", None, None, FULL_PROPOSAL.classrooms, FULL_PROPOSAL.labs, (), Receipt(1, 5, "ab", 2))
@@ -163,7 +163,7 @@ def test_custom_acceptance_policy_disables_one_round_trip_requests() -> None:
 
 def test_term_in_the_request_overrides_the_facultys_default_term(faculty: Faculty) -> None:
     [submit] = only(faculty.ask(REQUEST._replace(term="2026-1", partial=True)), SubmitToServer)
-    assert submit.message == RESERVE._replace(term="2026-1", partial=True)
+    assert submit.message == RESERVE._replace(default_term=False, term="2026-1", partial=True)
 
 
 def test_request_without_a_transaction_id_is_assigned_one(faculty: Faculty) -> None:

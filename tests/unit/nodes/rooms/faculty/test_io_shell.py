@@ -177,7 +177,10 @@ def test_program_gets_its_result_in_either_encoding(harness: FacultyHarness, enc
     reply = harness.ask("t1", encoding)
     harness.run_until(reply.done)
     assert result(reply).status == "ACCEPTED"
-    assert harness.a.received == [Reserve("t1", 1, "Facultad 1", 1, "Sistemas", "2025-2", 7, 2), Answer("t1", 1, True)]
+    assert harness.a.received == [
+        Reserve("t1", 1, "Facultad 1", 1, "Sistemas", "2025-2", 7, 2, default_term=True),
+        Answer("t1", 1, True),
+    ]
     assert harness.shell.status()["follows"] == "a"
     assert len(harness.a.peers) == 1
 

@@ -1,0 +1,108 @@
+"""Simulated rooms workload with two web interfaces that change the directory and book rooms for their users.
+
+The interfaces race to redeem the same links and to import the same term, and use grants after their revocation.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Generator
+from hashlib import sha256
+from itertools import count
+from typing import Any, TypeAlias
+
+from es.replication.effects import Refusal
+from es.testing.checker import InvariantViolation
+from es.testing.cluster import SimulatedCluster
+from ops.lab.sim.rooms_load import FACULTIES, THINK_US, RoomsLoad, SimulatedClient
+from projections.rooms.commands import ACCEPTED, BUSY, Reserve, Result
+from projections.rooms.directory import events
+from projections.rooms.directory.commands import INVALID_GRANT, ChangeDirectory
+from projections.rooms.directory.grants import LINK, Grant, grant_id_of
+from projections.rooms.domain.attribution import Attribution
+from projections.rooms.events import faculty_actor
+
+Script: TypeAlias = Generator[Any, Result, None]
+"""Yields an interface's commands, and receives the first definite answer to each."""
+
+ADDED_FACULTY = FACULTIES + 1
+
+
+class DirectoryLoad(RoomsLoad):
+    """A rooms workload with two web interfaces. `outcomes` counts their answers by kind of command and result."""
+
+    def __init__(self, seed: int) -> None:
+        super().__init__(seed)
+        self.interfaces = {name: SimulatedClient(name, ADDED_FACULTY, "a") for name in (-1, -2)}
+        self.outcomes: Counter[tuple[str, str]] = Counter()
+        self._scripts = {name: self._script(f"web:{-name}") for name in self.interfaces}
+        self._ids = count()
+        self._sessions: dict[str, str] = {}
+        """The session that each link began."""
+
+    def start(self, cluster: SimulatedCluster) -> None:
+        super().start(cluster)
+        for client in self.interfaces.values():
+            cluster.after(self.random.randint(0, 300_000), self._continue_script, client, None)
+
+    def idle(self) -> bool:
+        return super().idle() and all(client.command is None for client in self.interfaces.values())
+
+    def receive(self, waiter: Any, answer: Any, node: str, seq: int | None) -> None:
+        name, number, command = waiter
+        client = self.interfaces.get(name)
+        if client is None:
+            super().receive(waiter, answer, node, seq)
+            return
+        if isinstance(answer, Refusal) or answer.code == BUSY:
+            return
+        change = getattr(command, "change", command)
+        if isinstance(change, events.LinkRedeemed) and answer.status == ACCEPTED:
+            first_session = self._sessions.setdefault(change.grant_id, change.session_hash)
+            if first_session != change.session_hash:
+                raise InvariantViolation("I5", f"the link {change.grant_id} began two sessions")
+        if client.number == number and client.command is not None:
+            self.outcomes[type(change).__name__, answer.code or answer.status] += 1
+            client.target, client.command = node, None
+            self.cluster.after(self.random.randint(*THINK_US), self._continue_script, client, answer)
+
+    def _continue_script(self, client: SimulatedClient, answer: Any) -> None:
+        if not self.stopped:
+            client.number += 1
+            client.command = self._scripts[client.name].send(answer)
+            self._send(client)
+
+    def _script(self, actor: str) -> Script:
+        def change(event: events.DirectoryChange) -> ChangeDirectory:
+            return ChangeDirectory(f"web-{next(self._ids)}", event, actor)
+
+        role = faculty_actor(ADDED_FACULTY)
+        yield change(events.DirectoryActivated())
+        yield change(events.FacultiesAdded(((ADDED_FACULTY, "added faculty"),)))
+        while True:
+            # An interface that starts before the latest link was redeemed creates the same link, and races for it.
+            number = len(self._sessions)
+            secret_hash, key = _hash_of(f"link {number}"), (role, f"key {number}")
+            link = Grant(grant_id_of(secret_hash), LINK, f"person {number}", secret_hash, (key,))
+            yield change(events.GrantCreated(link))
+            answer = yield change(events.LinkRedeemed(link.id, _hash_of(f"{actor} {number}"), 0))
+            yield change(events.CurrentTermChosen(self.terms[-1]))
+            import_id = f"import-{next(self._ids)}"
+            yield change(events.ImportStarted(import_id, self.terms[-1], (ADDED_FACULTY,)))
+            person = Attribution(link.name, LINK, link.id, import_id, role=role)
+            request = Reserve(f"web-{next(self._ids)}", ADDED_FACULTY, "", 0, f"course {number}", "", 1, 0, accept=True)
+            request = request._replace(term=self.terms[-1], default_term=True, by_name=True, attribution=person)
+            yield request
+            # The same course through a faculty's process, which has an id of its own for it.
+            yield request._replace(
+                transaction_id=f"web-{next(self._ids)}", program_id=number + 1, by_name=False, attribution=None
+            )
+            if answer.status == ACCEPTED:
+                yield change(self.random.choice((events.GrantsRevoked((link.id,), "revoked"), events.KeyRevoked(*key))))
+                answer = yield request
+                if answer.code != INVALID_GRANT:
+                    raise InvariantViolation("I6", f"{request} got {answer} after its grant was revoked")
+
+
+def _hash_of(secret: str) -> str:
+    return sha256(secret.encode()).hexdigest()
