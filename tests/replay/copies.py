@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from es.log.snapshot import catch_up, restore_copy, state_digest
 from es.replication.fold import Fold
+from projections.rooms.directory.state import Directory
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.history.records import InternedValues, TermRoomHistory
@@ -84,7 +85,7 @@ def _summary(copy):
         summary[f"weeks of {term.name}"] = {slot: rooms for slot, rooms in term.timetable._any_week.items() if rooms}
     # Not `to_plain`, because an attribute that a snapshot omits must count as a difference.
     for name, value in vars(copy.history).items():
-        summary[f"the read model's {name}"] = vars(value) if isinstance(value, InternedValues) else value
+        summary[f"the read model's {name}"] = vars(value) if isinstance(value, InternedValues | Directory) else value
     summary["the read model's _catalogs"] = list(summary["the read model's _catalogs"])
     summary["the read model's terms"] = list(copy.history.terms)
     for term in copy.history.terms.values():

@@ -28,7 +28,7 @@ def occurrences(campus):
     seen = Counter(campus.cluster.counts)
     for batch in campus.batches_after(0):
         for entry in batch.entries:
-            seen[f"{entry.type} {entry.version}"] += 1
+            seen[f"{entry.type} {entry.version % events.ATTRIBUTED}"] += 1
             if entry.type == "Corrected":
                 seen.update(f"correction with {field}" for field, value in record_of(entry)._asdict().items() if value)
     for note in campus.history.notes.values:

@@ -12,7 +12,8 @@ from typing import Any, NamedTuple
 
 from es.machine import Accepted, Refused
 from projections.rooms import commands
-from projections.rooms.commands import CloseTerm, Proposal, RaiseAlert, Release, Reserve
+from projections.rooms.commands import CloseTerm, Proposal, RaiseAlert, Reinstate, Release, Reserve
+from projections.rooms.directory.commands import ChangeDirectory
 from projections.rooms.domain.catalog import positions_in
 from projections.rooms.domain.limits import Quotas
 from projections.rooms.domain.requested_dates import resolve_dates
@@ -142,6 +143,7 @@ def _term_probes(history, term):
 
     freed_seqs = [history.ended[row] for row in rows if RESULTS[history.result[row]] != "denied"]
     freed_seqs += [seq for seq, note in notes.items() if note.type != "AlertRaised"]
+    freed_seqs += [reinstatement.seq for row in rows for reinstatement in history.reinstatements.get(row, ())]
     last_freed_seq = max(freed_seqs)
     is_active = any(
         seq > last_freed_seq and ("code", commands.NOT_ENOUGH_ROOMS) in note.body for seq, note in notes.items()
@@ -162,6 +164,9 @@ def _quota_probes(history, open_terms, random):
         return sum(1 + (other[0] == faculty_id) for other in programs)
 
     rows = {each.name: _rows_of(history, each) for each in history.terms.values()}
+    for term_rows in rows.values():  # a reinstatement counts as a request, but is not stored again
+        term_rows += [row for row in term_rows for _ in history.reinstatements.get(row, ())]
+    reinstated = sum(len(rows[each.name]) - len(set(rows[each.name])) for each in open_terms)
     requesters = {name: [history.asker_of(row)[:2] for row in term_rows] for name, term_rows in rows.items()}
     current = [requester for each in open_terms for requester in requesters[each.name]]
     holders = [history.asker_of(row)[:2] for row, seq in enumerate(history.answered) if not seq]
@@ -176,10 +181,10 @@ def _quota_probes(history, open_terms, random):
         openers[name] = requesters[name][0] if is_opened_by_request else (None, None)
 
     request = _request(term.name, faculty_id, program_id)
-    in_new_term, of_new_program = request._replace(term="new term"), request._replace(program_id=999)
+    in_new_term, of_new_program = request._replace(term="new term"), request._replace(program_id=999, program="new")
     quotas = (
         ("holds_max", request, faculty_usage(holders)),
-        ("transactions_max", request, usage(current) + stored_commands),
+        ("transactions_max", request, usage(current) + stored_commands - reinstated),
         ("transactions_per_term_max", request, usage(requesters[term.name])),
         ("open_terms_max", in_new_term, usage(openers[each.name] for each in open_terms)),
         ("terms_ever_max", in_new_term, usage(openers.values())),
@@ -206,13 +211,17 @@ def _has_moved_week_one(term, history, command, seq):
 def _retry_probes(history, exchange):
     """Repeat a command, which must log nothing and refer to the same event as long as its term is open."""
     command, answer, seq = exchange
-    if isinstance(command, RaiseAlert):
+    if isinstance(command, RaiseAlert | ChangeDirectory):
         return
     row = None if history.note(seq) else history.subjects[seq - 1]
     term = history.terms[command.term if row is None else history.wish_of(row).term]
     if term.closed_seq is not None and not isinstance(command, CloseTerm):
-        names_a_term = not isinstance(command, Release | commands.Answer)
+        names_a_term = not isinstance(command, Release | Reinstate | commands.Answer)
         yield Probe(command, {"code": commands.TERM_CLOSED if names_a_term else commands.UNKNOWN_TRANSACTION})
+    elif isinstance(command, Reinstate):
+        yield Probe(command, {"events": []})
+    elif isinstance(command, Release) and history.ended[row] != seq:  # it was reinstated, so this is a new release
+        yield Probe(command, {"events": [] if history.ended[row] else ["Released"]})
     elif row is None or isinstance(command, Release):
         yield Probe(command, {"events": [], "answer": answer, "seq": seq})
     elif _is_held(history, exchange):

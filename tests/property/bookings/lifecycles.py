@@ -11,6 +11,9 @@ from uuid import UUID
 
 from projections.rooms import commands
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, Proposal, Reserve
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import DirectoryActivated
+from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.periods import Period
 from projections.rooms.domain.requirements import Requirements
@@ -26,6 +29,7 @@ WEIGHTS = {
     "reject": 2,
     "expire": 4,
     "release_request": 4,
+    "reinstate": 3,
     "open_term": 1.5,
     "replace_rooms": 3,
     "set_dates": 5,
@@ -118,11 +122,26 @@ class Lifecycles:
         actor, reason = self._choice([OPERATOR, f"faculty:{faculty_id}"]), self._campus.new_id()
         since = self._choice(["", *DAYS]) if self._campus.calendar(request.command.term) else ""
         by_import = self._random.random() < 0.5
-        _, seq = self._send(commands.Release(transaction_id, faculty_id, actor, reason, since, by_import=by_import))
+        if by_import and not self._history.directory.is_active:  # earlier releases cannot be reversed
+            self._send(ChangeDirectory(self._new_id(), DirectoryActivated(), OPERATOR))
+        attribution = Attribution(import_id=self._campus.new_id()) if by_import else None
+        release = commands.Release(transaction_id, faculty_id, actor, reason, since, by_import=by_import)
+        _, seq = self._send(release._replace(attribution=attribution))
         if seq:
             request.result, request.release_reason = "released", reason
             release = self._history.dated_releases.get(self._history.subjects[seq - 1])
             assert bool(release and release.by_import) == by_import
+        return seq
+
+    def reinstate(self):
+        """Reverse an import's release. Its rooms may have been taken, or its term changed."""
+        releases = [(request, self._story(request).ended.seq) for request in self._with("released")]
+        by_import = [(request, seq) for request, seq in releases if self._history.attribution(seq)]
+        request, released_seq = self._pick(pair for pair in by_import if pair[0].command.term in self._terms)
+        faculty_id, transaction_id = request.key
+        _, seq = self._send(commands.Reinstate(transaction_id, faculty_id, OPERATOR, "undo", released_seq))
+        if seq:
+            request.result, request.release_reason = "confirmed", None
         return seq
 
     def open_term(self):
