@@ -29,7 +29,7 @@ WEIGHTS = {
     "reject": 2,
     "expire": 4,
     "release_request": 4,
-    "reinstate": 3,
+    "reinstate": 8,
     "open_term": 1.5,
     "replace_rooms": 3,
     "set_dates": 5,
@@ -139,8 +139,8 @@ class Lifecycles:
         by_import = [(request, seq) for request, seq in releases if self._history.attribution(seq)]
         request, released_seq = self._pick(pair for pair in by_import if pair[0].command.term in self._terms)
         faculty_id, transaction_id = request.key
-        _, seq = self._send(commands.Reinstate(transaction_id, faculty_id, OPERATOR, "undo", released_seq))
-        if seq:
+        answer, seq = self._send(commands.Reinstate(transaction_id, faculty_id, OPERATOR, "undo", released_seq))
+        if isinstance(answer, commands.TermChangeResult):  # a retry after a failover names no event
             request.result, request.release_reason = "confirmed", None
         return seq
 
