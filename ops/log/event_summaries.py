@@ -18,7 +18,10 @@ from projections.rooms.history.export import EventExporter
 
 COLUMNS = ("seq", "time", "epoch", "actor", "type", "what")
 ROOM_LISTS = ("classrooms", "labs", "mobile")
-OMITTED_FIELDS = frozenset(("policy", "catalog_id", "faculty_id", "program_id", "schedule", "origin", "attribution"))
+OMITTED_FIELDS = frozenset(
+    ("policy", "catalog_id", "faculty_id", "program_id", "schedule", "origin", "attribution", "series")
+)
+_YEAR_9999_US: Final = 253_370_764_800_000_000
 
 Transaction = tuple[int, str]
 """A faculty id and a transaction id. Two faculties may use the same transaction id."""
@@ -166,6 +169,12 @@ def _field(name: str, value: Any) -> str:
             return f"{name} {shortened(value)}"
         case "deadline", _:
             return f"until {local(value):%H:%M:%S}"
+        case "expires_us", _:
+            return f"until {time_text(value)}" if value < _YEAR_9999_US else "without expiry"
+        case "faculties", _:
+            return f"faculties {in_a_row([f'{faculty_id} {faculty}' for faculty_id, faculty in value])}"
+        case "faculty_ids", _:
+            return f"faculties {' '.join(map(str, value))}"
         case "asked", _:
             return "asked " + "+".join(map(str, value.values()))
         case "asked_as", _:

@@ -51,6 +51,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.effects import booking_at
 from projections.rooms.queries.undo import inverse_of
+from tests.replay.activated_history import add_activated_history
 from tests.unit.rooms.driver import START, Driver
 from tests.unit.rooms.histories import CATALOG, HOLD_MS, LABELLED
 
@@ -124,6 +125,7 @@ def full_history() -> Driver:
     add_term_dates(driver)
     add_dated_bookings(driver)
     cancel_bookings(driver)
+    add_activated_history(driver)
     for event in OTHER_KERNEL_EVENTS:
         driver.commit(kernel.APPLICATION, kernel.record(event))
     return driver

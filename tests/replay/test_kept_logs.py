@@ -8,10 +8,14 @@ import pytest
 
 from es.codec import FORMAT, is_canonical
 from es.replication.log_invariants import check_history
+from ops.log import event_summaries
 from projections.rooms.audit.checker import check_rooms
 from projections.rooms.domain.tuple_compatibility import all_fields
-from projections.rooms.events import NAME, TYPES
+from projections.rooms.events import ATTRIBUTED, NAME, TYPES
+from projections.rooms.history.export import EventExporter
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.upcast import UPCASTER, record_of
+from tests.replay.activated_history import SECRET_HASHES
 from tests.replay.kept_logs import (
     LOGS_DIR,
     current_event_kinds,
@@ -45,8 +49,9 @@ def test_every_way_of_upcasting_appends_only_the_defaults_of_later_fields(name: 
         entries = [entry for batch in log.batches() for entry in batch.entries if entry.application == NAME]
     for entry in entries:
         record_type = TYPES[entry.type]
-        later_fields = record_type._fields[len(entry.body) :]
-        expected = (*entry.body, *(record_type._field_defaults[field] for field in later_fields))
+        fields = entry.body[:-1] if entry.version > ATTRIBUTED else entry.body
+        later_fields = record_type._fields[len(fields) :]
+        expected = (*fields, *(record_type._field_defaults[field] for field in later_fields))
         assert all_fields(record_of(entry)) == expected
         assert UPCASTER.current(entry.type, entry.version, entry.body) == expected
 
@@ -55,7 +60,21 @@ def test_stored_logs_cover_the_current_format_and_every_event_kind() -> None:
     """If this test fails, store a new sample log with `python -m tests.replay.kept_logs NAME`."""
     summaries = [json.loads((LOGS_DIR / f"{name}.json").read_text(encoding="utf-8")) for name in stored_log_names()]
     assert FORMAT in {summary["format"] for summary in summaries}
-    assert current_event_kinds() <= {kind for summary in summaries for kind in summary["kinds"]}
+    stored_kinds = [kind.rpartition("/") for summary in summaries for kind in summary["kinds"]]
+    assert current_event_kinds() <= {f"{name}/{int(version) % ATTRIBUTED}" for name, _, version in stored_kinds}
+
+
+def test_no_export_or_summary_has_the_hash_of_a_secret() -> None:
+    exporter = EventExporter()
+    with open_stored_log("rooms-people") as log:
+        batches = list(log.batches())
+    exported = [event for batch in batches for event in exporter.feed(batch)]
+    history = RequestHistory.of(batches)
+    shown = str((exported, list(map(event_summaries.row, exported)), history.notes.values))
+    for secret_hash in SECRET_HASHES:
+        assert any(secret_hash.encode() in batch.data for batch in batches)
+        assert secret_hash not in shown
+    assert "by Olga faculties 7 Music" in shown
 
 
 def test_first_release_features_write_only_first_release_event_kinds() -> None:

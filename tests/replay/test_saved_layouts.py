@@ -12,13 +12,14 @@ from es.log.snapshot import Snapshot, catch_up, restore, state_digest
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
+from projections.rooms.queries.people import known_people
 from projections.rooms.queries.placements import PlacementQuery
 from tests.replay.kept_logs import LOGS_DIR, open_stored_log, projections
 
-NEWEST_LOG = "rooms-bookings"
+NEWEST_LOG = "rooms-people"
 SNAPSHOT_DIGESTS = {
-    ("state", "rooms 3"): "50a52db1e9e441c1",
-    ("history", "3"): "bf3ee747d308a482",
+    ("state", "rooms 4"): "4fa91053858acf6e",
+    ("history", "4"): "199ce829a19415ec",
 }
 """By projection name and layout. When the saved data changes, increment the layout and record the new digest here."""
 
@@ -74,6 +75,21 @@ def test_stored_snapshots_of_layout_3_have_the_meetings_that_were_booked() -> No
     requirements = history.wish_of(series).fit
     assert (requirements.title, requirements.seats, requirements.seats_on(date(2029, 1, 22))) == ("Genética", 25, 20)
     assert history.unsatisfiable == history.dismissed.keys() == {refused}
+
+
+def test_stored_snapshots_of_layout_4_have_the_directory_the_people_and_a_reinstated_booking() -> None:
+    history = restored_history("rooms-people")
+    directory = history.directory
+    assert {grant.name for grant in directory.grants.values()} >= {"Olga", "sis"}
+    assert (directory.current_term, directory.faculties) == ("2030-1", {7: "Music"})
+    assert known_people(history) == ["Olga", "root", "sis"]
+    [row] = history.rows_with("genetics")
+    [reinstatement] = history.reinstatements[row]
+    assert history.attribution(reinstatement.released_seq).import_id == "import 1"
+    query = PlacementQuery(history, "2030-1")
+    mondays = [date(2030, 1, 21), date(2030, 1, 28), date(2030, 2, 4), date(2030, 2, 11)]
+    assert [[meeting.room for meeting in query.meetings_on(day)] for day in mondays] == [["A1"], [], ["A2"], ["A1"]]
+    assert history.wish_of(row).fit.name == "Genética I"
 
 
 def test_stored_booking_without_meetings_is_released() -> None:
