@@ -65,8 +65,9 @@ class KeyRotation(NamedTuple):
 
 
 def nodes_of(config: ClusterConfig) -> tuple[Principal, ...]:
-    """Return the principals of a cluster's servers and witness."""
-    return (*(server(node.name) for node in config.servers), WITNESS)
+    """Return the principals of a cluster's servers, and of its witness unless the log is kept in NATS."""
+    servers = tuple(server(node.name) for node in config.servers)
+    return (*servers, WITNESS) if config.engine is None else servers
 
 
 def make_missing(directory: Path, owners: Collection[Principal]) -> None:

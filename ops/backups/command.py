@@ -26,6 +26,7 @@ from es.log.verify import verify_in_child
 from nodes.config.cluster import CHAT, ClusterConfig
 from nodes.config.file import render
 from nodes.keys.allow_list import AllowList
+from nodes.keys.principals import WITNESS
 from nodes.keys.public_keys import allowed_directory, load_public, save_allowed
 from nodes.replication.signed_checkpoints import files as checkpoint_files
 from nodes.rooms.faculty.program_registry import FILE_NAME as PROGRAMS_FILE
@@ -215,7 +216,7 @@ def _copy_settings(config: ClusterConfig, directory: Path, target: Path) -> None
     if config.catalog is not None:
         shutil.copy(config.catalog, target / ROOMS)
     (target / "keys").mkdir(exist_ok=True)
-    regenerated = set(principals_of(config))
+    regenerated = {*principals_of(config), WITNESS}  # even a NATS cluster is restored with a witness
     for path in allowed_directory(config.keys).glob("*.toml"):
         public_keys = load_public(path, kinds_of(config))
         if public_keys.principal not in regenerated:

@@ -89,8 +89,9 @@ def running_cluster(
         write_running_config(directory, config)
         with _initialising(directory):
             import_processes(config)
-        _check_keys(config, directory)
         machine = joined_machine(directory, config)
+        if machine is None:  # a joined machine must be able to start while another machine's keys are revoked
+            _check_keys(config, directory)
         names = process_names(config) if machine is None else machine.process_names
         commands = {name: _command(config, name, directory, surroundings(name)) for name in names}
         if machine is not None:

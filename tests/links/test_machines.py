@@ -4,12 +4,15 @@ import json
 import os
 import re
 import shutil
+import subprocess
+import sys
 import time
 import tomllib
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from http.client import HTTPException
 from itertools import count
+from pathlib import Path
 from threading import Event
 
 import pytest
@@ -25,6 +28,7 @@ from tests.web.client import Client
 
 SITE = "http://127.0.0.1:9680"
 INSTALL = commands_in("install.md", "Create the cluster")
+NATS_SERVER = Path(sys.executable).with_name("nats-server")
 REPLACE_B = commands_in("install.md", "Replace a server's machine")
 
 
@@ -330,6 +334,32 @@ def test_two_machines_are_restored_from_the_survivor(machines):
     machines.run("a", "aulario restore cluster-backup --dir restored")
     start_with_bundles(machines, ["a", "b"], "restored")
     wait_for_programs(machines, "b", ["Algebra"])
+
+
+@pytest.mark.skipif(not NATS_SERVER.exists(), reason="needs nats-server: make setup")
+def test_the_machine_with_the_faculties_of_a_nats_cluster_is_replaced(machines):
+    with machines.on("witness"):
+        nats = subprocess.Popen([NATS_SERVER, "-js", "-a", "10.0.0.13", "-sd", machines.home("witness")])
+    try:
+        machines.run("a", "aulario init --machine a=10.0.0.11 --machine b=10.0.0.12 --nats nats://10.0.0.13:4222")
+        machines.run("a", "scp b.bundle 10.0.0.12:")
+        for name in ("a", "b"):
+            machines.run(name, f"aulario join {name}.bundle")
+            machines.run(name, "sed -i 's/replicas = 3/replicas = 1/' cluster/aulario.toml")  # only one NATS server
+        machines.run("a", "aulario engine fill")
+        for name in ("a", "b"):
+            machines.run(name, "aulario up")
+        machines.run("a", "aulario status --wait")
+        book(machines, "a", "Algebra")
+
+        machines.destroy("b")
+        machines.follow([command for command in REPLACE_B if "b.keys" not in command.text])
+        machines.run("a", "aulario status --wait")
+        book(machines, "a", "Biology")
+        wait_for_programs(machines, "b", ["Algebra", "Biology"])
+    finally:
+        nats.kill()
+        nats.wait()
 
 
 def test_a_pair_grows_to_three_servers(machines):

@@ -58,7 +58,8 @@ def join(path: Path, directory: Path, systemd: bool) -> None:
         _check_address(path, machine)
 
         # The configuration may place data outside the cluster's directory.
-        targets = [directory, config.keys, *(process.data for process in (*machine.servers, *machine.faculties))]
+        targets = [directory, config.keys, *(server.data for server in machine.servers)]
+        targets += [faculty.data for faculty in machine.faculties]
         if machine.has_witness:
             targets.append(config.witness.data)
         for target in targets:
