@@ -9,6 +9,7 @@ from datetime import UTC, datetime, timedelta
 from es.replication.data_node import DataNode
 from ops.log import subprocess_reader
 from ops.web.api.app import ENDPOINTS
+from tests.api.client import NOW
 from tests.api.writing import EVERY_PRINCIPAL
 from tests.api.writing import writer as writer
 
@@ -204,6 +205,20 @@ def test_changes_in_a_running_term_apply_from_today_and_name_their_meetings(api,
     preview, released = (writer.call("DELETE", path + query) for query in ("&dry_run=true", ""))
     assert meetings(preview) == meetings(released) == {"removed": [("A-3", mondays[2], "2026-09-01 10:00-12:00")]}
     assert (released["status"], preview["receipt"]) == ("CANCELED", None)
+
+
+def test_new_weekday_in_the_first_week_is_reported_as_applied(api, writer):
+    api.run("term", "dates", writer.term, "2026-08-24", "2026-09-25")
+    section = {"faculty_id": 1, "transaction_id": writer.request("a", hours=["WE 08:00-10:00"])["id"]}
+    today = api.cluster.set_time
+    try:
+        today("2026-08-25 10:00")
+        first = writer.correct("mondays", amendments=[section | {"hours": ["MO 08:00-10:00"]}])
+        today("2026-09-02 10:00")  # the retry has another layout, spells out a default and comes on a later day
+        retry = writer.correct("mondays", move=False, amendments=[{"hours": ["MO 08:00-10:00"]} | section])
+    finally:
+        today(NOW.isoformat())
+    assert first["receipt"]["seq"] == retry["receipt"]["seq"] == writer.last_seq()
 
 
 def test_only_one_of_concurrent_corrections_with_the_same_id_succeeds(api, writer):

@@ -6,14 +6,18 @@ chooses its own ids would then take a correction that was never applied for a su
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import asyncio
 from hashlib import sha256
+from typing import Final
+from weakref import WeakValueDictionary
 
 import msgspec
 
-from projections.rooms.commands import Change, CorrectPlacements, PlacementChange
+from ops.web.api.handler_context import ApiContext
+from projections.rooms.commands import CorrectPlacements
 from projections.rooms.events import Corrected
-from projections.rooms.history.store import RequestHistory
+
+DIGESTS_MAX: Final = 100_000
 
 
 def request_digest(body: msgspec.Struct) -> str:
@@ -21,26 +25,35 @@ def request_digest(body: msgspec.Struct) -> str:
     return sha256(msgspec.json.encode(body, order="sorted")).hexdigest()[:32]
 
 
-def is_same_correction(
-    history: RequestHistory,
-    seq: int,
-    digest: str,
-    command: CorrectPlacements,
-    applied: Sequence[Change | PlacementChange],
-) -> bool:
-    """Return whether event `seq`, which `applied` these changes, answers the call that has this digest."""
-    attribution = history.attribution(seq)
-    if attribution is not None and attribution.request_digest:
-        return attribution.request_digest == digest
-    # A cluster logs no digest before `aulario upgrade finish`. Compare what the event states directly.
-    note = history.note(seq)
-    if note is None or note.type != Corrected.__name__:
-        return False
-    logged = dict(note.body)
-    counts = {"closed": command.closes, "reopened": command.reopens, "amended": command.amendments}
-    moves = {change[:4] for change in applied}
-    return (
-        (logged["term"], logged["reason"]) == (command.term, command.reason)
-        and all(logged.get(name, 0) <= len(requested) for name, requested in counts.items())
-        and all(change[:4] in moves for change in command.changes if change.to not in (None, change.room))
-    )
+class CorrectionCalls:
+    """Match calls with the events that answer them.
+
+    The log has each call's digest only after `aulario upgrade finish`. Until then, this process remembers them.
+    """
+
+    def __init__(self, api: ApiContext) -> None:
+        self._history = api.history
+        self._digests: dict[int, str] = {}
+        self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+
+    def lock(self, correction_id: str) -> asyncio.Lock:
+        """Return the lock to hold from sending to `matches`, so that the call that caused an event claims it first."""
+        return self._locks.setdefault(correction_id, asyncio.Lock())
+
+    def matches(self, seq: int, digest: str, command: CorrectPlacements) -> bool:
+        """Return whether event `seq` answers the call that has this digest."""
+        attribution, note = self._history.attribution(seq), self._history.note(seq)
+        if attribution is not None and attribution.request_digest:
+            return attribution.request_digest == digest
+        # The event may be older than this process, or come from a command.
+        if note is None or note.type != Corrected.__name__:
+            return False
+        logged = dict(note.body)
+        requested = {"closed": command.closes, "reopened": command.reopens, "amended": command.amendments}
+        if (logged["term"], logged["reason"]) != (command.term, command.reason):
+            return False
+        if any(logged.get(name, 0) > len(items) for name, items in requested.items()):
+            return False
+        if len(self._digests) > DIGESTS_MAX:
+            del self._digests[next(iter(self._digests))]
+        return self._digests.setdefault(seq, digest) == digest

@@ -27,7 +27,7 @@ from ops.terminal.time_zone import today
 from ops.web.api.endpoints import Input, Name
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, bad_field, forbidden
-from ops.web.api.writing.correction_id_reuse import is_same_correction, request_digest
+from ops.web.api.writing.correction_id_reuse import CorrectionCalls, request_digest
 from ops.web.api.writing.fields import (
     DateList,
     Details,
@@ -151,16 +151,17 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
         assert isinstance(result.answer, TermChangeResult), "a refusal is raised"
         return CorrectionResult(None, _applied_changes(result.answer.changes), effect_records(result.effects), None)
     record = partial(call.record, "corrected a term", term=command.term, id=parameters.id, reason=command.reason)
-    answer = await api.commands.settle(operator, request, record, call.person)
-    if isinstance(answer, Res) and answer.code == NO_SUCH_ROOM:
-        raise ApiError(404, reason_of(answer) or "unknown room", code=NO_SUCH_ROOM, field="room")
-    reply = definite(answer)
-    assert isinstance(reply, TermChangeReply), "a correction is either applied or refused"
-    seq = reply.receipt.seq if reply.receipt else 0
-    await wait_until_readable(api, seq)
-    # Even a new event may be that of a concurrent call with the same id.
-    if seq and not is_same_correction(api.history, seq, digest, command, reply.changes):
-        raise ApiError(409, f"this id was already used for another correction, event {seq}", code=CONFLICT)
+    calls = api.service(CorrectionCalls)
+    async with calls.lock(command.transaction_id):
+        answer = await api.commands.settle(operator, request, record, call.person)
+        if isinstance(answer, Res) and answer.code == NO_SUCH_ROOM:
+            raise ApiError(404, reason_of(answer) or "unknown room", code=NO_SUCH_ROOM, field="room")
+        reply = definite(answer)
+        assert isinstance(reply, TermChangeReply), "a correction is either applied or refused"
+        seq = reply.receipt.seq if reply.receipt else 0
+        await wait_until_readable(api, seq)
+        if seq and not calls.matches(seq, digest, command):
+            raise ApiError(409, f"this id was already used for another correction, event {seq}", code=CONFLICT)
     sections = effect_records(applied_effects(api.history, command, seq, today()))
     warning = ignored_day_note(request, reply)
     return CorrectionResult(receipt_of(reply.receipt), _applied_changes(reply.changes), sections, warning)
