@@ -13,6 +13,7 @@ from tests.property.bookings.histories import MixedHistory
 from tests.replay.cluster import ReplicatedCampus
 from tests.replay.copies import Copy, assert_agree, assert_same_answers
 from tests.replay.coverage import REQUIRED, occurrences
+from tests.replay.directory_operations import DirectoryOperations
 from tests.replay.probes import probes_for
 
 SEEDS = range(5)
@@ -36,13 +37,15 @@ def test_a17_all_copies_agree_after_every_operation(seed, tmp_path):
                 "a replay": replay,
             }
             # Probes are commands that every copy must decide alike, and as the read model predicts.
-            assert_agree(copies, probes_for(replay.history, campus.exchanges, random))
+            assert_agree(copies, probes_for(replay.history, campus.exchanges, random) + operations.directory.probes())
         assert_same_answers(replay.restored().history, replay.history)
 
 
 def random_operations(seed, directory):
     """Return a generator of operations for a new cluster, whose network loses and reorders messages."""
-    return MixedHistory(seed, partial(ReplicatedCampus, directory, seed))
+    operations = MixedHistory(seed, partial(ReplicatedCampus, directory, seed))
+    operations.directory = DirectoryOperations(operations.campus)
+    return operations
 
 
 def run_one_operation(operations):
@@ -51,6 +54,8 @@ def run_one_operation(operations):
         cluster.save_snapshots(cluster.random.choice([cluster.primary, cluster.backup]))
     if cluster.random.random() < 0.2:
         cluster.inject_fault()  # a crash, a partition, a lost disk or a switchover
+    if cluster.random.random() < 0.5:
+        operations.directory.step()
     operations.step()  # also checks the result against a naive model, and each event with the independent audit
     operations.campus.wait(0)  # until the backup has caught up
 

@@ -81,7 +81,9 @@ def test_forged_event_is_reported(record, actor, attribution, rules):
     assert rules_broken_by(office, record, actor, attribution) == rules
 
 
-@pytest.mark.parametrize(("record", "attribution"), [(CurrentTermChosen(TERM), None), (RELEASE, Attribution("A", PROXY))])
+@pytest.mark.parametrize(
+    ("record", "attribution"), [(CurrentTermChosen(TERM), None), (RELEASE, Attribution("A", PROXY))]
+)
 def test_new_event_before_the_activation_is_reported(record, attribution):
     office = Office(is_active=False)
     office.book("t")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Mapping
 from typing import Any
 
+from es.codec import Batch
 from nodes.config.cluster import RateLimits
 from nodes.replication.application_failures import OnFailure, reraise
 from nodes.rooms import principals, wire
@@ -58,6 +59,7 @@ class SimulatedFrontend:
         self.other_names: list[ProgramNameMismatch] = []
         self.alerts: list[CommittedAlert] = []
         self.forbidden: list[tuple[bytes, str]] = []
+        self.batches: list[Batch] = []
         self.full = False
         self.jobs: list[Callable[[], None]] = []
 
@@ -129,6 +131,7 @@ class SimulatedFrontend:
             self.core.on_answers(answers, self.servers.now)
         for committed in self.servers.committed:
             self.core.on_committed(committed.batches)
+            self.batches += committed.batches
         self.servers.answers.clear()
         self.servers.committed.clear()
 

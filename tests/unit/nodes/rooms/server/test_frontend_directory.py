@@ -24,7 +24,7 @@ from projections.rooms.directory.grants import TOKEN
 from projections.rooms.domain.attribution import COMMAND, PROXY, Attribution
 from tests.unit.nodes.rooms.server.simulated_frontend import LIB, SOL, SimulatedFrontend, msgpack
 from tests.unit.rooms.directory.office import grant, holder_of
-from tests.unit.rooms.directory.test_changes import CHANGES
+from tests.unit.rooms.directory.test_changes import ANA, CHANGES
 
 COORDINATOR = grant("coordinator", "faculty:4", kind=TOKEN)
 BOOKING = SOL._replace(accept=True)
@@ -57,7 +57,7 @@ def frontend():
 
 @pytest.mark.parametrize("pattern", ["async", "lbb"])
 def test_web_key_makes_every_change_and_other_keys_make_none(frontend, pattern):
-    for change in CHANGES:
+    for change in (GrantCreated(ANA._replace(expires_us=0)), *CHANGES[1:]):
         seq, request = last_seq(frontend), DirectoryRequest("d", change)
         for sender in ("faculty:3", "program:3/*", "auditor:eva"):
             assert ask(frontend, sender, request, pattern) == "FORBIDDEN"
@@ -91,8 +91,7 @@ def test_faculty_starts_only_its_own_imports(frontend, faculty_ids, result):
 def test_only_web_and_operator_keys_name_a_person_and_only_web_keys_a_role(frontend, sender, attribution, result):
     assert ask(frontend, sender, LIB._replace(attribution=attribution)) == result
     if result == "RELEASED":
-        [*_, batch] = frontend.servers.replica("a").node.log.batches()
-        assert batch.entries[-1].actor == (attribution.role or sender)
+        assert frontend.batches[-1].entries[-1].actor == (attribution.role or sender)
 
 
 @pytest.mark.parametrize("sender", ["web:a", "operator:ana"])
