@@ -62,10 +62,11 @@ VERBS = {
     "sim": _LazyCommand("ops.lab.sim.command:sim", "Simulate a cluster with seeded random faults."),
     "status": _LazyCommand("ops.cluster.status:status", "Show the status of every process of a cluster."),
     "switchover": _LazyCommand("ops.cluster.switchover:switchover", "Change the primary without failing a request."),
-    "term": _LazyCommand("ops.rooms.term_command_group:term", "List, open and close terms."),
+    "term": _LazyCommand("ops.rooms.term_command_group:term", "List, open, choose and close terms."),
     "today": _LazyCommand("ops.rooms.today:today", "Show what needs a decision, or the free rooms by hour."),
     "tour": _LazyCommand("ops.lab.tour.command:tour", "Explore a throwaway cluster with a full term and failovers."),
     "up": _LazyCommand("ops.launch.up:up", "Run a cluster, or this machine's part of one."),
+    "upgrade": _LazyCommand("ops.launch.upgrade:upgrade", "Finish an upgrade from an older release."),
     "web": _LazyCommand("ops.web.command:web", "Serve a cluster's web interface."),
     "witness": _LazyCommand("ops.cluster.process_commands:witness", "Run the witness."),
 }
@@ -75,7 +76,7 @@ SECTIONS = {
     "Allocate rooms": ("today", "term", "request", "undo-import", "release", "dismiss", "room"),
     "Look up and audit": ("allocations", "program", "explain", "replay", "audit", "log"),
     "Set up a cluster": ("init", "join", "config", "keys", "engine", "server", "witness", "faculty"),
-    "Operate a cluster": ("status", "prometheus", "metrics", "switchover"),
+    "Operate a cluster": ("status", "prometheus", "metrics", "switchover", "upgrade"),
     "Back up and recover": ("backup", "restore", "replace-machine", "accept-machine", "replace-witness"),
     "Test and measure": ("drill", "sim", "report"),
 }

@@ -251,7 +251,11 @@ _HTTP = ConfigKey(
 )
 TOP_SCALARS: Mapping[str, ConfigKey] = {
     "cluster_id": ConfigKey(_name, _NAME, "the cluster's name; data and processes of another cluster are refused"),
-    "term": ConfigKey(_string, _TEXT, "the default term, for requests that do not name one"),
+    "term": ConfigKey(
+        _string,
+        _TEXT,
+        "the term of requests that name none, until one is [chosen](../use/terms.md#start-the-next-term)",
+    ),
     "terms": ConfigKey(
         _terms, f"list of 1 to {TERMS_MAX} names", "the only terms that requests may name; `term` must be one of them"
     ),

@@ -42,11 +42,11 @@ POSITIONS_MAX: Final = 100
 """How many of the primary's log positions are kept, at most one for each MAINTENANCE_US."""
 
 
-class _NoProgramIds(ProgramRegistry):
-    """A registry that assigns no ids, because the primary resolves the programs' names."""
+class _ConfiguredIds(ProgramRegistry):
+    """A registry that assigns no ids: a program without a configured one gets 0, and the primary resolves its name."""
 
     def id_of(self, name: str) -> int:
-        return 0
+        return super().id_of(name) or 0
 
 
 class _DirectCore(FacultyCore):
@@ -206,7 +206,11 @@ class _FacultyChannel(PersistentConnections):
         super().__init__()
         self._client, self._faculty_id = client, settings.faculty_id
         self.used_us = 0
-        self.core = _DirectCore(settings, _NoProgramIds(), lambda: str(uuid4()))
+        programs = _ConfiguredIds()
+        for faculty in client.config.faculties:
+            if faculty.id == settings.faculty_id:
+                programs.adopt({key: name for key, name in faculty.programs.items() if isinstance(key, int)})
+        self.core = _DirectCore(settings, programs, lambda: str(uuid4()))
         for heartbeat, arrival in sorted(client.heartbeats.values(), key=lambda entry: entry[1].boot_us):
             self.core.on_beat(heartbeat, arrival)
         self._dealers: dict[str, Socket] = {}

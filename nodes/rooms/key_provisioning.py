@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from pathlib import Path
 
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.key_management import LOCAL, make_missing, nodes_of, not_let_in
-from nodes.keys.keys_lock import changing
-from nodes.keys.public_keys import file_name
 from nodes.rooms.principals import Principal, faculty, program, web
 
 
@@ -29,20 +26,6 @@ def ensure_keys(config: ClusterConfig, extra: Iterable[Principal] = ()) -> None:
     Raises KeysError or OSError.
     """
     make_missing(config.keys, (*principals_of(config), *extra))
-
-
-def key_files(config: ClusterConfig, faculty_id: int) -> list[Path]:
-    """Return the secret, public and revocation files of a faculty's key and its programs' shared key."""
-    names = file_name(faculty(faculty_id)), file_name(program(faculty_id))
-    return [path for name in names for pattern in (name, f"{name}.*") for path in config.keys.glob(f"*/{pattern}")]
-
-
-def delete_keys(config: ClusterConfig, faculty_id: int) -> None:
-    """Delete the keys of a faculty that never ran. Unlike revoking them, this leaves its id free for another."""
-    if key_files(config, faculty_id):
-        with changing(config.keys):
-            for path in key_files(config, faculty_id):
-                path.unlink()
 
 
 def shut_out(config: ClusterConfig) -> tuple[Principal, ...]:

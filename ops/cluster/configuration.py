@@ -16,6 +16,7 @@ from click.core import ParameterSource
 from es.limits import MEMBERS_MAX
 from nodes.config.cluster import BOTH, PATTERNS, SERVERS_MIN, ClusterConfig, ConfigError
 from nodes.config.file import profile_note, render, sets_nothing
+from nodes.config.web_interfaces import web_interfaces
 from ops.cluster.machines.options import machine_option
 from ops.cluster.status_polling import process_names
 from ops.config.application_lookup import principals_of, roles_of
@@ -255,6 +256,8 @@ def _ports(config: ClusterConfig) -> Iterator[dict[str, object]]:
         yield _port(process, listener, endpoint, ", ".join(callers[listener]))
     for process, endpoint in process_names(config, with_standby=True).items():
         yield _port(process, "http", endpoint, "aulario status, Prometheus")
+    for interface in web_interfaces(config):
+        yield _port(f"web-{interface.name}", "http", interface.http, "aulario status, Prometheus")
 
 
 def _port(process: str, use: str, endpoint: str, callers: str) -> dict[str, object]:

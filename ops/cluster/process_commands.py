@@ -64,10 +64,8 @@ def server(name: str, rebuild: bool, **options: Any) -> None:
         run_server(config, name)
     else:
         from nodes.rooms.server import process
-        from ops.cluster.faculties.watcher import FacultyWatcher
 
-        watcher = FacultyWatcher(config, options["directory"])
-        process.run(config, name, watcher.refresh if options["config_file"] is None else None)
+        process.run(config, name)
 
 
 @click.command()

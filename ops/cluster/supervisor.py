@@ -198,14 +198,6 @@ class Supervisor:
         child.process.wait()
         self.drop(name)
 
-    def discard(self, names: Sequence[str]) -> None:
-        """Kill those of the named processes that were started, and remove them from the published process ids."""
-        for name in names:
-            if name in self._children:
-                self.kill(name)
-            self._members.pop(name, None)
-        self._publish_pids()
-
     def renew(self, name: str) -> int:
         """Restart a process with SIGTERM and return its exit status. Raise `CommandExit` if it does not exit."""
         child = self._children[name]

@@ -1,6 +1,6 @@
 """The directory of a cluster on one host.
 
-D/aulario.toml        the configuration; generated if missing; only new faculties are ever appended
+D/aulario.toml        the configuration; generated if missing
 D/aulario-rooms.csv   the initial rooms, from `up --rooms`
 D/machine             this machine's name, if `join` created the directory (ops.config.machines)
 D/restored-from       the id of the cluster whose backup was restored, if any
@@ -9,7 +9,6 @@ D/keys                keys and the allow-list (nodes.keys.public_keys)
 D/logs/NAME.log       each process's log
 D/run/cluster.toml    the effective configuration, including the options of `up`
 D/run/processes.json  the processes that `up` started
-D/run/control.sock    accepts requests to add faculties (ops.cluster.faculties.control_socket)
 D/run/holder.lock     locked by the running `up`
 """
 

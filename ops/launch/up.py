@@ -5,21 +5,19 @@ from __future__ import annotations
 import os
 import sys
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
-from es.errors import EsError
 from es.limits import MEMBERS_MAX
 from nodes.config.cluster import BOTH, CHAT, PATTERNS, PROFILES, ROOMS, SECURITY, SERVERS_MIN, ClusterConfig
 from nodes.config.file import profile_note
+from nodes.keys.public_keys import KeysError
 from nodes.process.parent_death import die_with_parent
 from nodes.rooms.catalog_file import catalog_text, cell_format_note, reservation_note
-from ops.cluster.faculties.control_socket import ControlSocket
-from ops.cluster.faculties.provisioning import FacultyProvisioner
 from ops.cluster.launcher import READY_WITHIN_S, RunningCluster, interrupt_on_signals, running_cluster
 from ops.cluster.listen_address import IpAddress, is_exposed, listen_option
 from ops.cluster.prometheus.command import PROGRAM, is_ready, observed_url, program_path
@@ -35,11 +33,14 @@ from ops.config.web_address import page_url
 from ops.launch.console import print_ready, print_started, warn
 from ops.launch.event_monitor import EventMonitor
 from ops.rooms.options.import_files import faculties_of, room_list_options
+from ops.rooms.services.logged_settings import ask_for_settings, ignored_term_warning
+from ops.rooms.services.server_requests import OPERATOR, change_directory
 from ops.terminal.exit_codes import CommandExit, StdoutWriteFailed
-from ops.terminal.options import FILE_THERE, directory_option, parent_option
+from ops.terminal.options import FILE_THERE, directory_option, parent_option, pasteable_option
 from ops.terminal.output import JSON, TABLE, output_option, print_json, printable
 from ops.terminal.time_zone import show_times_in
 from ops.web.command import is_in_journal, new_link, web_warning
+from projections.rooms.directory.events import DirectoryActivated
 
 if TYPE_CHECKING:
     from ops.chat.lock_standby import LockServiceStandby
@@ -169,14 +170,12 @@ def up(
     interrupt_on_signals()
     has_web = config.application == ROOMS and not no_web and (machine is None or bool(machine.servers))
     preload = ["ops.web.process"] if has_web else []
-    with (
-        running_cluster(directory, config, whole=False, shared=not apart, preload=preload) as cluster,
-        open_control_socket(cluster, directory, shared=not apart, chat=chat) as control,
-    ):
+    with running_cluster(directory, config, whole=False, shared=not apart, preload=preload) as cluster:
         for name in cluster.absent:
             _report_exit(cluster, name, restart=restart)
         _start_companions(cluster, directory, metrics_listen, chat=chat, observe=observe, restart=restart, web=has_web)
         if config.application == ROOMS:
+            _adopt_logged_settings(config, directory, may_activate=machine is None)
             cluster.ready["term"] = _term_status(config)
         if has_web:
             start_web(cluster, directory, web_listen)
@@ -186,7 +185,7 @@ def up(
         monitors = _event_monitors(cluster, directory)
         _announce_ready(cluster, directory, output)
         with suppress(KeyboardInterrupt):
-            supervise(cluster, directory, control, monitors, restart=restart)
+            supervise(cluster, directory, monitors, restart=restart)
 
 
 def _check_options(
@@ -235,7 +234,7 @@ def _warn_of_configuration(directory: Path, config: ClusterConfig, *, has_profil
 
 
 def _warn_of_omitted_faculties(directory: Path, config: ClusterConfig) -> None:
-    """Warn if `--faculties` leaves out faculties of the university, such as those that an import has added."""
+    """Warn if `--faculties` leaves out faculties of the university."""
     running_names = config.faculty_names()
     stored_names = next_config(directory.absolute()).faculty_names()
     omitted = [
@@ -244,34 +243,6 @@ def _warn_of_omitted_faculties(directory: Path, config: ClusterConfig) -> None:
     ]  # fmt: skip
     if omitted:
         warn(f"--faculties leaves out {printable(', '.join(omitted))}; omit the option to run every faculty")
-
-
-@contextmanager
-def open_control_socket(
-    cluster: RunningCluster, directory: Path, *, shared: bool, chat: bool
-) -> Iterator[ControlSocket | None]:
-    """Listen for requests to add faculties. Yield None for a chat, or if the file system does not support sockets."""
-    provisioner = FacultyProvisioner(directory, cluster.config, cluster.supervisor, shared=shared, chat=chat)
-
-    def add(names: Mapping[int, str]) -> None:
-        for faculty in provisioner.add(names):
-            warn(f"added faculty {faculty.id}, {printable(faculty.name)}, at {faculty.endpoint}")
-        try:
-            provisioner.reload_prometheus()
-        except (EsError, OSError) as error:
-            warn(f"Prometheus will not scrape the new faculties until it is restarted: {error}")
-
-    control = None
-    try:
-        if cluster.config.application == ROOMS:
-            control = ControlSocket(directory.absolute(), add)
-    except OSError as error:
-        warn(f"imports cannot add faculties to this cluster: {error}")
-    try:
-        yield control
-    finally:
-        if control is not None:
-            control.close()
 
 
 def _start_companions(
@@ -295,10 +266,28 @@ def _start_companions(
         start_metrics(cluster, directory, metrics_address, chat=chat)
 
 
+def _adopt_logged_settings(config: ClusterConfig, directory: Path, *, may_activate: bool) -> None:
+    """Warn of settings that the log overrides, and activate an upgraded cluster whose processes all run here."""
+    settings = ask_for_settings(config)
+    if settings is None:
+        return
+    config.adopt(settings)
+    if warning := ignored_term_warning(config, pasteable_option("--dir", directory)):
+        warn(warning)
+    for faculty in config.faculties:
+        if (name := settings.faculties.get(faculty.id, faculty.name)) != faculty.name:
+            warn(printable(f"warning: faculty {faculty.id} was added as {name}; give {faculty.name} another id"))
+    if may_activate and not settings.is_active:
+        try:
+            change_directory(config, DirectoryActivated(), OPERATOR, "activate the cluster")
+        except (CommandExit, KeysError) as error:
+            warn(f"{error}; run `aulario upgrade finish`")
+
+
 def _term_status(config: ClusterConfig) -> dict[str, Any]:
-    """Return the configured term's name, and whether it still has the sample rooms."""
+    """Return the current term's name, and whether it still has the sample rooms."""
     statuses = (fetch_status(server.http) or {} for server in config.servers)
-    return {"name": config.term, "sample_rooms": any(status.get("sample_rooms") for status in statuses)}
+    return {"name": config.current_term, "sample_rooms": any(status.get("sample_rooms") for status in statuses)}
 
 
 def _chat_status(
@@ -390,7 +379,6 @@ def _event_monitors(cluster: RunningCluster, directory: Path) -> list[EventMonit
 def supervise(
     cluster: RunningCluster,
     directory: Path,
-    control: ControlSocket | None,
     monitors: Sequence[EventMonitor],
     *,
     restart: bool,
@@ -417,8 +405,6 @@ def supervise(
             for message in refused:
                 if message not in previously_refused:
                     warn(f"{message}; trying again")
-        if control is not None:
-            control.serve_one()
         for monitor in monitors:
             monitor.turn()
         on_turn()

@@ -9,14 +9,13 @@ from typing import Any, NamedTuple
 import click
 
 from nodes.config.cluster import ClusterConfig
-from nodes.rooms import principals, wire
+from nodes.rooms import wire
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.clients.interrupts import interrupt_on_signals, only_while_waiting
 from nodes.rooms.clients.operator_client import RegistrarRequest, payload_of
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.permissions import ROLES
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.messages import FAILED
 from nodes.rooms.wire.schema import (
     UNKNOWN,
     DroppedMessage,
@@ -34,17 +33,15 @@ from nodes.rooms.wire.schema import (
 from nodes.transport.authorization import REQUESTS
 from nodes.transport.sockets import context
 from ops.cluster.keys import named_principal
-from ops.rooms.services.server_requests import ask_primary, ignored_day_note
-from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE
+from ops.rooms.services.server_requests import OPERATOR as OPERATOR
+from ops.rooms.services.server_requests import ask_primary, exit_status_of, ignored_day_note
+from ops.terminal.exit_codes import INTERRUPTED, OK
 from ops.terminal.options import commands_if_not_reached, require_name
 from ops.terminal.output import JSON, count, print_json, printable, receipt_line
 from ops.terminal.streams import telling
 from ops.terminal.wrapping import echo, terminal_width
-from projections.rooms.commands import NOT_FREE, RELEASED, UNAVAILABLE
+from projections.rooms.commands import NOT_FREE, RELEASED
 from projections.rooms.domain.limits import ID_MAX
-
-OPERATOR = principals.principal("operator:local")
-"""The default principal for commands run on this machine. `init` and `up` create its keys."""
 
 FACULTY_ID = click.IntRange(0, ID_MAX)
 
@@ -112,9 +109,9 @@ def ask(
             echo("\n".join((*_lines(request, answer, options, elapsed_ms, bool(details.lines)), *details.lines)))
     if warning := ignored_day_note(request, answer):
         echo(f"warning: {warning}", err=True)
-    if isinstance(answer, TermClosedReply) and answer.term == config.term:
+    if isinstance(answer, TermClosedReply) and answer.term == config.current_term:
         effect = "requests that name no term default to it and will now be refused"
-        echo(f"note: {printable(answer.term)} is the configured term: {effect}", err=True)
+        echo(f"note: {printable(answer.term)} is the current term: {effect}; see aulario term use", err=True)
     if isinstance(request, OpenRequest) and isinstance(answer, Res) and answer.code == NOT_FREE:
         click.echo('note: if that room was only renamed in the file, add --renamed "OLD=NEW"', err=True)
     raise click.exceptions.Exit(exit_code)
@@ -147,7 +144,7 @@ def check(request: RegistrarRequest, principal: Principal) -> None:
 def _exit_code(answer: RegistrarAnswer) -> int:
     if not isinstance(answer, Res) or answer.code == RELEASED:
         return OK
-    return UNREACHABLE if answer.status in (UNAVAILABLE, UNKNOWN) and answer.code != FAILED else REFUSED
+    return exit_status_of(answer)
 
 
 def _outcome(answer: RegistrarAnswer) -> str:

@@ -79,7 +79,7 @@ def list_programs(cluster: ClusterOptions, term: str | None, output: str) -> Non
     def programs(history: RequestHistory) -> Sequence[Mapping[str, Any]]:
         if term is not None:
             require_term(term, history.terms)
-        term_name = default_term(cluster, history.terms) if term is None else term
+        term_name = default_term(cluster, history) if term is None else term
         list_command = pasteable_command("allocations", [], "--all", pasteable_option("--term", term_name))
         print_closed_term_note(history, term_name, f"for the rooms that its programs had, use `{list_command}`")
         today = viewed_day(history)

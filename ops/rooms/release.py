@@ -16,6 +16,7 @@ from ops.rooms.operator_requests import FACULTY_ID, as_option, keys_again
 from ops.rooms.options.correction_scope import ScopeOptions, scope_options
 from ops.rooms.services.booking_editor import needs_calendar, release_command
 from ops.rooms.services.correction_scope import InvalidCorrection
+from ops.rooms.services.logged_settings import current_configuration
 from ops.terminal.abbreviations import full_id, may_be_abbreviated
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import (
@@ -89,13 +90,15 @@ def release(
       aulario release 362546fd --faculty 1 --on 2026-10-14 --reason "conference"
       aulario release 362546fd --faculty 1 --room B-201 --reason "group canceled"
     """
-    config, scope = cluster.configuration(), limits.scope()
+    config, scope = current_configuration(cluster), limits.scope()
     require_name("--reason", reason)
     known = _look_up(transaction, faculty_id, cluster)
     if known.booking is None and needs_calendar(scope):
         problem = f"no log on this machine has a confirmed allocation {printable(known.id)} of faculty {faculty_id}"
         raise CommandExit(f"{problem}; cancelling meetings needs one", REFUSED)
-    base = CorrectPlacements(change_id or str(uuid.uuid4()), term or known.term or config.term, str(principal), reason)
+    base = CorrectPlacements(
+        change_id or str(uuid.uuid4()), term or known.term or config.current_term, str(principal), reason
+    )
     try:
         command = release_command(base, (faculty_id, known.id), known.booking, scope, (room,) if room else ())
         problem = ""

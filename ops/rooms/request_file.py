@@ -18,6 +18,7 @@ from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.imports.sections import SkippedRow
 from nodes.rooms.catalog_file import rooms_of
 from nodes.rooms.wire.messages import Receipt
+from ops.log.committed_history import read_after
 from ops.log.most_recent_log import from_longest_log
 from ops.rooms.import_output import (
     LANGUAGE,
@@ -44,9 +45,11 @@ from ops.rooms.services.bulk_submit import (
 from ops.rooms.services.import_limits import exceeded_limit
 from ops.rooms.services.import_preview import YOUNG_OBJECTS_MAX, preview_import, unclear_names
 from ops.rooms.services.import_results import PENDING, ImportReport, RowKind, RowResult
-from ops.rooms.services.import_sending import send_import
+from ops.rooms.services.import_sending import overlaps_other_import, send_import
+from ops.rooms.services.logged_settings import current_configuration, ignored_term_warning
 from ops.rooms.services.new_requests import booked_times, default_start
 from ops.rooms.services.preview_mismatches import MismatchCause, cause_of
+from ops.rooms.services.sender import command_sender
 from ops.rooms.services.submit import FOR_WHOLE_WEEK
 from ops.rooms.services.term_for_import import corrected_since, import_history, stored_receipts, term_details
 from ops.terminal.confirmation import confirmed
@@ -90,7 +93,9 @@ def request_all(
     if options.in_order and (options.ignore_order or options.move):
         raise click.UsageError("--in-order cannot be combined with --ignore-order or --move")
     gc.set_threshold(YOUNG_OBJECTS_MAX)
-    config, assume_yes = cluster.configuration(), options.yes
+    config, assume_yes = current_configuration(cluster), options.yes
+    if term is None and (warning := ignored_term_warning(config, cluster.where)):
+        echo(warning, err=True)
     target = ImportTarget(config, cluster, term, default_start(whole_term=options.whole_term))
     new_faculties = FacultiesToAdd(
         cluster, target.config, options.add_faculties, options.confirmed_faculties, yes=assume_yes
@@ -126,7 +131,9 @@ def request_all(
         if preview is not None and not assume_yes:
             _require_current(preview, target)
         new_faculties.add()
-    exit_code = _send_all(terminal, preview, output)
+    with command_sender(target.config, {request.faculty_id for request in parsed_file.requests}) as sender:
+        terminal.target = target._replace(sender=sender)
+        exit_code = _send_all(terminal, preview, output)
     if parsed_file.left_out:
         rows = count(len(parsed_file.left_out), "row")
         echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
@@ -200,6 +207,10 @@ class _Terminal:
                 raise
             echo(f"cannot preview the results, so rows are decided in file order: {error}", err=True)
             return None
+
+    def is_outdated(self, submission: BulkSubmission, start_seq: int) -> bool:
+        check = partial(overlaps_other_import, submission=submission, start_seq=start_seq)
+        return read_after(self.target.cluster, start_seq, check) is not False
 
     def send(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
         with self.line.erased_afterwards():

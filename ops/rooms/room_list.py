@@ -89,10 +89,10 @@ def list_rooms(
     hours = times_typed(when, 0, cluster, term)
 
     def rooms(history: RequestHistory) -> Sequence[Mapping[str, Any]]:
-        term_name = default_term(cluster, history.terms) if term is None else term
+        term_name = default_term(cluster, history) if term is None else term
         # Today's configuration says nothing about the rooms at an earlier point.
-        config = config_of_log(cluster) if term_name not in history.terms and at is None else None
-        if config is not None and term_name in (config.term, *(config.terms or ())):
+        config = config_of_log(cluster, history) if term_name not in history.terms and at is None else None
+        if config is not None and term_name in (config.current_term, *(config.terms or ())):
             return [_row(RoomState(room, FREE)) for room in configured_catalog(config).rooms]
         require_term(term_name, history.terms)
         last_open_seq = history.terms[term_name].last_seq

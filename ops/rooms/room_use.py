@@ -53,7 +53,7 @@ def use(
     hours = hours_typed(when)
 
     def read(history: RequestHistory) -> tuple[Utilization, Sequence[Mapping[str, Any]], Sequence[str]]:
-        term_name = default_term(cluster, history.terms) if term is None else term
+        term_name = default_term(cluster, history) if term is None else term
         require_term(term_name, history.terms)
         query, closures = UtilizationQuery(history, term_name, hours), limited_closures(history, term_name).values()
         return query.whole(), list(_rows(query, by)), closures_in_words(closures, texts_of("en"))

@@ -116,7 +116,7 @@ def week(
         filters = TimetableFilters(room, building, program)
         if on is not None:
             return _day(history, _terms_of_day(history, cluster, term, on.date()), filters, on.date()), ()
-        term_name = default_term(cluster, history.terms) if term is None else term
+        term_name = default_term(cluster, history) if term is None else term
         return _week(history, term_name, filters, None if whole_term else viewed_day(history, at))
 
     meeting_day = None if on is None else TimePoint(on, timedelta(days=1))
@@ -156,7 +156,7 @@ def _calendar(
         raise click.UsageError("give both days, the earlier one first: --from 2026-08-03 --to 2026-11-28")
 
     def read(history: RequestHistory) -> TermSections:
-        term_name = default_term(cluster, history.terms) if term is None else term
+        term_name = default_term(cluster, history) if term is None else term
         require_term(term_name, history.terms)
         names = {}
         for kind, name in filters.items():
@@ -221,8 +221,8 @@ def _other_term_notes(history: RequestHistory, term: str, room_mask: int, today:
 
 def _terms_of_day(history: RequestHistory, cluster: ClusterOptions, term: str | None, day: date) -> list[str]:
     """Return `term`, or all terms that contain a date. Raise CommandExit if that leaves none."""
-    config = config_of_log(cluster)
-    terms = terms_on(history, day, None if config is None else config.term, with_closed=True)
+    config = config_of_log(cluster, history)
+    terms = terms_on(history, day, None if config is None else config.current_term, with_closed=True)
     if term is None:
         if not terms:
             raise CommandExit(f"no term contains {day}; `aulario term list` shows their dates", USAGE)

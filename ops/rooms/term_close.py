@@ -12,6 +12,7 @@ from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import CloseRequest
 from ops.log.most_recent_log import from_longest_log
 from ops.rooms.operator_requests import ReplyOptions, as_option, ask, check, keys_again
+from ops.rooms.services.logged_settings import current_configuration
 from ops.terminal.confirmation import confirmed, yes_option
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import (
@@ -52,7 +53,7 @@ def close(name: str, yes: bool, principal: Principal, cluster: ClusterOptions, o
     cluster_flags = cluster.where
     check(request, principal)
     options = ReplyOptions(_retry_command(request, cluster_flags, principal), cluster_flags, output)
-    config = cluster.configuration()
+    config = current_configuration(cluster)
     if not yes and sys.stdin is not None and sys.stdin.isatty() and (effect := _closing_effect(name, cluster)):
         echo(effect, err=True)
         confirmed(f"Close term {printable(name)} permanently? It cannot be reopened.", yes=False)

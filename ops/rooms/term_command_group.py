@@ -12,14 +12,16 @@ from ops.terminal.lazy_group import LazyGroup
     "dates": "ops.rooms.term_dates:term_dates",
     "list": "ops.rooms.allocations:list_terms",
     "open": "ops.rooms.term_open:open_term",
+    "use": "ops.rooms.term_use:use",
 })  # fmt: skip
 def term() -> None:
-    """List terms, open a term with a room file, set its dates, or close a finished term.
+    """List terms, open a term with a room file, set its dates, make it the current one, or close a finished term.
 
     \b
     Examples:
       aulario term open 2026-1 --rooms rooms.xlsx --dir cluster
       aulario term dates 2026-1 2026-01-19 2026-05-29 --dir cluster
+      aulario term use 2026-1 --dir cluster
       aulario term list --dir cluster
       aulario term close 2025-2 --dir cluster
     """

@@ -100,12 +100,12 @@ def _print_free(overview: Overview, output: str, translate: Translations) -> Non
 
 def _read(history: RequestHistory, cluster: ClusterOptions, term: str | None, on: datetime | None) -> list[Overview]:
     """Return the overview of `term`, or of each term in progress, or else of the default term."""
-    config = config_of_log(cluster)  # first, because loading the configuration sets the time zone
+    config = config_of_log(cluster, history)  # first, because loading the configuration sets the time zone
     day = on.date() if on else time_zone.today()
-    if term is None and (terms := terms_on(history, day, None if config is None else config.term)):
+    if term is None and (terms := terms_on(history, day, None if config is None else config.current_term)):
         return [overview_of(history, term_name, day) for term_name in terms]
-    term = term or default_term(cluster, history.terms)
-    if term not in history.terms and config is not None and term in (config.term, *(config.terms or ())):
+    term = term or default_term(cluster, history)
+    if term not in history.terms and config is not None and term in (config.current_term, *(config.terms or ())):
         availability = Availability(configured_catalog(config), configured_calendars(config).get(term))
         return [empty_overview(term, availability, day)]
     require_term(term, history.terms)

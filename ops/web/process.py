@@ -12,12 +12,10 @@ from pathlib import Path
 
 import click
 import uvicorn
-from starlette.types import ASGIApp, Receive, Scope, Send
 
 from es.durable_files import naming
 from nodes.config.cluster import CHAT, ClusterConfig
 from nodes.config.web_interfaces import WebInterfaceConfig, spans_machines
-from ops.cluster.faculties.watcher import FacultyWatcher
 from ops.cluster.launcher import interrupt_on_signals
 from ops.config.directory import is_cluster
 from ops.web.api import app as api
@@ -104,16 +102,6 @@ def _parts(directory: Path, config: ClusterConfig, follower: LogFollower) -> Seq
     ]
 
 
-def _with_current_faculties(app: ASGIApp, watcher: FacultyWatcher) -> ASGIApp:
-    """Wrap the application so that each request sees the faculties that were added before it arrived."""
-
-    async def refreshing(scope: Scope, receive: Receive, send: Send) -> None:
-        watcher.refresh()
-        await app(scope, receive, send)
-
-    return refreshing
-
-
 def serve(
     directory: Path, config: ClusterConfig, listeners: list[socket.socket], interface: WebInterfaceConfig
 ) -> None:
@@ -126,7 +114,6 @@ def serve(
     # On one machine there is no other interface to try, so outdated pages are better than none.
     has_peers = spans_machines(config)
     app = ReadinessMiddleware(app, people, follower.why_not_ready, lambda: has_peers and config.logged.is_active)
-    app = _with_current_faculties(app, FacultyWatcher(config, directory))
     if interface.socket is not None:
         listeners = [*listeners, _listen_for_proxy(interface.socket)]
     settings = uvicorn.Config(

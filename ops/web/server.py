@@ -22,6 +22,7 @@ from starlette.staticfiles import StaticFiles
 from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocket, WebSocketDisconnect
 
+from nodes.process.version import version
 from ops.cluster.grants.model import ChangeRejected, NoPrimary
 from ops.terminal.time_zone import zone_name
 from ops.text.translations import LANGUAGES, Translations, clock, day, moment, texts_of
@@ -233,7 +234,7 @@ async def _status(request: Request) -> Response:
     """Serve this process's status, in the format shared by all cluster processes."""
     parts: Sequence[WebApp] = request.app.state.site.parts
     read_seqs = {part.name: part.read_seq() for part in parts if part.read_seq is not None}
-    return JSONResponse({"kind": "web", "pid": os.getpid(), "read": read_seqs})
+    return JSONResponse({"kind": "web", "pid": os.getpid(), "read": read_seqs, "version": version()})
 
 
 async def _redirect_home(request: Request) -> Response:

@@ -19,7 +19,7 @@ EXPECTED = {
     "log tail", "log show", "log verify", "log checkpoint", "log export",
     "audit check", "drill kill-primary", "drill freeze", "drill partition", "drill rolling-restart",
     "tour", "sim", "report", "replay", "prometheus", "allocations", "explain", "release", "term list", "term close",
-    "term dates",
+    "term dates", "term use", "upgrade finish",
     "room check", "room close", "room move", "room reopen", "room swap", "room list", "room use", "room week",
     "room undo",
     "program list", "term open", "today", "dismiss", "undo-import",

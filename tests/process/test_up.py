@@ -338,43 +338,20 @@ def test_demo_loses_and_duplicates_nothing_when_the_primary_is_killed(tmp_path: 
     assert (repeated.returncode, repeated.stderr.splitlines()[-1]) == (1, f"Error: {refusal}")
 
 
-def test_import_adds_new_faculties_to_a_running_cluster_atomically(tmp_path: Path) -> None:
+def test_faculties_that_an_import_adds_need_no_process_and_survive_a_restart(tmp_path: Path) -> None:
     directory, file, base = tmp_path / "c", tmp_path / "requests.csv", free_base_port()
     file.write_text("faculty,program,classrooms\nNursing,Anatomy,1\nLaw,Torts,2\nIngeniería,Civil,1\n")
     send = ("request", "--dir", directory, "--file", file, "--yes")
-
-    def files() -> dict[Path, bytes]:
-        paths = [*directory.glob("aulario.toml*"), *directory.glob("keys/*/*"), *directory.glob("faculty-[23]/*")]
-        return {path: path.read_bytes() for path in (*paths, *directory.glob("run/*.[tj]*"))}
-
     with up(directory, "--base-port", str(base), "--faculties", "1") as (_, ready):
-        config = directory / "aulario.toml"
-        config.write_text(f"# our cluster\n{config.read_text()}")
-        config.chmod(0o640)
-        before = files()
+        files = {path: path.read_bytes() for path in (directory / "aulario.toml", *directory.glob("keys/*/*"))}
         declined = aulario(*send)
         assert declined.returncode == 1
         assert "lacks 2 faculties: Law, Nursing" in declined.stderr
-        with socket.create_server(("127.0.0.1", base + 103)):
-            assert f"Nursing cannot listen on 127.0.0.1:{base + 103}" in aulario(*send, "--add-faculties").stderr
-        (directory / "logs/faculties-2.log").mkdir()  # the last step, starting the process, fails
-        failed = aulario(*send, "--add-faculties")
-        assert (failed.returncode, "faculties-2.log" in failed.stderr) == (1, True)
-        assert files() == before
-        (directory / "logs/faculties-2.log").rmdir()
-
         added = aulario(*send, "--add-faculties")
         assert added.returncode == 0, added.stderr
-        assert config.read_bytes().startswith(before[config])
-        assert config.stat().st_mode & 0o777 == 0o640
-        cluster_status = status(directory)
-        assert pids(cluster_status)[:4] == pids(ready)
-        with urlopen(f"{cluster_status['servers'][0]['http']}/metrics", timeout=WITHIN_S) as metrics:
-            assert b'aulario_results_total{faculty="2",pattern="async",status="ACCEPTED"}' in metrics.read()
-        with urlopen(f"{cluster_status['faculties'][1]['http']}/metrics", timeout=WITHIN_S) as metrics:
-            assert b'aulario_faculty_info{faculty="2",name="Law"} 1' in metrics.read()
-    with up(directory) as (_, ready):
-        assert [faculty["name"] for faculty in ready["faculties"]] == ["Ingeniería", "Law", "Nursing"]
+        assert {path: path.read_bytes() for path in (directory / "aulario.toml", *directory.glob("keys/*/*"))} == files
+        assert pids(status(directory)) == pids(ready)
+    with up(directory):
         assert aulario("request", "--dir", directory, "--faculty", 3, "Midwifery", 1, 0).returncode == 0
         rows = csv.DictReader(aulario("allocations", "--dir", directory, "-o", "csv").stdout.splitlines())
         assert {(row["faculty"], row["program"]) for row in rows} == {

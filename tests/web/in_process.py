@@ -1,7 +1,7 @@
 """A whole cluster and its web server in threads of the test process, with a clock that the test sets.
 
 The threads run the same functions as the processes of `aulario up`, on real ports and logs. There is no supervisor, so
-tests that kill a process or add a faculty need `tests.process.running_cluster`.
+tests that kill a process need `tests.process.running_cluster`.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Future
 from contextlib import ExitStack, closing, contextmanager
+from dataclasses import replace
 from datetime import datetime
 from functools import partial
 from pathlib import Path
@@ -24,6 +25,7 @@ import structlog
 from es.log.directory_lock import DirectoryLock
 from nodes.config.cluster import BOTH, ClusterConfig
 from nodes.config.today import NOW_VARIABLE
+from nodes.config.web_interfaces import WebInterfaceConfig
 from nodes.keys.key_management import make_missing
 from nodes.process import logs
 from nodes.process.loop import Loop
@@ -37,7 +39,7 @@ from ops.cluster.listen_address import listening
 from ops.cluster.status_polling import fetch_status, observe, unreadiness
 from ops.config.application_lookup import principals_of
 from ops.config.directory import log_directory, prepare, run_directory, term_on, write_running_config
-from ops.config.web_address import listen_port, local_interface, page_url
+from ops.config.web_address import local_interface, page_url
 from ops.lab.scratch_directory import free_base_port
 from ops.terminal.time_zone import configured_zone, show_times_in
 from ops.web import process as web
@@ -118,7 +120,8 @@ def in_process_cluster(
             stack.enter_context(_node(replication_server, partial(server.run, config, name)))
         if config.faculties:
             stack.enter_context(_node(faculty, lambda: faculty.run(config, [item.id for item in config.faculties])))
-        stack.enter_context(_web_server(directory, config))
+        stack.enter_context(_patient_pages())
+        stack.enter_context(web_server(directory, config, local_interface(config)))
         cluster = InProcessCluster(directory, config)
         wait_for(lambda: unreadiness(cluster.status()) is None, "a ready cluster")
         cluster.ready = cluster.status()
@@ -206,7 +209,21 @@ def _node(module: Any, run: Callable[[], None]) -> Iterator[None]:
 
 
 @contextmanager
-def _web_server(directory: Path, config: ClusterConfig) -> Iterator[None]:
+def _patient_pages() -> Iterator[None]:
+    with ExitStack() as stack:
+        patch = stack.enter_context(pytest.MonkeyPatch.context())
+        # A page normally waits only a few seconds for the result of a write, so load could change what it shows.
+        patch.setattr(rooms_app, "CommandSender", partial(rooms_app.CommandSender, wait_s=WITHIN_S / 2))
+        patch.setattr(log_follower, "READ_WITHIN_S", WITHIN_S / 2)
+        # The web server leaves its ZeroMQ contexts to the end of the process.
+        contexts = stack.enter_context(ExitStack())
+        patch.setattr(commands, "context", lambda: contexts.enter_context(sockets.context()))
+        yield
+
+
+@contextmanager
+def web_server(directory: Path, config: ClusterConfig, interface: WebInterfaceConfig) -> Iterator[None]:
+    """Run a web interface of an in-process cluster."""
     started: Future[Callable[[], None]] = Future()
 
     class StoppableServer(web._WebServer):
@@ -214,17 +231,12 @@ def _web_server(directory: Path, config: ClusterConfig) -> Iterator[None]:
             started.set_result(lambda: setattr(self, "should_exit", True))
             await super().main_loop()
 
+    own_config = replace(config)  # it adopts the log's settings, which the servers must not learn from it
     with ExitStack() as stack:
         stack.callback(gc.set_threshold, *gc.get_threshold())
-        patch = stack.enter_context(pytest.MonkeyPatch.context())
-        patch.setattr(web, "_WebServer", StoppableServer)
-        patch.setattr(web, "interrupt_on_signals", lambda: None)
-        # A page normally waits only a few seconds for the result of a write, so load could change what it shows.
-        patch.setattr(rooms_app, "CommandSender", partial(rooms_app.CommandSender, wait_s=WITHIN_S / 2))
-        patch.setattr(log_follower, "READ_WITHIN_S", WITHIN_S / 2)
-        # The web server leaves its ZeroMQ contexts to the end of the process.
-        contexts = stack.enter_context(ExitStack())
-        patch.setattr(commands, "context", lambda: contexts.enter_context(sockets.context()))
-        listeners = stack.enter_context(listening("the web server", None, listen_port(config)))
-        stack.enter_context(_thread(lambda: web.serve(directory, config, listeners, local_interface(config)), started))
+        listeners = stack.enter_context(listening("the web server", None, interface.port))
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(web, "_WebServer", StoppableServer)
+            patch.setattr(web, "interrupt_on_signals", lambda: None)
+            stack.enter_context(_thread(lambda: web.serve(directory, own_config, listeners, interface), started))
         yield

@@ -13,7 +13,7 @@ from tests.web.test_public_timetable import PublicSite, campus_with
 def test_waiting_page_repeats_a_hold_instead_of_booking_the_rooms(tmp_path, monkeypatch):
     commands = []
 
-    async def no_reply(_sender, _faculty_id, command, _on_start):
+    async def no_reply(_sender, _faculty_id, command, _on_start, _person):
         commands.append(command)
 
     monkeypatch.setenv("AULARIO_NOW", f"{TODAY} 09:00")

@@ -338,13 +338,6 @@ class ClusterConfig:
         """Replace `logged` in place, because it changes while a cluster runs and every holder must see that."""
         object.__setattr__(self, "logged", settings)
 
-    def adopt_faculties(self, newer_config: ClusterConfig) -> None:
-        """Replace the faculties in place with those of a newer configuration of the same cluster.
-
-        They are the only setting that changes while a cluster runs, and every holder of this object must see that.
-        """
-        object.__setattr__(self, "faculties", newer_config.faculties)
-
     def part(self, name: str) -> ServiceConfig:
         """Return the auxiliary service with this name. Raises ConfigError if there is none."""
         for part in self.parts:

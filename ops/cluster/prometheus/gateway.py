@@ -45,7 +45,7 @@ class MetricsGateway:
         return {f"{target.cluster}/{target.instance}": target for target in scrape_targets(clusters)}
 
     def _discover(self, request: Request) -> Response:
-        self._targets = self._load_targets()  # an import may have added faculties
+        self._targets = self._load_targets()  # the configuration may have changed
         groups = [
             {
                 "targets": [request.url.netloc],  # the address at which this Prometheus reaches the gateway

@@ -30,7 +30,7 @@ from ops.lab.tour.traffic import BOOKINGS_KEPT, Traffic
 from ops.lab.tour.welcome import print_welcome
 from ops.launch.console import print_event
 from ops.launch.event_monitor import EventMonitor
-from ops.launch.up import open_control_socket, start_metrics, start_prometheus, start_web, supervise
+from ops.launch.up import start_metrics, start_prometheus, start_web, supervise
 from ops.terminal.options import DIRECTORY
 from ops.terminal.time_zone import show_times_in, today
 
@@ -71,10 +71,7 @@ def tour(
         config = prepare(cluster_dir, base_port=base_port, pattern=BOTH, rooms=rooms, overrides={})
         show_times_in(config.time_zone)
         term = InventedTerm(config.term, today())
-        with (
-            running_cluster(cluster_dir, config, shared=True, preload=["ops.web.process"]) as cluster,
-            open_control_socket(cluster, cluster_dir, shared=True, chat=False) as control,
-        ):
+        with running_cluster(cluster_dir, config, shared=True, preload=["ops.web.process"]) as cluster:
             start_web(cluster, cluster_dir, web_listen)  # before ZeroMQ starts threads, which rule out a quick fork
             with opened_stage(cluster) as driver:
                 client = TourClient(driver)
@@ -88,7 +85,7 @@ def tour(
                 monitor = EventMonitor(observe(config))
                 with suppress(KeyboardInterrupt):
                     print_welcome(cluster.ready, cluster_dir, term, closure_seq, has_gateway=metrics_listen is not None)
-                    supervise(cluster, cluster_dir, control, [monitor], restart=True, on_turn=activity.turn)
+                    supervise(cluster, cluster_dir, [monitor], restart=True, on_turn=activity.turn)
 
 
 def _drop_cluster_variables() -> None:

@@ -10,29 +10,39 @@ import click
 from nodes.config.cluster import ClusterConfig
 from ops.config.directory import is_cluster
 from ops.log.backup_directory import ROOMS, backup_containing
+from ops.rooms.services.logged_settings import settings_in
 from ops.terminal.exit_codes import USAGE, CommandExit
 from ops.terminal.options import NAME, ClusterOptions
+from projections.rooms.history.store import RequestHistory
 
-term_option = click.option("--term", type=NAME, help="The term (default: the configured one, or the log's only term).")
+term_option = click.option("--term", type=NAME, help="The term (default: the current one, or the log's only term).")
 
 
-def config_of_log(cluster: ClusterOptions) -> ClusterConfig | None:
-    """Return the configuration of the cluster whose log is being read, or None for a bare copy of a data directory."""
+def config_of_log(cluster: ClusterOptions, history: RequestHistory | None = None) -> ClusterConfig | None:
+    """Return the configuration of the cluster whose log is being read, or None for a bare copy of a data directory.
+
+    It includes the current term and added faculties of `history`.
+    """
     if cluster.data_dir is not None and cluster.config_file is None and not is_cluster(cluster.directory.absolute()):
         return None
     config = cluster.configuration()
+    if history is not None:
+        config = replace(config, logged=settings_in(history))
     if config.catalog is not None and cluster.data_dir and (backup := backup_containing(cluster.data_dir)):
         return replace(config, catalog=backup / ROOMS)
     return config
 
 
-def default_term(cluster: ClusterOptions, terms: Collection[str]) -> str:
-    """Return the configured term or, without a configuration, the log's only term.
+def default_term(cluster: ClusterOptions, history: RequestHistory) -> str:
+    """Return the current term or, without a configuration, the log's only term.
 
     Raise CommandExit if that is ambiguous.
     """
-    if (config := config_of_log(cluster)) is not None:
-        return config.term
+    if (config := config_of_log(cluster, history)) is not None:
+        return config.current_term
+    if chosen_term := settings_in(history).term:
+        return chosen_term
+    terms = history.terms
     if not terms:
         raise CommandExit("the log has no terms up to this point", USAGE)
     if len(terms) > 1:

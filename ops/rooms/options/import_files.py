@@ -20,8 +20,9 @@ from nodes.imports.rooms import RoomImport, read_rooms
 from nodes.imports.table_detection import ALL_SHEETS
 from ops.config.directory import FACULTIES, is_cluster
 from ops.config.sample_faculties import faculty_names
+from ops.rooms.services.logged_settings import current_configuration
 from ops.terminal.exit_codes import REFUSED, CommandExit
-from ops.terminal.options import columns_option, configuration, sheet_option
+from ops.terminal.options import ClusterOptions, columns_option, sheet_option
 from ops.terminal.output import count, print_table, printable
 from ops.terminal.wrapping import echo, terminal_width
 from projections.rooms.domain.catalog import CLASSROOM, KINDS, LAB, Room
@@ -86,12 +87,12 @@ def faculties_of(directory: Path, config_file: Path | None = None, number: int |
     If there is no cluster, return the names that a new one with `number` faculties would have.
     """
     if config_file is not None or is_cluster(directory.absolute()):
-        config = configuration(directory, config_file)
+        config = current_configuration(ClusterOptions(directory, config_file))
     else:
         config = one_host(
             directory, cluster_id="new", faculties=FACULTIES if number is None else number, names=faculty_names()
         )
-    return {faculty.id: faculty.name for faculty in config.faculties}
+    return config.faculty_names()
 
 
 def read_list(path: Path, read: Callable[..., _Read], *, ask: bool = False) -> _Read:

@@ -10,6 +10,7 @@ from es.name_validation import composed
 from nodes.rooms.catalog_file import configured_calendars
 from ops.log.most_recent_log import from_longest_log
 from ops.rooms.options.default_term import config_of_log, default_term, require_term
+from ops.rooms.services.logged_settings import settings_in
 from ops.rooms.services.term_dates import calendar_of
 from ops.terminal.options import ClusterOptions
 from projections.rooms.domain.term_calendar import Break, InvalidDates, TermCalendar, parse_date
@@ -44,8 +45,8 @@ def read_calendar(cluster: ClusterOptions, term: str | None, *, quiet: bool = Tr
     upcoming_terms = () if config is None else (config.term, *(config.terms or ()), *term_calendars)
 
     def read(history: RequestHistory) -> TermCalendar | None:
-        term_name = default_term(cluster, history.terms) if term is None else term
-        if term_name not in upcoming_terms:
+        term_name = default_term(cluster, history) if term is None else term
+        if term_name not in (*upcoming_terms, settings_in(history).term):
             require_term(term_name, history.terms)
         return calendar_of(history, term_name, term_calendars)
 

@@ -12,12 +12,14 @@ import click
 
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import RequestImport
-from ops.rooms.operator_requests import OPERATOR
-from ops.rooms.services.new_faculties import FacultyOffer, ManualSteps, add_faculties, offer_faculties
+from ops.log.most_recent_log import from_longest_log
+from ops.rooms.services.new_faculties import FacultyOffer, offer_faculties
+from ops.rooms.services.server_requests import OPERATOR, change_directory
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.terminal.output import count, printable
 from ops.terminal.wrapping import echo
+from projections.rooms.history.store import RequestHistory
 
 
 class FacultiesToAdd:
@@ -50,12 +52,23 @@ class FacultiesToAdd:
         """
         self.config = self._current_config
         parsed_file = read(data, faculties=self.config.faculty_names(), **options)
-        self._offer = offer_faculties(self._cluster, self.config, parsed_file.unknown_faculties, self._confirmed_names)
+        unknown_names = parsed_file.unknown_faculties
+        used_ids = self._used_ids() if unknown_names else []
+        self._offer = offer_faculties(self.config, used_ids, unknown_names, self._confirmed_names)
         self._is_accepted = bool(self._offer.names) and self._accepts()
         if not self._is_accepted:
             return parsed_file
-        self.config = replace(self.config, faculties=(*self.config.faculties, *self._offer.planned))
+        faculties = {**self.config.logged.faculties, **self._offer.planned}
+        self.config = replace(self.config, logged=self.config.logged._replace(faculties=faculties))
         return read(data, faculties=self.config.faculty_names(), **options)
+
+    def _used_ids(self) -> list[int]:
+        try:
+            return from_longest_log(
+                self._cluster, RequestHistory(), lambda history: list(history.faculties), quiet=True
+            )
+        except CommandExit:  # no log on this machine; the primary refuses an id that is taken
+            return []
 
     @property
     def question(self) -> str:
@@ -68,10 +81,11 @@ class FacultiesToAdd:
             echo(line, err=True)
 
     def add(self) -> None:
-        """Create the accepted faculties, if any. Raise EsError."""
-        if self._is_accepted:
-            add_faculties(self._cluster, self._current_config, self._offer, OPERATOR)
-            echo(f"added {_faculties(self._offer)} to the cluster and its aulario.toml", err=True)
+        """Add the accepted faculties, if any. Raise CommandExit or KeysError."""
+        if not self._is_accepted:
+            return
+        change_directory(self.config, self._offer.change, OPERATOR, "add the faculties")
+        echo(f"added {_faculties(self._offer)} to the cluster", err=True)
 
     def _accepts(self) -> bool:
         offer = self._offer
@@ -90,28 +104,14 @@ class FacultiesToAdd:
             yield printable(f"faculty {name} looks like a typo of {suggestion}: {remedy}")
         if self._is_accepted:
             yield printable(
-                f"faculties to add: {', '.join(f'{faculty.name} (id {faculty.id})' for faculty in offer.planned)}"
+                f"faculties to add: {', '.join(f'{name} (id {number})' for number, name in offer.planned.items())}"
             )
         elif offer.error is not None:
             yield printable(f"cannot add the file's unknown faculties: {offer.error}")
         elif offer.names:
             yield printable(f"the cluster lacks {_faculties(offer)}: {', '.join(offer.names)}")
-            if offer.steps is None:
-                yield "to create the missing faculties and import their rows, run again with --add-faculties"
-            else:
-                yield from _manual_steps(offer.steps)
+            yield "to create the missing faculties and import their rows, run again with --add-faculties"
 
 
 def _faculties(offer: FacultyOffer) -> str:
     return count(len(offer.names), "faculty", "faculties")
-
-
-def _manual_steps(steps: ManualSteps) -> Iterator[str]:
-    yield "`aulario up` does not run this cluster here, so add them by hand:"
-    yield "- Append this to aulario.toml on every machine, with the faculties' real addresses:"
-    yield from (f"    {line}".rstrip() for line in steps.tables.splitlines())
-    if steps.key_commands:
-        yield "- Create their keys, and allow them on the other machines with `aulario keys allow`:"
-        yield from (f"    {command}" for command in steps.key_commands)
-    yield "- Start them, restart the web interface, and import the file again:"
-    yield f"    {steps.start_command}"

@@ -85,9 +85,9 @@ def print_copy(
     from ops.rooms.services.write_back import ReadOptions, file_with_rooms
 
     assert into.path is not None
-    term, config = allocation_filter.term or default_term(cluster, history.terms), config_of_log(cluster)
+    term, config = allocation_filter.term or default_term(cluster, history), config_of_log(cluster, history)
     require_term(term, history.terms)
-    faculties = {**history.faculties, **{faculty.id: faculty.name for faculty in (config.faculties if config else ())}}
+    faculties = {**history.faculties, **(config.faculty_names() if config else {})}
     options = ReadOptions(
         allocation_filter.faculty_id, into.columns, into.sheets, into.first_day, duration=into.duration
     )

@@ -6,13 +6,14 @@ Changed rows amend their requests. Where that is impossible, the new rooms are r
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence, Set
 from functools import cache
 from itertools import groupby
 from typing import Final, NamedTuple
 from uuid import uuid4
 
-from nodes.config.cluster import ClusterConfig, FacultyConfig
+from nodes.config.cluster import CURVE, ClusterConfig, FacultyConfig
+from nodes.keys.secret_keys import has_secret
 from nodes.rooms import principals
 from nodes.rooms.clients import concurrent_requests
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
@@ -20,19 +21,24 @@ from nodes.rooms.clients.operator_client import RegistrarRequest, correction_req
 from nodes.rooms.clients.ordered_requests import ask_in_order
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.messages import NOT_RETRIED, Receipt, TermChangeReply
+from nodes.rooms.wire.messages import NOT_RETRIED, DirectoryRequest, Receipt, TermChangeReply
 from nodes.rooms.wire.older_releases import ignored_fields
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, SocketSecurity, context
+from ops.rooms.services.direct_requests import send_in_order
 from ops.rooms.services.preview_mismatches import PreviewMismatch
-from ops.rooms.services.server_requests import ask_primary, is_unanswered
+from ops.rooms.services.sender import Sender
+from ops.rooms.services.server_requests import ask_primary, attributed, exit_status_of, is_unanswered
 from ops.rooms.services.submit import PAST_CHANGED, ask_faculty, ignored_note, lacks_hours
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.text.reasons import MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
 from ops.text.room_ranges import shortened
 from projections.rooms.commands import ACCEPTED, RELEASED, UNAVAILABLE, CorrectPlacements, Result
+from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
+from projections.rooms.directory.events import ImportStarted
+from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.dry_run import as_sent
 from projections.rooms.planning.preview import (
@@ -58,11 +64,21 @@ class ImportTarget(NamedTuple):
     cluster: ClusterOptions
     asked_term: str | None
     since: str = ""
+    sender: Sender = Sender()
 
     @property
     def term(self) -> str:
-        """The requested term, or else the configured one."""
-        return self.config.term if self.asked_term is None else self.asked_term
+        """The requested term, or else the current one."""
+        return self.config.current_term if self.asked_term is None else self.asked_term
+
+
+class ImportRefused(CommandExit):
+    """The primary accepts nothing more of an import: a later one superseded it, or its sender lost access."""
+
+    def __init__(self, response: Res) -> None:
+        self.response = response
+        reason = "a later import for this term has replaced this one; check its results before sending this list again"
+        super().__init__(reason if response.code == SUPERSEDED else response.reason or response.status, REFUSED)
 
 
 def outcome_of(result: Result | Res) -> str:
@@ -104,6 +120,9 @@ class BulkSubmission:
         self._security: Callable[[int], SocketSecurity] = cache(
             lambda faculty_id: security_of(target.config, principals.program(faculty_id))
         )
+        self._sender = target.sender
+        self.import_id = ""
+        """The id that the import's events share. It is empty until `start` has logged it."""
         self._unanswered_count = 0
         self._change_receipts: list[Receipt | None] = []
         self._supports_hours: set[int] = set()
@@ -190,6 +209,36 @@ class BulkSubmission:
         is_stuck = self.takes_whole_week or self.moves_refused is not None or self._unanswered_count >= SILENT_MAX
         return is_stuck or (self.pauses_on_mismatch and bool(self.mismatches))
 
+    def start(self) -> int:
+        """Log the start of the import, which stops earlier imports for its term and faculties. Return the event.
+
+        Return 0 if it has already started or changes nothing, or if that needs an activation or a key. Raise like
+        `send`.
+        """
+        faculty_ids = {request.faculty_id for request in self.unresolved} | set(self.preview.changed_faculties)
+        if self.import_id or not faculty_ids or not self._target.config.logged.is_active:
+            return 0
+        self._require_keys()
+        role = self._starting_role(faculty_ids)
+        if role is None:
+            return 0
+        import_id = str(uuid4())
+        request = DirectoryRequest(import_id, ImportStarted(import_id, self._target.term, tuple(sorted(faculty_ids))))
+        with context() as sockets:
+            answer = self._ask_primary(request, role, sockets)
+        if isinstance(answer, Res) and answer.status != ACCEPTED:
+            raise CommandExit(f"could not start the import: {answer.reason or answer.status}", exit_status_of(answer))
+        self.import_id = import_id
+        return self.last_seq
+
+    def _starting_role(self, faculty_ids: Set[int]) -> Principal | None:
+        """Return the role in which to start the import, or None if only programs' keys are on this machine."""
+        config = self._target.config
+        if self._sender.key is not None or config.security != CURVE:
+            return self._operator or self._sender.key
+        faculty = principals.faculty(min(faculty_ids)) if len(faculty_ids) == 1 else None
+        return next((role for role in (self._operator, faculty) if role and has_secret(config.keys, role)), None)
+
     def send(self, *, stops_on_signals: bool = True) -> None:
         """Change and move allocations as previewed, and submit the remaining requests.
 
@@ -216,6 +265,8 @@ class BulkSubmission:
 
     def _require_keys(self) -> None:
         """Raise KeysError before anything changes if a key is missing."""
+        if self._sender.key is not None:
+            return
         for faculty_id in {request.faculty_id for request in self.unresolved}:
             self._security(faculty_id)
         if self._moves:
@@ -226,9 +277,14 @@ class BulkSubmission:
     def _principal_for(self, faculty_id: int) -> Principal:
         return self._operator or principals.faculty(faculty_id)
 
+    def _attribution_as(self, role: Principal) -> Attribution:
+        return self._sender.attribution_as(role)._replace(import_id=self.import_id)
+
     def _ask_primary(self, request: RegistrarRequest, principal: Principal, sockets: Context) -> RegistrarAnswer:
         """Send a command to the servers and return the reply. Raise CommandExit if there is none, or KeysError."""
-        answer, _ = ask_primary(self._target.config, request, principal, sockets)
+        request = attributed(request, self._attribution_as(principal))
+        answer, _ = ask_primary(self._target.config, request, self._sender.key_for(principal), sockets)
+        _require_accepted_import(answer)
         if is_unanswered(answer):
             raise CommandExit(f"no primary answered {principal}: run the same command again", UNREACHABLE)
         if "since" in ignored_fields(request, answer):
@@ -325,7 +381,15 @@ class BulkSubmission:
         self._send([self._requests[transaction_id] for transaction_id in outdated_ids], stops_on_signals)
 
     def _send(self, unresolved: Sequence[ImportedRequest], stops_on_signals: bool) -> None:
-        """Submit requests in order, sending each faculty's first one on its own."""
+        """Submit requests in order."""
+        if self._sender.client is None:
+            self._send_through_faculties(unresolved, stops_on_signals)
+        elif not self._should_halt:
+            requests = [(request.faculty_id, self._request(request)) for request in unresolved]
+            send_in_order(self._sender.client, requests, AT_ONCE_MAX, self._record)
+
+    def _send_through_faculties(self, unresolved: Sequence[ImportedRequest], stops_on_signals: bool) -> None:
+        """Submit requests to the faculty processes, sending each faculty's first one on its own."""
         config = self._target.config
         first_requests = {request.faculty_id: request for request in reversed(unresolved)}
         with context() as sockets:
@@ -359,9 +423,11 @@ class BulkSubmission:
 
     def _request(self, request: ImportedRequest) -> ProgramRequest:
         request = self._originals.get(request.transaction_id, request)
+        attribution = self._attribution_as(principals.program(request.faculty_id))
         return ProgramRequest(
             request.program, request.classrooms, request.labs, self._target.term, request.transaction_id,
             fit=as_sent(request.fit, self._since), planned=self._planned_rooms.get(request.transaction_id),
+            attribution=attribution if any(attribution) else None,
         )  # fmt: skip
 
     def _at_once_max(self, request: concurrent_requests.RequestToSend) -> int:
@@ -378,7 +444,8 @@ class BulkSubmission:
         return faculty.pattern == "async" and self._target.config.workers_for == "lbb"
 
     def _record(self, faculty_id: int, response: Res) -> bool:
-        """Record a result and return whether to continue submitting."""
+        """Record a result and return whether to continue submitting. Raise ImportRefused."""
+        _require_accepted_import(response)
         self._unanswered_count = self._unanswered_count + 1 if _is_unresolved(response) else 0
         self.results[response.transaction_id] = response
         self._progress(len(self.results))
@@ -404,6 +471,11 @@ class BulkSubmission:
                 PreviewMismatch(request, previewed_result, response, self._planned_rooms.get(response.transaction_id))
             )
         return not self._should_halt
+
+
+def _require_accepted_import(answer: RegistrarAnswer) -> None:
+    if isinstance(answer, Res) and answer.code in (SUPERSEDED, INVALID_GRANT):
+        raise ImportRefused(answer)
 
 
 def _comparable_rooms(result: Result | Res, is_amended: bool) -> tuple[object, ...]:

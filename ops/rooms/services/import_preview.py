@@ -38,8 +38,7 @@ def preview_import(
     """Plan and dry-run the requests against `state`, the state rebuilt from the log. See `ImportPreview.run`."""
     machine = state.machines[NAME]
     assert isinstance(machine, RoomsMachine)
-    faculties = {faculty.id: faculty.name for faculty in config.faculties}
-    preview = ImportPreview(machine, state.seq, time.time_ns() // 1_000, faculties)
+    preview = ImportPreview(machine, state.seq, time.time_ns() // 1_000, config.faculty_names())
     deadline_s = time.process_time() + PLANNING_LIMIT_S
     return preview.run(
         requests, term, options, lambda: time.process_time() > deadline_s, progress, earlier_preview, context

@@ -8,6 +8,7 @@ from typing import Final, Protocol
 
 from ops.rooms.services.bulk_submit import BulkSubmission
 from ops.rooms.services.preview_mismatches import MismatchCause, options_for_rest
+from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.preview import ImportOptions, ListPreview
 
 REPLANS_MAX: Final = 5
@@ -17,11 +18,25 @@ REPLANS_MAX: Final = 5
 class ImportFrontEnd(Protocol):
     """What the terminal, the pages and the API each do differently while an import is sent."""
 
+    def is_outdated(self, submission: BulkSubmission, start_seq: int) -> bool:
+        """Return `overlaps_other_import` for a history that includes event `start_seq`."""
+
     def send(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
         """Call `submission.send`, and return why its results differ from the preview."""
 
     def replan(self, options: ImportOptions, earlier: ListPreview) -> ListPreview | None:
         """Preview the import again. Return None if that is impossible, or the user does not want to continue."""
+
+
+def overlaps_other_import(history: RequestHistory, submission: BulkSubmission, start_seq: int) -> bool:
+    """Return whether another import logged events between a submission's preview and its start."""
+    if history.seq < start_seq:
+        return True
+    for seq in range(submission.preview.seq + 1, start_seq):
+        attribution = history.attribution(seq)
+        if attribution is not None and attribution.import_id:
+            return True
+    return False
 
 
 def send_import(
@@ -31,6 +46,16 @@ def send_import(
 
     With `resumes`, unanswered rows are sent again for as long as each round gets some of them answered.
     """
+    # Once this import has started, earlier ones can add nothing. But what they added since its preview would make a
+    # changed row look new, and book it twice.
+    start_seq = submission.start()
+    has_missed_events = bool(submission.preview.rows) and start_seq > submission.preview.seq + 1
+    if has_missed_events and front_end.is_outdated(submission, start_seq):
+        preview = front_end.replan(submission.preview.options, submission.preview)
+        if preview is None:
+            submission.is_halted = True
+            return
+        submission.follow(preview)
     for attempt in itertools.count(1):
         unresolved_count = len(submission.unresolved)
         causes = front_end.send(submission)

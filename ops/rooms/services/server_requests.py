@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
-from typing import overload
+import getpass
+import os
+from typing import Final, TypeVar, cast, overload
+from uuid import uuid4
 
+from es.name_validation import is_name
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.rooms.clients.operator_client import (
@@ -16,13 +20,22 @@ from nodes.rooms.clients.operator_client import (
     correction_request,
 )
 from nodes.rooms.principals import Principal
+from nodes.rooms.wire.messages import FAILED, DirectoryRequest
 from nodes.rooms.wire.older_releases import ignored_fields
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res
 from nodes.transport.curve import security_of
-from nodes.transport.sockets import Context
-from projections.rooms.commands import Answer, CorrectPlacements, Proposal, Release, Reserve
+from nodes.transport.sockets import Context, context
+from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
+from projections.rooms.commands import ACCEPTED, UNAVAILABLE, Answer, CorrectPlacements, Proposal, Release, Reserve
+from projections.rooms.directory.events import DirectoryChange
+from projections.rooms.domain.attribution import COMMAND, Attribution
 from projections.rooms.domain.limits import HOLD_MS_MAX
 from projections.rooms.history.store import RequestHistory
+
+OPERATOR: Final = Principal("operator", "local")
+"""The default principal for commands run on this machine. `init` and `up` create its keys."""
+
+_Message = TypeVar("_Message", bound=Request | ProgramRequest)
 
 
 @overload
@@ -54,8 +67,11 @@ def ask_primary(
 ) -> tuple[ServerAnswer, int]:
     """Send a request with the key of `principal`; return the reply and the elapsed time in µs. Raises KeysError.
 
-    A timeout yields status UNKNOWN. Without `allow_list`, all public keys are read from disk.
+    An operator's request names the user's account. A timeout yields status UNKNOWN. Without `allow_list`, all public
+    keys are read from disk.
     """
+    if principal.kind == "operator":
+        request = attributed(request, command_user())
     servers = {server.name: server.requests for server in config.servers}
     security = security_of(config, principal, allow_list)
     reply = ask_servers(servers, request, config.timing.answer_ms * 1_000, context=sockets, security=security)
@@ -64,8 +80,36 @@ def ask_primary(
     return reply.proposal if isinstance(reply, ProposalReply) else reply.answer, reply.elapsed_us
 
 
+def change_directory(config: ClusterConfig, change: DirectoryChange, operator: Principal, purpose: str) -> None:
+    """Send a command's change of the directory. Raises KeysError, or CommandExit("could not `purpose`")."""
+    with context() as sockets:
+        answer, _ = ask_primary(config, DirectoryRequest(str(uuid4()), change), operator, sockets)
+    if isinstance(answer, Res) and answer.status != ACCEPTED:
+        raise CommandExit(f"could not {purpose}: {answer.reason or answer.status}", exit_status_of(answer))
+
+
+def command_user() -> Attribution:
+    """Return the account that runs this command, or that ran `sudo` for it."""
+    try:
+        name = os.environ.get("SUDO_USER") or getpass.getuser()
+    except (KeyError, OSError):  # a container may run under an id without a name
+        return Attribution()
+    return Attribution(name, COMMAND) if is_name(name) else Attribution()
+
+
+def attributed(request: _Message, attribution: Attribution) -> _Message:
+    """Return the request with the fields of `attribution` that it does not have yet."""
+    pairs = zip(request.attribution or Attribution(), attribution, strict=True)
+    merged = Attribution(*(own or added for own, added in pairs))
+    return cast(_Message, request._replace(attribution=merged)) if any(merged) else request
+
+
 def is_unanswered(answer: ServerAnswer) -> bool:
     return isinstance(answer, Res) and answer.status == UNKNOWN
+
+
+def exit_status_of(refusal: Res) -> int:
+    return UNREACHABLE if refusal.status in (UNAVAILABLE, UNKNOWN) and refusal.code != FAILED else REFUSED
 
 
 def known_program_id(history: RequestHistory, faculty_id: int, program: str) -> int | None:
@@ -86,10 +130,10 @@ def hold_request(config: ClusterConfig, faculty_id: int, program_id: int, reques
     return Reserve(
         request.transaction_id or "",
         faculty_id,
-        config.faculty(faculty_id).name,
+        config.faculty_names()[faculty_id],
         program_id,
         request.program,
-        config.term if request.term is None else request.term,
+        config.current_term if request.term is None else request.term,
         request.classrooms,
         request.labs,
         request.partial,
@@ -97,6 +141,16 @@ def hold_request(config: ClusterConfig, faculty_id: int, program_id: int, reques
         request.checks,
         HOLD_MS_MAX,
     )
+
+
+def ask_as_operator(
+    config: ClusterConfig, faculty_id: int, request: ProgramRequest, sockets: Context
+) -> tuple[Res, int]:
+    """Request rooms for a faculty that has no process. Return and raise like `ask_primary`."""
+    reserve = hold_request(config, faculty_id, 0, request)._replace(hold_ms=None, accept=True, by_name=True)
+    response, elapsed_us = ask_primary(config, reserve, OPERATOR, sockets)
+    assert not isinstance(response, Proposal), "the proposal was accepted in advance"
+    return response, elapsed_us
 
 
 def request_of(command: CorrectPlacements | Release) -> RegistrarRequest:

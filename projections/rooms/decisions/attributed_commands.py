@@ -64,6 +64,9 @@ def _is_usable(grant: Grant, now_us: int) -> bool:
 def _is_within_scope(directory: Directory, grant: Grant, role: str, command: Any) -> bool:
     if isinstance(command, ChangeDirectory) and not isinstance(command.change, ImportStarted):
         return grant.is_for_operator or _needs_no_operator(directory, grant, command)
+    if isinstance(command, ChangeDirectory) and isinstance(command.change, ImportStarted) and not role:
+        # Whoever may request rooms for each of the faculties may import for them.
+        return all(f"program:{faculty_id}/*" in grant.principals for faculty_id in command.change.faculty_ids)
     if role in grant.principals:
         return True
     if is_operator(role):

@@ -67,7 +67,7 @@ async def list_requests(call: Call, parameters: RequestFilters) -> RequestPage:
     """List requests and their current results, newest first."""
     api, faculty, limit = call.api, parameters.faculty, parameters.limit
     search = api.follower.requests.search
-    if faculty is not None and faculty not in (*api.history.faculties, *(entry.id for entry in api.config.faculties)):
+    if faculty is not None and faculty not in (*api.history.faculties, *api.config.faculty_names()):
         raise not_found("faculty", faculty)
     matches = search(
         faculty_ids=None if faculty is None else [faculty], program=parameters.program,

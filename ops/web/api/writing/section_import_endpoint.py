@@ -102,7 +102,7 @@ class RunningImports:
         try:
             if job.is_preview:
                 return await job.run()
-            # Two versions of a row that are planned at the same time would both count as new, and get two rooms.
+            # Taking turns spares an import from being superseded by the next one through this interface.
             async with self._term_locks[job.term]:
                 try:
                     return await job.run()

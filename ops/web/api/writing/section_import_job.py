@@ -9,7 +9,7 @@ from starlette.concurrency import run_in_threadpool
 
 from nodes.rooms import principals
 from nodes.rooms.wire.messages import FAILED, Res
-from ops.rooms.services.bulk_submit import BulkSubmission, ImportTarget
+from ops.rooms.services.bulk_submit import BulkSubmission, ImportRefused, ImportTarget
 from ops.rooms.services.import_results import ImportReport
 from ops.rooms.services.submit import FOR_WHOLE_WEEK
 from ops.rooms.services.term_for_import import stored_receipts, term_details
@@ -17,14 +17,15 @@ from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
 from ops.text.translations import texts_of
 from ops.web.api.handler_context import Call
-from ops.web.api.problems import ApiError, forbidden, unavailable
+from ops.web.api.problems import ApiError, forbidden, unauthorized, unavailable
 from ops.web.api.writing.replies import refusal, wait_until_readable
 from ops.web.api.writing.section_list_parser import Section, parse_list
 from ops.web.api.writing.section_results import ImportResult, import_result
-from ops.web.rooms.actions.commands import operator_of
+from ops.web.rooms.actions.commands import operator_of, sender_for
 from ops.web.rooms.actions.import_sender import ImportSender
 from ops.web.rooms.actions.imports import ImportJob, changeable_faculties, may_replace
 from projections.rooms.commands import ACK_TIMEOUT, LIMIT_REACHED, UNAVAILABLE
+from projections.rooms.directory.commands import INVALID_GRANT
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.preview import ImportOptions, ListPreview
 
@@ -91,11 +92,16 @@ class SectionImport(NamedTuple):
         """Send the planned requests until all have a final result."""
         api, operator = self.call.api, operator_of(self.call.person)
         self.call.record("sent a list of requests", term=self.term, requests=len(job.requests))
-        target = ImportTarget(api.config, ClusterOptions(api.directory), self.term)
+        own_sender = sender_for(api.config, api.follower, self.call.person)
+        target = ImportTarget(api.config, ClusterOptions(api.directory), self.term, sender=own_sender)
         submission = job.submission = BulkSubmission(job.requests, target, job.preview, operator=operator)
         sender = ImportSender(job, api.config, api.follower, self._require_permission)
         try:
             await run_in_threadpool(sender.run, is_unattended=True)
+        except ImportRefused as error:
+            if error.response.code == INVALID_GRANT:
+                raise unauthorized() from None
+            raise ApiError(409, str(error), code=error.response.code) from None
         except CommandExit as error:
             raise unavailable(str(error).removesuffix(": run the same command again")) from None
         # The results of unchanged rows come from the preview, which can be ahead of the read model.

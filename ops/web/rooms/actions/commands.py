@@ -1,10 +1,11 @@
-"""Send users' commands to the cluster, as an ordinary client with the user's own key, and check their permissions."""
+"""Send users' commands to the cluster, and check their permissions."""
 
 from __future__ import annotations
 
 import asyncio
 import threading
 from collections.abc import Callable, Hashable, Iterable, Sequence
+from functools import partial
 from typing import Any, Final, TypeVar
 
 from starlette.datastructures import FormData
@@ -13,18 +14,21 @@ from starlette.exceptions import HTTPException
 from nodes.config.cluster import CURVE, ClusterConfig
 from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.rooms import principals
-from nodes.rooms.clients.operator_client import RegistrarRequest
+from nodes.rooms.clients.operator_client import RegistrarRequest, Request, ServerAnswer
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.schema import PlacementsRequest, ProgramRequest, RegistrarAnswer, Res
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, context
-from ops.rooms.services.server_requests import ask_primary, is_unanswered
+from ops.cluster.grants.model import GrantRefused
+from ops.rooms.services.sender import Sender
+from ops.rooms.services.server_requests import ask_primary, attributed, is_unanswered
 from ops.rooms.services.submit import ask_faculty
 from ops.web.authentication import SignedInUser
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.room_map import RoomCell
 from projections.rooms.commands import INVALID, Answer, CorrectPlacements, Proposal, Reserve
 from projections.rooms.decisions.requested_changes import PLACEMENT_CHANGES_MAX
+from projections.rooms.directory.commands import INVALID_GRANT
 from projections.rooms.history.store import CONFIRMED, HELD
 from projections.rooms.queries.placements import RoomClosure
 from projections.rooms.queries.requests import RequestLifecycle
@@ -110,11 +114,20 @@ async def wait_for_number(
     return find_number()
 
 
+def sender_for(config: ClusterConfig, follower: LogFollower, person: SignedInUser | None) -> Sender:
+    """Return how to send for a user: under the web key or, until the activation, the user's own. Raises KeysError."""
+    if not config.logged.is_active:
+        return Sender()
+    assert person is not None, "only a signed-in person can send a command"
+    return Sender(follower.primary.principal, person.attribution, follower.primary.connect())
+
+
 class CommandSender:
     """Send commands to the cluster without blocking the event loop.
 
-    Each command has its own thread and socket. All share one ZeroMQ context, which is created on first use. `wait_s`
-    is how long to wait for a reply, if that should be longer than a page waits.
+    Requests for rooms use the interface's `DirectClient`. Every other command has its own thread and socket, in one
+    ZeroMQ context that is created on first use. `wait_s` is how long to wait for a reply, if that should be longer than
+    a page waits.
     """
 
     def __init__(self, config: ClusterConfig, follower: LogFollower, wait_s: float = 0.0) -> None:
@@ -127,19 +140,26 @@ class CommandSender:
     async def ask(
         self, faculty_id: int, request: ProgramRequest, on_start: Callable[[], None], person: SignedInUser | None
     ) -> Res | None:
-        """Send a program's request to its faculty and return the result.
+        """Send a request for rooms and return the result.
 
         None means that the result is not known yet; retry with the same transaction id. `on_start` is called before the
-        request is sent. Raises KeysError, or any exception from `on_start`.
+        request is sent. Raises KeysError, GrantRefused, or any exception from `on_start`.
         """
+        sender, role = sender_for(self._config, self._follower, person), principals.program(faculty_id)
+        request = attributed(request, sender.attribution_as(role))
 
-        def send(sockets: Context) -> Res:
-            security = security_of(self._config, principals.program(faculty_id), self._allow_list)
+        def ask_faculty_process(sockets: Context) -> Res:
+            security = security_of(self._config, role, self._allow_list)
             endpoint, answer_ms = self._config.faculty(faculty_id).endpoint, self._config.timing.answer_ms
             response, _ = ask_faculty(request, faculty_id, endpoint, answer_ms, security, sockets)
             return response
 
-        return await self._send_once((faculty_id, request), send, on_start)
+        def start() -> asyncio.Future[Res]:
+            if sender.client is None:
+                return self._start_thread(ask_faculty_process)
+            return asyncio.wrap_future(sender.client.submit(faculty_id, request))
+
+        return await self._send_once((faculty_id, request), start, on_start)
 
     async def settle(
         self, principal: Principal, request: RegistrarRequest, on_start: Callable[[], None], person: SignedInUser | None
@@ -150,12 +170,8 @@ class CommandSender:
         """
         if isinstance(request, PlacementsRequest) and (refusal := too_large(request)):
             return refusal
-
-        def send(sockets: Context) -> RegistrarAnswer | None:
-            answer, _ = ask_primary(self._config, request, principal, sockets, self._allow_list)
-            return None if is_unanswered(answer) else answer
-
-        answer = await self._send_once((principal, request), send, on_start, SETTLE_PATIENCE_S)
+        answer = await self._ask_primary(principal, request, on_start, person, SETTLE_PATIENCE_S)
+        assert not isinstance(answer, Proposal), "only a request for rooms gets a proposal"
         if answer is not None and answer.receipt is not None:
             await self._follower.reads(answer.receipt.seq)
         return answer
@@ -167,27 +183,46 @@ class CommandSender:
 
         Return the reply, or None if it is not known yet.
         """
+        reply = await self._ask_primary(principals.faculty(faculty_id), request, on_start, person, PATIENCE_S)
+        assert reply is None or isinstance(reply, Proposal | Res)
+        return reply
 
-        def send(sockets: Context) -> Proposal | Res | None:
-            answer, _ = ask_primary(self._config, request, principals.faculty(faculty_id), sockets, self._allow_list)
+    async def _ask_primary(
+        self,
+        role: Principal,
+        request: Request,
+        on_start: Callable[[], None],
+        person: SignedInUser | None,
+        wait_s: float,
+    ) -> ServerAnswer | None:
+        sender = sender_for(self._config, self._follower, person)
+        request = attributed(request, sender.attribution_as(role))
+
+        def send(sockets: Context) -> ServerAnswer | None:
+            answer, _ = ask_primary(self._config, request, sender.key_for(role), sockets, self._allow_list)
             return None if is_unanswered(answer) else answer
 
-        return await self._send_once((faculty_id, request), send, on_start)
+        return await self._send_once((role, request), partial(self._start_thread, send), on_start, wait_s)
 
     async def _send_once(
-        self, key: Hashable, send: Callable[[Context], Result], on_start: Callable[[], None], wait_s: float = PATIENCE_S
+        self,
+        key: Hashable,
+        start: Callable[[], asyncio.Future[Result]],
+        on_start: Callable[[], None],
+        wait_s: float = PATIENCE_S,
     ) -> Result | None:
         """Start a command unless an identical one is in flight, and wait up to `wait_s` for its reply."""
         if key not in self._in_flight:
             if len(self._in_flight) >= AT_ONCE:
                 return None
             on_start()
-            self._refresh_allow_list()
-            self._in_flight[key] = self._start_thread(send)
+            self._in_flight[key] = start()
             self._in_flight[key].add_done_callback(lambda _: self._in_flight.pop(key))
         answer: asyncio.Future[Result] = self._in_flight[key]
         await asyncio.wait([answer], timeout=max(wait_s, self._wait_s))
         reply = answer.result() if answer.done() else None
+        if isinstance(reply, Res) and reply.code == INVALID_GRANT:
+            raise GrantRefused
         if isinstance(reply, RegistrarAnswer):
             self._follower.note_receipt(reply.receipt)
         return reply
@@ -200,6 +235,7 @@ class CommandSender:
             self._allow_list = AllowListWatcher(self._config.keys)
 
     def _start_thread(self, send: Callable[[Context], Result]) -> asyncio.Future[Result]:
+        self._refresh_allow_list()
         loop = asyncio.get_running_loop()
         answer: asyncio.Future[Result] = loop.create_future()
         self._context = sockets = self._context or context()

@@ -8,7 +8,7 @@ from typing import Final
 
 from nodes.config.cluster import ClusterConfig
 from ops.rooms.services.bulk_submit import BulkSubmission
-from ops.rooms.services.import_sending import send_import
+from ops.rooms.services.import_sending import overlaps_other_import, send_import
 from ops.rooms.services.preview_mismatches import MismatchCause, cause_of
 from ops.web.rooms.actions.imports import ImportJob
 from ops.web.rooms.live.log_follower import LogFollower
@@ -35,6 +35,17 @@ class ImportSender:
         """Send the job's submission. Raises CommandExit, EsError or OSError."""
         assert self._job.submission is not None
         send_import(self._job.submission, self, is_unattended=is_unattended, resumes=True)
+
+    def is_outdated(self, submission: BulkSubmission, start_seq: int) -> bool:
+        async def check() -> bool:
+            self._follower.note_receipt(submission.last_receipt)
+            await self._follower.reads(start_seq)
+            self._job.was_outdated = overlaps_other_import(self._follower.history, submission, start_seq)
+            if self._job.was_outdated:
+                self._job.note_history(self._follower.history)
+            return self._job.was_outdated
+
+        return asyncio.run_coroutine_threadsafe(check(), self._loop).result(FOLLOWER_WAIT_S)
 
     def send(self, submission: BulkSubmission) -> Sequence[MismatchCause]:
         submission.send(stops_on_signals=False)

@@ -68,6 +68,7 @@ class ImportJob:
     - `refusal`: why the servers refused the changes of an earlier preview
     - `was_outdated`: whether the preview replaces one that the user confirmed, and that could no longer be sent
     - `error`: the error that stopped the sending
+    - `refused`: its code, if the primary accepts nothing more of this submission
     - `file`: the uploaded file, until it is stored for download as `stored_key` or storing fails with `store_error`
     """
 
@@ -89,6 +90,7 @@ class ImportJob:
     refusal: str | None = None
     was_outdated: bool = False
     error: str | None = None
+    refused: str | None = None
     review: FileReview | None = None
     unknown: UnknownFaculties | None = None
     file: ImportFile | None = None
@@ -126,7 +128,7 @@ class ImportJob:
         self.context = self.context._replace(unclear=unclear_names(self.parsed_file))
         self.note_history(history)
         self.planning, self.submission, self.error = PlanningProgress(), None, None
-        self.differences, self.refusal, self.was_outdated = [], None, False
+        self.differences, self.refusal, self.refused, self.was_outdated = [], None, None, False
         self._previewed.clear()
         await run_in_threadpool(_preview_slots.acquire)
         threading.Thread(target=self._finish_refresh, args=(config, earlier_preview), daemon=True).start()
@@ -200,9 +202,9 @@ class ImportJob:
 def own_faculties(config: ClusterConfig, person: SignedInUser | None) -> dict[int, str]:
     """Return the names, by id, of the faculties for which the user may request rooms."""
     return {
-        faculty.id: faculty.name
-        for faculty in config.faculties
-        if person and person.may_be(principals.program(faculty.id))
+        faculty_id: name
+        for faculty_id, name in config.faculty_names().items()
+        if person and person.may_be(principals.program(faculty_id))
     }
 
 

@@ -2,24 +2,23 @@
 
 from __future__ import annotations
 
-import threading
-from collections.abc import Callable, Collection, Mapping, Sequence
-from pathlib import Path
+from collections.abc import Callable, Collection, Mapping
+from functools import partial
+from uuid import uuid4
 
-from es.errors import EsError
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import RequestImport
-from nodes.rooms.principals import Principal
-from ops.cluster.faculties.watcher import FacultyWatcher
-from ops.rooms.services.new_faculties import add_faculties, offer_faculties
-from ops.terminal.options import ClusterOptions
-
-_adding = threading.Lock()
-"""Makes the second request of a double click wait for the first, and then find nothing left to add."""
+from nodes.rooms.wire.messages import DirectoryRequest
+from nodes.rooms.wire.schema import Res
+from ops.rooms.services.new_faculties import offer_faculties
+from ops.web.authentication import SignedInUser, UserSessions
+from ops.web.rooms.actions.commands import CommandSender, operator_of
+from ops.web.rooms.live.log_follower import LogFollower
+from projections.rooms.commands import ACCEPTED
 
 
 class UnknownFaculties:
-    """The unknown faculties of an uploaded file. Its methods block, so call them in a worker thread.
+    """The unknown faculties of an uploaded file.
 
     `read` parses the file with the given faculty names. `error` says why the last attempt to add them failed.
     """
@@ -27,36 +26,36 @@ class UnknownFaculties:
     def __init__(
         self,
         config: ClusterConfig,
-        directory: Path,
+        follower: LogFollower,
         parsed_file: RequestImport,
         read: Callable[[Mapping[int, str]], RequestImport],
     ) -> None:
-        self._config, self._cluster, self._read = config, ClusterOptions(directory), read
+        self._config, self._follower, self._read = config, follower, read
         self._unknown_names = parsed_file.unknown_faculties
-        self.offer = offer_faculties(self._cluster, config, self._unknown_names)
+        self.offer = offer_faculties(config, list(follower.history.faculties), self._unknown_names)
         self.error: str | None = None
 
     def __bool__(self) -> bool:
         return bool(self.offer.names or self.offer.typos)
 
-    def add(self, operator: Principal, confirmed_names: Collection[str]) -> Sequence[str] | None:
-        """Create the offered faculties and the `confirmed_names` typos. Return their names, or None on failure."""
-        with _adding:
-            offer = offer_faculties(self._cluster, self._config, self._unknown_names, confirmed_names)
-            self.error = None
-            if offer.steps is not None:
-                self.offer = offer
-                return None
-            try:
-                if offer.names:
-                    add_faculties(self._cluster, self._config, offer, operator)
-                    FacultyWatcher(self._config, self._cluster.directory).refresh()
-            except EsError as error:
-                self.error = str(error)
-                return None
-            return offer.names
+    async def add(
+        self, commands: CommandSender, person: SignedInUser, confirmed_names: Collection[str], people: UserSessions
+    ) -> bool:
+        """Add the offered faculties and the `confirmed_names` typos, as an operator. Return whether that succeeded."""
+        operator = operator_of(person)
+        assert operator is not None
+        offer = offer_faculties(self._config, self._follower.history.faculties, self._unknown_names, confirmed_names)
+        self.error = offer.error
+        if offer.can_add:
+            note = partial(people.note, person, "added faculties", faculties=offer.names)
+            answer = await commands.settle(operator, DirectoryRequest(str(uuid4()), offer.change), note, person)
+            if answer is None:
+                self.error = "no primary answered"
+            elif isinstance(answer, Res) and answer.status != ACCEPTED:
+                self.error = answer.reason or answer.status
+        return self.error is None
 
     def read_again(self) -> tuple[RequestImport, UnknownFaculties | None]:
-        """Parse the file with the cluster's current faculties. Also return those that are still unknown."""
+        """Parse the file with the cluster's current faculties, and return those that are still unknown. Blocks."""
         parsed_file = self._read(self._config.faculty_names())
-        return parsed_file, UnknownFaculties(self._config, self._cluster.directory, parsed_file, self._read) or None
+        return parsed_file, UnknownFaculties(self._config, self._follower, parsed_file, self._read) or None

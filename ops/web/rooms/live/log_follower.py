@@ -24,6 +24,7 @@ from nodes.rooms.wire.messages import Receipt
 from ops.log.follow import CommittedEvent
 from ops.log.subprocess_reader import SubprocessIterator, SubprocessKilled
 from ops.log.update_stream import LogUpdate, stream_updates
+from ops.rooms.services.logged_settings import settings_in
 from ops.terminal.exit_codes import CommandExit
 from ops.web.rooms.live.primary_link import PrimaryLink
 from projections.rooms.history.store import RequestHistory
@@ -104,6 +105,7 @@ class LogFollower:
         self._config, self._servers = config, config.servers
         self.primary = PrimaryLink(config, interface_name or config.servers[0].name)
         self.history = _newest_snapshot(config)
+        config.adopt(settings_in(self.history))
         self._begins_after = self.history.head
         self.campus = RoomStatusQuery(self.history)
         self.requests = RequestQuery(self.history)
@@ -267,6 +269,7 @@ class LogFollower:
         if update.is_all and update.end_seq >= self.history.seq and self._unknown_event_error is None:
             self._live_s, self._live_us = time.monotonic(), time.time_ns() // 1_000
         if self.history.seq > known_seq:
+            self._config.adopt(settings_in(self.history))
             self._on_change(self._change_after(known_seq))
             self._applied.set()
             self._applied.clear()

@@ -22,7 +22,7 @@ from es.name_validation import clean_text, is_name
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.requests import read_requests
-from ops.rooms.services.bulk_submit import BulkSubmission, ImportTarget
+from ops.rooms.services.bulk_submit import BulkSubmission, ImportRefused, ImportTarget
 from ops.rooms.services.term_for_import import corrected_since, term_details
 from ops.rooms.services.write_back import ReadOptions
 from ops.terminal.exit_codes import CommandExit
@@ -30,7 +30,7 @@ from ops.terminal.options import ClusterOptions
 from ops.terminal.time_zone import today
 from ops.web.authentication import SignedInUser, UserSessions
 from ops.web.forms import form_of
-from ops.web.rooms.actions.commands import operator_of
+from ops.web.rooms.actions.commands import CommandSender, operator_of, sender_for
 from ops.web.rooms.actions.import_archive import FileStore, ImportFile
 from ops.web.rooms.actions.import_sender import ImportSender
 from ops.web.rooms.actions.imports import PREVIEW_WAIT_S, ImportJob, changeable_faculties, may_replace, own_faculties
@@ -64,7 +64,7 @@ def _forbidden_faculties(job: ImportJob, config: ClusterConfig, person: SignedIn
     """Return the names of the file's faculties for which the user may not request rooms."""
     allowed_faculties = own_faculties(config, person)
     faculty_ids = dict.fromkeys(request.faculty_id for request in job.requests)
-    return [config.faculty(faculty_id).name for faculty_id in faculty_ids if faculty_id not in allowed_faculties]
+    return [config.faculty_names()[faculty_id] for faculty_id in faculty_ids if faculty_id not in allowed_faculties]
 
 
 def routes(
@@ -97,6 +97,7 @@ class _ImportPages:
     ) -> None:
         self._config, self._directory, self._follower = config, directory, follower
         self._map_builder, self._uploads = map_builder, uploads
+        self._commands = CommandSender(config, follower)
         self.chooser = ColumnChooser(REQUEST_FILES, self._faculty_choices)
 
     async def form(self, request: Request, status: int = 200, **values: object) -> Response:
@@ -144,7 +145,7 @@ class _ImportPages:
             file.data, ReadOptions(faculty_id, file.columns, file.sheets, first_day, apart, file.duration)
         )
         if parsed_file.unknown_faculties:
-            job.unknown = await run_in_threadpool(UnknownFaculties, self._config, self._directory, parsed_file, read)
+            job.unknown = await run_in_threadpool(UnknownFaculties, self._config, self._follower, parsed_file, read)
         return await self._start_preview(request, job)
 
     async def _start_preview(self, request: Request, job: ImportJob) -> Response:
@@ -161,11 +162,8 @@ class _ImportPages:
         if person is None or operator is None:
             raise HTTPException(403)
         confirmed_names = list(map(str, (await form_of(request)).getlist("confirmada")))
-        added_names = await run_in_threadpool(job.unknown.add, operator, confirmed_names)
-        if added_names is None:
+        if not await job.unknown.add(self._commands, person, confirmed_names, request.state.people):
             return RedirectResponse(f"{PATH}/{key}", 303)
-        if added_names:
-            request.state.people.note(person, "added faculties", faculties=added_names)
         parsed_file, unknown_faculties = await run_in_threadpool(job.unknown.read_again)
         review = job.review and job.review._replace(notes=parsed_file.notes)
         new_job = ImportJob(job.name, job.term, parsed_file, review=review, unknown=unknown_faculties, file=job.file)
@@ -223,6 +221,7 @@ class _ImportPages:
         if job.planning is not None or job.is_sending or fields.get("vista", str(job.version)) != str(job.version):
             return RedirectResponse(request.url.path, 303)  # the user has not seen the current preview
         is_interrupted = job.submission is not None and not job.submission.is_complete and job.error is None
+        is_interrupted |= job.refused is not None  # it can continue only as a new import
         if is_interrupted or (job.submission is None and _apply_choices(job, fields, person)):
             await self._refresh(job, person)
         elif (job.submission is None or job.error is not None) and job.exceeded is None:
@@ -254,7 +253,10 @@ class _ImportPages:
         sessions: UserSessions = request.state.people
         sessions.note(person, "sent a list of requests", term=job.term, requests=len(job.requests))
         if job.submission is None:
-            target = ImportTarget(self._config, ClusterOptions(self._directory), job.term, job.options.since)
+            own_sender = sender_for(self._config, self._follower, person)
+            target = ImportTarget(
+                self._config, ClusterOptions(self._directory), job.term, job.options.since, own_sender
+            )
             job.submission = BulkSubmission(job.requests, target, preview, operator=operator)
         job.is_sending, job.error, job.refusal, job.differences, job.was_outdated = True, None, None, [], False
         sender = ImportSender(job, self._config, self._follower, approve=lambda _preview: False)
@@ -311,6 +313,8 @@ def _send(job: ImportJob, sender: ImportSender) -> None:
     """Submit an import's requests in a background thread. Errors are stored in the job."""
     try:
         sender.run(is_unattended=False)
+    except ImportRefused as error:
+        job.error, job.refused = str(error), error.response.code
     except (EsError, OSError, CommandExit) as error:
         job.error = str(error)
     finally:

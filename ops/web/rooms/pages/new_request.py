@@ -196,9 +196,9 @@ def routes(
 def bookable_faculties(person: SignedInUser | None, config: ClusterConfig, history: RequestHistory) -> dict[int, str]:
     """Return the names of the faculties for which the user may request rooms, by id."""
     names = {
-        faculty.id: faculty.name
-        for faculty in config.faculties
-        if person is not None and person.may_be(principals.program(faculty.id))
+        faculty_id: name
+        for faculty_id, name in config.faculty_names().items()
+        if person is not None and person.may_be(principals.program(faculty_id))
     }
     return ordered_faculties(names, history)
 

@@ -1,4 +1,4 @@
-"""/periodos: list, open and close terms, and replace their room lists."""
+"""/periodos: list, open, choose and close terms, and replace their room lists."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from starlette.routing import BaseRoute, Route
 from es.name_validation import clean_text, name_fault
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.imports.rooms import RoomImport, read_rooms
+from nodes.rooms.wire.messages import DirectoryRequest
 from nodes.rooms.wire.schema import CloseRequest, OpenRequest, Res
 from ops.text.dates import range_in_words
 from ops.text.diagnostics import diagnostics_in_words
@@ -33,6 +34,8 @@ from ops.web.rooms.views.localization import held, refused, refused_at, sheets_i
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
+from projections.rooms.commands import ACCEPTED
+from projections.rooms.directory.events import CurrentTermChosen
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.catalog_preview import losing_requests, preview_of
@@ -87,6 +90,9 @@ def routes(
             terms=term_rows,
             date_range=partial(range_in_words, translate=texts_in(request)),
             usual=map_builder.default_term,
+            choices=[row.name for row in term_rows if row.state != "closed"]
+            if follower.history.directory.is_active
+            else [],
             is_sample=map_builder.has_sample_rooms(map_builder.default_term),
             is_operator=operator_of(person_of(request)) is not None,
             **context,
@@ -179,8 +185,22 @@ def routes(
             return refused_at(str(url), answer, texts_in(request))
         return RedirectResponse(PATH, 303)
 
+    async def choose_current(request: Request) -> Response:
+        form, person = await form_of(request), person_of(request)
+        name, operator = str(form.get("periodo", "")), operator_of(person)
+        if operator is None or person is None:
+            raise HTTPException(403)
+        if name not in map_builder.terms():
+            raise HTTPException(404, texts_in(request)("rooms.no_term", term=name))
+        note = partial(request.state.people.note, person, "chose the current term", term=name)
+        answer = await sender.settle(operator, DirectoryRequest(str(uuid4()), CurrentTermChosen(name)), note, person)
+        if answer is None or (isinstance(answer, Res) and answer.status != ACCEPTED):
+            return refused_at(PATH, answer, texts_in(request))
+        return RedirectResponse(PATH, 303)
+
     return [
         Route(PATH, terms),
+        Route(f"{PATH}/actual", choose_current, methods=["POST"]),
         Route(f"{PATH}/lista", terms),  # reached by a login or language switch on the upload error page
         Route(f"{PATH}/lista", upload_list, methods=["POST"]),
         Route(PATH + "/lista/{key}", preview),

@@ -119,7 +119,7 @@ class RoomMapBuilder:
     def __init__(self, follower: LogFollower, config: ClusterConfig) -> None:
         """Load the configured catalog. Raises ConfigError."""
         self._follower = follower
-        self._configured = (config.term, *(config.terms or ()))
+        self._config = config
         self._catalog = configured_catalog(config)
         self._calendars = configured_calendars(config)
         self._displayed_terms: set[str] = set()
@@ -129,8 +129,12 @@ class RoomMapBuilder:
         self._availability = lru_cache(_CACHED_MAX)(lambda term, _newest: Availability.of(follower.history, term))
 
     @property
+    def _configured(self) -> tuple[str, ...]:
+        return (self._config.current_term, self._config.term, *(self._config.terms or ()))
+
+    @property
     def default_term(self) -> str:
-        """The default term: the configured term or, if that is closed, the newest open term."""
+        """The default term: the current term or, if that is closed, the newest open term."""
         opened, configured_term = self._follower.history.terms, self._configured[0]
         if configured_term not in opened or opened[configured_term].closed_seq is None:
             return configured_term

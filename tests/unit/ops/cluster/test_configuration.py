@@ -22,7 +22,6 @@ from nodes.config.file import render
 from nodes.replication import witness_state_file
 from nodes.replication.datadir import register_path
 from nodes.rooms.faculty.io_shell import settings_of
-from ops.cluster.faculties.planning import plan_faculties
 from ops.cluster.prometheus.command import listen_port as prometheus_port
 from ops.config import directory as cluster_dir
 from ops.config.directory import is_on_trial, prepare, run_directory, term_on, write_whole
@@ -209,7 +208,7 @@ def test_new_clusters_default_to_async_and_older_clusters_alternate_patterns(tmp
 def test_only_async_faculties_of_new_clusters_use_one_round_trip(tmp_path: Path) -> None:
     def in_effect(name: str, **options: Any) -> list[bool]:
         config = prepare(tmp_path / name, overrides={}, **options)
-        added = plan_faculties(["Law"], config, config, tmp_path / name).added
+        added = [cluster_dir.additional_faculty(config, tmp_path / name, len(config.faculties) + 1, None)]
         return [settings_of(config, faculty).one_round_trip for faculty in (*config.faculties, *added)]
 
     assert in_effect("new", faculties=2) == [True] * 3

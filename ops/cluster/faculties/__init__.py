@@ -1,1 +1,0 @@
-"""Add faculties to a running cluster."""

@@ -1,0 +1,126 @@
+"""`aulario upgrade finish`: activate the features that older releases cannot read."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import closing
+from typing import Final
+
+import click
+
+from nodes.config.cluster import CURVE, ROOMS, ClusterConfig
+from nodes.config.web_interfaces import web_interfaces
+from nodes.keys.key_management import make_missing, not_let_in
+from nodes.keys.public_keys import allowed_directory, file_name
+from nodes.keys.secret_keys import load_secret
+from nodes.process.version import version
+from nodes.rooms import principals
+from nodes.rooms.direct_client import DirectClient
+from nodes.rooms.key_provisioning import web_principals
+from nodes.rooms.principals import Principal
+from ops.cluster.status_polling import fetch_status, process_names
+from ops.config.local_servers import is_local
+from ops.config.web_address import local_interface
+from ops.rooms.operator_requests import as_option
+from ops.rooms.services.logged_settings import ask_for_settings
+from ops.rooms.services.server_requests import change_directory
+from ops.terminal.exit_codes import REFUSED, UNREACHABLE, USAGE, CommandExit
+from ops.terminal.options import ClusterOptions, cluster_options
+from ops.terminal.wrapping import echo
+from projections.rooms.directory.events import DirectoryActivated
+
+CONNECT_WITHIN_S: Final = 5.0
+POLL_S: Final = 0.05
+
+
+@click.group()
+def upgrade() -> None:
+    """Finish an upgrade from an older release.
+
+    \b
+    Example:
+      aulario upgrade finish --dir cluster
+    """
+
+
+@upgrade.command()
+@as_option
+@cluster_options
+def finish(principal: Principal, cluster: ClusterOptions) -> None:
+    """Activate the cluster once every process runs this version. Requires an operator's key.
+
+    From then on the log records sign-in links, tokens, feeds, added faculties, the current term and who acted, and
+    older releases cannot read it. `aulario up` does this by itself for a cluster on one machine.
+
+    Run it on a server's machine. It creates the key of that machine's web interface, and stops if the other servers do
+    not allow that key yet. It is safe to repeat, and on another server's machine it then only creates the key.
+
+    Exit status 0 if the cluster is activated, 1 if a step is missing, 3 if a server was not reached.
+
+    \b
+    Example:
+      aulario upgrade finish --dir cluster
+    """
+    config = cluster.configuration()
+    if config.application != ROOMS:
+        raise CommandExit("a messenger needs no activation", USAGE)
+    _require_current_versions(config)
+    settings = ask_for_settings(config)
+    was_active = settings is not None and settings.is_active
+    if config.security == CURVE:
+        problems = list(_set_up_web_keys(config))
+        if problems:
+            outcome = "this machine's web interface is not ready" if was_active else "the cluster was not activated"
+            raise CommandExit(f"{outcome}: {'; '.join(problems)}", REFUSED)
+    if not was_active:
+        change_directory(config, DirectoryActivated(), principal, "activate the cluster")
+    click.echo("The cluster was already activated." if was_active else "The cluster is activated.")
+    for owner in not_let_in(config.keys, web_principals(config)) if config.security == CURVE else ():
+        echo(f"note: to serve people on the machine of server {owner.name}, run this command there too", err=True)
+
+
+def _require_current_versions(config: ClusterConfig) -> None:
+    """Raise CommandExit if a server does not respond, or any process runs another version."""
+    urls = process_names(config) | {f"web-{interface.name}": interface.http for interface in web_interfaces(config)}
+    statuses = {name: fetch_status(url) for name, url in urls.items()}
+    for server in config.servers:
+        if statuses[f"server-{server.name}"] is None:
+            problem = f"could not check the version of server {server.name} at {server.http}"
+            raise CommandExit(f"{problem}; start it, and run this command again", UNREACHABLE)
+    outdated = [name for name, status in statuses.items() if status is not None and status.get("version") != version()]
+    # An older web interface has no status port, so it can be found only on this machine.
+    pages_status = fetch_status(local_interface(config).url)
+    if pages_status is not None and "version" not in pages_status:
+        outdated.append("the web interface")
+    if outdated:
+        problem = f"not running version {version()}: {', '.join(outdated)}"
+        raise CommandExit(f"{problem}; upgrade and restart them, then run this command again", REFUSED)
+
+
+def _set_up_web_keys(config: ClusterConfig) -> Iterator[str]:
+    """Create the web keys of this machine's servers, and yield what remains to be done on other machines."""
+    local_names = [server.name for server in config.servers if server.data.exists() and is_local(server)]
+    make_missing(config.keys, [principals.web(name) for name in local_names])
+    for name in local_names:
+        owner = principals.web(name)
+        if refusing_servers := _servers_refusing(config, owner):
+            fingerprint = load_secret(config.keys, owner).public.fingerprint
+            path = allowed_directory(config.keys) / f"{file_name(owner)}.{fingerprint}.toml"
+            yield (
+                f"server {', '.join(refusing_servers)} does not allow the key of {owner}; copy {path} to its machine, "
+                f"run `aulario keys allow {path.name}` there, and run this command again"
+            )
+    for interface in web_interfaces(config):
+        status = None if interface.name in local_names else fetch_status(interface.http)
+        if status is not None and len(status.get("reaches", ())) < len(config.servers):
+            yield f"web-{interface.name} has no key that every server allows; run this command on its machine"
+
+
+def _servers_refusing(config: ClusterConfig, owner: Principal) -> Sequence[str]:
+    """Return the servers that send no heartbeat to this key."""
+    deadline_s = time.monotonic() + CONNECT_WITHIN_S
+    with closing(DirectClient(config, owner)) as client:
+        while len(client.heartbeats) < len(config.servers) and time.monotonic() < deadline_s:
+            time.sleep(POLL_S)
+        return [server.name for server in config.servers if server.name not in client.heartbeats]

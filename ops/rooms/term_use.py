@@ -1,0 +1,38 @@
+"""`aulario term use`: choose the current term."""
+
+from __future__ import annotations
+
+import click
+
+from nodes.rooms.principals import Principal
+from ops.rooms.operator_requests import as_option
+from ops.rooms.services.server_requests import change_directory
+from ops.terminal.exit_codes import REFUSED, CommandExit
+from ops.terminal.options import NAME, ClusterOptions, cluster_options, require_name
+from ops.terminal.output import printable
+from projections.rooms.directory.events import CurrentTermChosen
+
+
+@click.command()
+@click.argument("name", metavar="TERM", type=NAME)
+@as_option
+@cluster_options
+def use(name: str, principal: Principal, cluster: ClusterOptions) -> None:
+    """Make TERM the current term on every machine. Requires an operator's key.
+
+    Requests that name no term go to it, and pages and commands show it by default. From then on, `term` in aulario.toml
+    is ignored. Nothing needs a restart.
+
+    Exit status 0 if TERM is the current term, 1 if that is refused, 3 if no primary was reached or the outcome is
+    unknown. It is safe to repeat.
+
+    \b
+    Example:
+      aulario term use 2026-2 --dir cluster
+    """
+    require_name("TERM", name)
+    config = cluster.configuration()
+    if config.terms is not None and name not in config.terms:
+        raise CommandExit(f"{printable(name)} is not listed in terms; add it to aulario.toml and restart", REFUSED)
+    change_directory(config, CurrentTermChosen(name), principal, "choose the term")
+    click.echo(f"The current term is {printable(name)}.")

@@ -1,0 +1,102 @@
+"""Web interfaces send straight to the primary, and several of them serve one cluster."""
+
+import copy
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from dataclasses import replace
+
+import pytest
+
+from es.log.lmdb_log import DATA_FILE
+from nodes.config.web_interfaces import WebInterfaceConfig
+from ops.cluster.status_polling import fetch_status
+from ops.config.web_address import local_interface
+from ops.lab.scratch_directory import free_base_port
+from ops.rooms.services.bulk_submit import BulkSubmission
+from ops.web import process
+from ops.web.rooms.live import primary_link
+from tests.api.test_section_lists import row
+from tests.api.writing import writer as writer
+from tests.process.running_cluster import metrics, wait_for
+from tests.web.client import Client
+from tests.web.in_process import web_server
+
+
+@contextmanager
+def second_interface(writer, config=None):
+    """Run server b's web interface, and yield a writer that uses it and the interface's addresses."""
+    api, port = writer.api, free_base_port(2)
+    interface = WebInterfaceConfig("b", f"http://127.0.0.1:{port + 1}", port, None, is_required=True)
+    other = copy.copy(writer)
+    other.api = copy.copy(api)
+    other.api.port, other.api.url = port, interface.url
+    with web_server(api.directory, config or api.cluster.config, interface):
+        wait_for(lambda: (fetch_status(interface.http) or {}).get("ready"), "a ready interface")
+        yield other, interface
+
+
+def accepted_count(http, pattern):
+    series = f'aulario_results_total{{faculty="1",pattern="{pattern}",status="ACCEPTED"}}'
+    return metrics(http)[series]
+
+
+def booked_programs(writer):
+    return sorted(allocation["program"] for allocation in writer.api.rows("allocations", "--term", writer.term))
+
+
+def test_bookings_and_imports_bypass_the_faculty_and_count_in_the_interfaces_metrics(api, writer):
+    web, faculty = local_interface(api.cluster.config).http, api.cluster.config.faculty(1).http
+    by_web, by_faculty = accepted_count(web, "web"), accepted_count(faculty, "async")
+    assert writer.request("art")["status"] == "ACCEPTED"
+    assert writer.send_list([row("Botany", "Tu 8-10")])["counts"] == {"ACCEPTED": 1}
+    assert (accepted_count(web, "web"), accepted_count(faculty, "async")) == (by_web + 2, by_faculty)
+
+
+def test_two_faculties_may_use_one_id_at_the_same_time(writer):
+    def book(faculty_id):
+        body = {"program": f"Course {faculty_id}", "term": writer.term, "hours": ["MO 08:00-10:00"]}
+        return writer.call("PUT", f"/faculties/{faculty_id}/requests/{writer.term}", body)["rooms"]
+
+    with ThreadPoolExecutor(2) as pool:
+        first, second = pool.map(book, (1, 2))
+    assert sorted(first + second) == ["A-1", "A-2"]
+
+
+@pytest.mark.parametrize(("step", "status"), [("start", 200), ("send", 409)])
+def test_two_imports_through_different_interfaces_never_book_a_row_twice(writer, monkeypatch, step, status):
+    """The other import runs after the first was planned: before it starts, or before it sends its row."""
+
+    def interrupt(submission, **options):
+        monkeypatch.undo()
+        other.send_list([row("Algebra", "Tu 8-10")])
+        return getattr(submission, step)(**options)
+
+    with second_interface(writer) as (other, _):
+        monkeypatch.setattr(BulkSubmission, step, interrupt)
+        reply = writer.send_list([row("Algebra", "Mo 8-10")], status=status)
+    assert booked_programs(writer) == ["Algebra"]
+    if status == 409:
+        assert "a later import" in reply["detail"]
+
+
+def test_interface_whose_log_falls_behind_refuses_grant_holders(api, writer, monkeypatch, tmp_path):
+    config = api.cluster.config
+    writer.request("first")  # its token is in the log from now on
+    api.wait_for_newest_event()
+    shutil.copy(config.servers[0].data / DATA_FILE, tmp_path)
+    stopped_server = replace(config.servers[0], data=tmp_path)
+    stale_config = replace(config, servers=(stopped_server, replace(config.servers[1], data=tmp_path / "b")))
+    monkeypatch.setattr(process, "spans_machines", lambda _: True)
+    with second_interface(writer, stale_config) as (other, interface):
+        browser = Client(interface.url)
+        assert (browser.get("/readyz").status, other.api.call("GET", "/rooms", token=writer.token).status) == (200, 200)
+
+        monkeypatch.setattr(primary_link, "LEVEL_WITHIN_US", 0)
+        writer.request("second")
+        wait_for(lambda: "behind" in (fetch_status(interface.http)["waits_for"] or ""), "an interface that is behind")
+        assert browser.get("/readyz").status == 503
+        assert other.api.call("GET", "/rooms", token=writer.token).status == 503
+        assert browser.get("/calendario/any.ics").status == 503
+        assert browser.get("/entrar").status == 200
+        assert metrics(interface.http)["aulario_web_ready"] == 0

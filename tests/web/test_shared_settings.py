@@ -1,0 +1,55 @@
+"""Added faculties and the current term, which the log records for every machine."""
+
+from tests.process.running_cluster import aulario
+from tests.web.client import Upload
+
+
+def test_an_operator_adds_the_faculties_of_a_file_with_one_button(site, browse, check_look, tmp_path):
+    rows = "Facultad;Programa;Salones\nEnfermería;Anatomía;1\nDerecho;Penal;1\nCiencia;Lógica;1\n"
+    page = browse("/pedir/lista")
+    page.upload("#archivo", Upload("colegios.csv", rows.encode()))
+    page.click("Vista previa")
+    assert page.texts("#new-faculties li") == ["Derecho", "Enfermería"]
+    assert "Ciencia parece un error al escribir Ciencias" in page.text("#new-faculties")
+    check_look(page, "new-faculties")
+
+    faculty_page = browse(page.url, "faculty:1")
+    assert "Solo un operador" in faculty_page.text("#new-faculties")
+    assert faculty_page.post(f"{page.url}/facultades").status == 403
+    assert browse("/pedir").count("#facultad option", "Derecho") == 0
+
+    page.check("Ciencia es otra facultad")
+    page.click("Agregar facultades")
+    page.click("Enviar 3 solicitudes")
+    assert "Se enviaron todas" in page.text("#progress")
+    assert page.texts("#new .faculty") == ["Enfermería", "Derecho", "Ciencia"]
+
+    file = tmp_path / "música.csv"
+    file.write_text("Facultad;Programa;Salones\nMúsica;Piano;1\n", encoding="utf-8")
+    site.run("request", "--file", file, "--add-faculties", "--yes")
+    page.goto("/pedir")
+    assert page.count("#facultad option", "Música") == 1
+
+
+def test_chosen_term_applies_to_pages_commands_and_faculties(site, browse, check_look):
+    def term_of(program):
+        [term] = [row["term"] for row in site.rows("allocations", "--term", "next") if row["program"] == program]
+        return term
+
+    configured_term = site.cluster.config.term
+    site.run("request", "Opening", 1, 0, "--faculty", 1, "--term", "next", "--new")
+    page = browse("/periodos", language="en")
+    check_look(page, "current-term")
+    assert browse("/periodos", "faculty:1").post("/periodos/actual", {"periodo": "next"}).status == 403
+    page.select("#actual", "next")
+    page.click("Use this term")
+    try:
+        assert page.value("#actual") == "next"
+        assert browse("/pedir").value("#periodo") == "next"
+        requested = aulario("request", "Botany", 1, 0, "--faculty", 1, "--dir", site.cluster.directory)
+        assert f"aulario.toml has the term {configured_term}, but the current term is next" in requested.stderr
+        assert term_of("Botany") == "next"
+        assert "Botany" in site.run("program", "list")
+    finally:
+        site.run("term", "use", configured_term)
+    assert "Botany" not in site.run("request", "Zoology", 1, 0, "--faculty", 1) + site.run("program", "list")
