@@ -22,6 +22,7 @@ from es.replication.messages import (
     Batches,
     BeaconAck,
     Fetch,
+    Leaving,
     Message,
     Mismatch,
     RolledBack,
@@ -125,7 +126,7 @@ class PeerLinks:
 
     def tell(self, effect: SendMessage) -> None:
         """Send a message to one server or to the witness."""
-        if isinstance(effect.message, TO_FOLLOWER):
+        if isinstance(effect.message, TO_FOLLOWER) or self._must_hand_over_by_reply(effect):
             follower = self._followers.get(effect.node)
             failure = PEER_GONE if follower is None else self._repair.send(follower, pack(effect.message))
             if failure in (PEER_GONE, PEER_FULL):
@@ -134,6 +135,16 @@ class PeerLinks:
             self._send(peer, pack(effect.message))
         else:
             self.ignored[PEER_GONE] += 1
+
+    def _must_hand_over_by_reply(self, effect: SendMessage) -> bool:
+        """Return whether a handover notice can only reach the successor over the successor's own connection.
+
+        A server that has just restarted can be in sync before this server has reconnected to it. The notice is sent
+        once, and without it the successor would wait for the failover timeout.
+        """
+        if not isinstance(effect.message, Leaving) or effect.node not in self._followers.keys() & self._peers.keys():
+            return False
+        return not self._peers[effect.node].poll(0, zmq.POLLOUT)
 
     def close(self) -> None:
         """Close all sockets. Messages sent afterwards are lost."""

@@ -55,7 +55,7 @@ BETWEEN_NODES: Final[Table] = {
 BACK: Final[Mapping[str, Verbs]] = {
     BATCHES: (Frame,),
     BEACONS: (Beacon,),
-    REPAIR: (Batches, Mismatch, RolledBack),
+    REPAIR: (Batches, Mismatch, RolledBack, Leaving),
     WITNESS: (Registered, Granted, Checkpointed),
 }
 """The message types that a listener may send to a connected server, by socket name."""

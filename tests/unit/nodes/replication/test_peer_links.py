@@ -12,7 +12,7 @@ import zmq
 from es.codec import GENESIS_HASH
 from es.replication.clock_reading import ClockReading
 from es.replication.effects import EmitBeacon, SendMessage
-from es.replication.messages import Ack, Beacon, Member, Message, Mismatch, Register, pack
+from es.replication.messages import Ack, Beacon, Leaving, Member, Message, Mismatch, Register, pack, unpack
 from nodes.config.cluster import one_host
 from nodes.keys import principals
 from nodes.process.loop import Loop
@@ -20,7 +20,7 @@ from nodes.process.loop import drain as sockets_drain
 from nodes.replication.peer_links import PeerLinks
 from nodes.transport import sockets
 from nodes.transport.authenticator import Authenticator
-from nodes.transport.authorization import NODES_ALONE
+from nodes.transport.authorization import NODES_ALONE, REPAIR, may_say_back
 from nodes.transport.curve import OPEN
 from ops.lab.scratch_directory import free_base_port
 
@@ -98,6 +98,30 @@ def test_backup_of_another_cluster_is_sent_no_messages(tmp_path: Path) -> None:
 
     assert not is_reachable_after_ack("another")
     assert is_reachable_after_ack("c")
+    backup_socket.close()
+    links.close()
+    loop.close()
+    context.term()
+
+
+def test_handover_notice_reaches_a_backup_to_which_the_primary_has_not_reconnected(tmp_path: Path) -> None:
+    config = one_host(tmp_path, cluster_id="c", faculties=0, base_port=free_base_port())
+    context, loop, inbox = sockets.context(), Loop(), Inbox()
+    links = PeerLinks(config, config.server("a"), loop, context, Authenticator(OPEN, loop, context, NODES_ALONE), inbox)
+    # The backup is connected to the primary, but nothing listens on the backup's own repair port.
+    backup_socket = sockets.repair_dealer(context, config.server("a").repair, principals.server("b"), OPEN)
+    backup_socket.poll(60_000, zmq.POLLOUT)
+    backup_socket.send(pack(Ack("c", 1, Member("b", "b1"), 1, GENESIS_HASH)))
+    while not inbox.received:
+        loop.turn(Idle())
+
+    notice = Leaving("c", 1, Member("a", "a1"))
+    links.tell(SendMessage("b", notice))
+
+    assert links.ignored["link full"] == 0
+    assert backup_socket.poll(60_000)
+    assert unpack(backup_socket.recv()) == notice
+    assert may_say_back(REPAIR, principals.server("a"), notice)
     backup_socket.close()
     links.close()
     loop.close()
