@@ -55,7 +55,7 @@ from ops.rooms.services.term_for_import import corrected_since, import_history, 
 from ops.terminal.confirmation import confirmed
 from ops.terminal.exit_codes import INTERRUPTED, OK, REFUSED, UNREACHABLE, CommandExit
 from ops.terminal.listing import print_listing
-from ops.terminal.options import ClusterOptions
+from ops.terminal.options import ClusterOptions, pasteable_command
 from ops.terminal.output import JSON, count, print_table, printable
 from ops.terminal.wrapping import echo
 from ops.text.import_plans import section_name
@@ -273,6 +273,9 @@ def _send_all(terminal: _Terminal, preview: ListPreview | None, output: str) -> 
         print_results(report, submission, time.monotonic() - start_s)
     if terminal.mismatch_count:
         echo(f"{count(terminal.mismatch_count, 'request')} did not get the previewed result", err=True)
+    if submission.import_id:
+        undo_command = pasteable_command("undo-import", [submission.import_id], terminal.target.cluster.where)
+        echo(f"to take it back: {undo_command}", err=True)
     return _exit_status(submission, report)
 
 

@@ -55,6 +55,7 @@ FOR_OWN_FACULTY = {
     "reschedule a meeting": Attempt("GET", "/reunion/horario", f"{MEETING}&vista=1&desde=16:00&hasta=17:00"),
     "move": Attempt("POST", "/aulas/corregir", f"{CORRECTION}&accion=mover&aula={{room}}&elegida=A-3&hasta=2026-09-30"),
     "undo": Attempt("GET", "/registro/{amendment}/deshacer"),
+    "undo an import": Attempt("POST", "/importaciones/{import_id}/deshacer"),
     "import": Attempt("POST", "/pedir/lista", "periodo={term}", SECTIONS + "{faculty},Law,10,Fr 12-14"),
     "import a change": Attempt("POST", "/pedir/lista", "periodo={term}", SECTIONS + "{faculty},{course},10,Fr 12-14"),
     "send an operator's import": Attempt("POST", "/pedir/lista/{import_key}"),
@@ -113,6 +114,10 @@ class Scene(dict):
 
     def _id(self):
         return uuid4()
+
+    def _import_id(self):
+        row = {"faculty": self["faculty"], "program": f"Imported {self['faculty']}", "hours": "Su 8-10"}
+        return self._writer.send_list([row], token=self._token)["import_id"]
 
     def _denied(self):
         return self._request("denied", classrooms=3)
@@ -281,6 +286,7 @@ def test_no_route_lets_a_coordinator_change_another_facultys_booking(api, writer
     parameters = {
         "number": [scene[name] for name in ("booking", "denied", "held", "unplaced")],
         "seq": [scene[name] for name in ("amendment", "swap", "closure")],
+        "import_id": [scene["import_id"]],
         "key": [scene[name] for name in ("preview_key", "import_key", "rooms_key")],
     }
     seq, any_values = writer.last_seq(), {"code": ["x"], "name": ["x"], "format": ["csv"]}

@@ -176,6 +176,7 @@ def test_page_is_the_same_for_a_user_who_has_signed_in(site, tmp_path):
 def test_every_other_route_needs_a_sign_in(tmp_path, is_public):
     site = PublicSite(campus_with("Zebra", 7), tmp_path, is_public=is_public)
     values = {"number": [3], "seq": [3], "key": ["x"], "code": ["x"], "name": ["aulas"], "format": ["csv"]}
+    values["import_id"] = ["x"]
     routes = [(method, path) for method, path in routes_of(site.parts) if not path.startswith("/horario")]
     assert len(routes) > 50
     for method, path in [*routes, ("GET", "/"), ("GET", "/horarios")]:

@@ -71,6 +71,8 @@ class ImportChanges(NamedTuple):
 
 def import_of_event(history: RequestHistory, seq: int) -> str | None:
     """Return the id of the import that an event belongs to, or None."""
+    if 0 < seq <= history.seq and KINDS[history.kinds[seq - 1]] == "Confirmed":
+        seq = history.decided[history.subjects[seq - 1]]  # a faculty process accepts a proposal without an attribution
     attribution = history.attribution(seq)
     return attribution.import_id or None if attribution else None
 

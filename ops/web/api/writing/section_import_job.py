@@ -60,10 +60,11 @@ class SectionImport(NamedTuple):
             raise ApiError(409, detail, code=LIMIT_REACHED, field=f"sections[{limit.line - 1}]")
         if not self.is_preview:
             receipts = stored_receipts(api.history, (await self._send(job)).preview)
+        import_id = job.submission.import_id or None if job.submission else None
         return await run_in_threadpool(
             lambda: import_result(
                 self.rows, parsed_list, ImportReport(job.parsed_file, preview, texts_of("en"), job.submission), preview,
-                receipts,
+                receipts, import_id,
             )
         )  # fmt: skip
 

@@ -71,11 +71,12 @@ class ImportResult(msgspec.Struct):
     missing: list[MissingSection]
     sections: list[SectionResult]
     changes: Annotated[dict[str, int], Meta(description="The number of rows with each `change`, and of missing ones.")]
+    import_id: Annotated[str | None, Meta(description="The id to undo it with; null if it sent nothing.")] = None
 
 
 def import_result(
     rows: Sequence[Section], parsed_list: ParsedList, report: ImportReport, preview: ListPreview,
-    receipts: Mapping[str, messages.Receipt],
+    receipts: Mapping[str, messages.Receipt], import_id: str | None = None,
 ) -> ImportResult:  # fmt: skip
     """Return an entry for each row. `receipts` are those of the requests that were not sent again."""
     unclear = {result.line - 1: result for result in report.unclear}
@@ -104,7 +105,7 @@ def import_result(
     changes = dict.fromkeys(map(str, RowKind), 0) | Counter(str(entry.change) for entry in entries)
     changes[RowKind.MISSING] = len(missing)
     missing += [_missing(booking, is_imported=False, is_released=False) for booking in preview.unlisted]
-    return ImportResult(dict(Counter(entry.status for entry in entries)), missing, entries, changes)
+    return ImportResult(dict(Counter(entry.status for entry in entries)), missing, entries, changes, import_id)
 
 
 def _dates_in_words(times: Hours, calendar: TermCalendar) -> str:

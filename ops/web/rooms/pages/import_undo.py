@@ -8,7 +8,7 @@ from functools import partial
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
-from starlette.responses import Response
+from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from nodes.config.cluster import ClusterConfig
@@ -38,11 +38,14 @@ def routes(config: ClusterConfig, follower: LogFollower, sender: CommandSender) 
             raise HTTPException(403)
         if (plan := await preview_undo(config, history, imported, person)) is None:
             raise HTTPException(503, translate("import_undo.no_log"))
-        changes, state = plan.outcome(), "preview" if plan.steps else "nothing"
-        if request.method == "POST" and plan.steps:
+        if request.method == "POST":
             note = partial(site_of(request).people.note, person, "undid an import", term=imported.term, id=import_id)
-            outcome = await send_undo(sender, plan, import_id, note, person)
-            changes, state = ([], "incomplete") if outcome is None else (outcome, "done")
+            await send_undo(sender, plan, import_id, note, person)
+            return RedirectResponse(f"{request.url.path}?enviado=1", 303)
+        # After sending, the new plan has what is left: nothing but obstacles, unless the undo was interrupted.
+        changes, state = plan.outcome(), "preview" if plan.steps else "nothing"
+        if "enviado" in request.query_params:
+            state = "incomplete" if plan.steps else "done"
         return page(
             request,
             "rooms/import_undo.html",

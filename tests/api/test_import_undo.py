@@ -1,0 +1,126 @@
+"""Undoing an import through the API, the pages and the command."""
+
+import re
+
+import pytest
+
+from tests.api.browser import Browser
+from tests.api.writing import ROOMS
+from tests.api.writing import writer as writer
+from tests.process.running_cluster import aulario, wait_for
+
+HEADER = "Faculty,Course,Section,Students,Hours\n"
+RIGHT_LIST = HEADER + "1,Algebra,01,20,Mo 8-10\n1,Biology,01,20,Tu 8-10\n1,Chemistry,01,20,We 8-10\n"
+WRONG_LIST = HEADER + "1,Biology,01,35,Th 8-10\n1,Chemistry,01,20,We 8-10\n1,Drawing,01,20,Mo 8-10\n"
+DAYS = [f"2026-09-{day:02}" for day in range(7, 19)]
+
+
+@pytest.fixture
+def import_file(api, writer, tmp_path):
+    def send(text, *options):
+        (file := tmp_path / "list.csv").write_text(text)
+        result = aulario("request", "--file", file, "--term", writer.term, "--yes", *options, "--dir", api.directory)
+        assert result.returncode == 0, result.stderr
+        api.wait_for_newest_event()
+        return result
+
+    return send
+
+
+def timetable(api, term):
+    api.wait_for_newest_event()
+    return [
+        (day, room.id, row["program"], row["start"])
+        for day in DAYS
+        for room in ROOMS
+        for row in api.get("/day", term=term, date=day, room=room.id)["classes"]
+    ]
+
+
+def test_command_undoes_a_wrong_list_so_that_the_right_one_changes_nothing(api, writer, import_file):
+    import_file(RIGHT_LIST)
+    [algebra] = api.get("/requests", term=writer.term, program="Algebra")["requests"]
+    writer.call("DELETE", f"/faculties/1/requests/{algebra['id']}?on=2026-09-14&reason=ill")
+    before = timetable(api, writer.term)
+    [import_id] = re.findall(r"undo-import (\S+)", import_file(WRONG_LIST, "--release-missing").stderr)
+    imported, seq = timetable(api, writer.term), writer.last_seq()
+    assert imported != before
+
+    preview = api.rows("undo-import", "--dry-run")
+    assert [(row["name"], row["action"], row["obstacle"]) for row in preview] == [
+        ("Drawing 01", "withdraw", None),
+        ("Biology 01", "reverse", None),
+        ("Algebra 01", "reinstate", None),
+    ]
+    assert "add --yes" in aulario("undo-import", "--dir", api.directory).stderr
+    assert "may not change" in aulario("undo-import", "--yes", "--as", "faculty:2", "--dir", api.directory).stderr
+    assert writer.last_seq() == seq
+
+    assert api.rows("undo-import", seq, "--yes") == preview
+    assert timetable(api, writer.term) == before
+    seq = writer.last_seq()
+    assert api.rows("undo-import", import_id, "--yes") == []
+    import_file(RIGHT_LIST)
+    assert writer.last_seq() == seq
+    import_file(WRONG_LIST, "--release-missing")
+    assert timetable(api, writer.term) == imported, "a withdrawn row is booked again"
+    api.run("audit", "check")
+
+
+def test_event_without_an_import_id_cannot_be_undone(api, writer):
+    result = aulario("undo-import", writer.request("a")["receipt"]["seq"], "--yes", "--dir", api.directory)
+    assert (result.returncode, "cannot be undone" in result.stderr) == (1, True)
+    assert "cannot be undone" in str(writer.call("DELETE", "/imports/unknown", status=404))
+
+
+def test_api_undoes_an_import_and_lists_what_it_leaves_alone(api, writer):
+    rows = [{"faculty": 1, "program": name, "hours": "Mo 8-10"} for name in ("Algebra", "Biology")]
+    result = writer.send_list(rows)
+    path = f"/imports/{result['import_id']}"
+    writer.correct(
+        "grow", amendments=[{"faculty_id": 1, "transaction_id": result["sections"][1]["transaction_id"], "seats": 9}]
+    )
+    seq = writer.last_seq()
+    preview = writer.call("DELETE", f"{path}?dry_run=true")
+    assert writer.last_seq() == seq
+    assert [(change["name"], change["obstacle"]) for change in preview["changes"]] == [
+        ("Biology", "changed_since"),
+        ("Algebra", None),
+    ]
+    assert writer.call("DELETE", path, token=api.token("faculty:1", name=f"sis-{writer.term}")) == preview
+    event = writer.events_after(seq)[-1]
+    attribution = event["body"]["attribution"]
+    assert (event["type"], event["actor"], attribution["name"]) == ("Released", "faculty:1", f"sis-{writer.term}")
+    assert attribution["undone_import_id"] == result["import_id"]
+    assert writer.call("DELETE", path)["changes"] == preview["changes"][:1]
+
+
+def test_coordinator_undoes_an_import_from_its_result_or_the_log(api, writer, import_file):
+    import_file(RIGHT_LIST)
+    before = timetable(api, writer.term)
+    operator = Browser(api)
+    coordinator, other = (operator.invite(f"{writer.term} {number}", "coordinador", number) for number in (1, 2))
+
+    def settled(url):
+        wait_for(lambda: "<progress" not in coordinator.page(url), "the import")
+        return url
+
+    url = settled(coordinator.upload("/pedir/lista", WRONG_LIST, periodo=writer.term).headers["Location"])
+    url = settled(coordinator.post(url, faltantes="liberar").headers["Location"])
+    coordinator.post(url)
+    undo_url = coordinator.link(settled(url), "Undo the import")
+    assert timetable(api, writer.term) != before
+    event_url = f"/registro?evento={writer.last_seq()}"
+    assert [browser.link(event_url, "Undo the import") for browser in (coordinator, operator, other)] == [
+        undo_url,
+        undo_url,
+        None,
+    ]
+    assert other.get(undo_url).status == other.post(undo_url).status == 403
+    assert "One released booking reinstated" in coordinator.page(undo_url)
+    assert timetable(api, writer.term) != before
+
+    assert "the import was undone" in coordinator.page(coordinator.post(undo_url).headers["Location"])
+    assert timetable(api, writer.term) == before
+    assert "Nothing is left" in coordinator.page(undo_url)
+    assert f"{writer.term} 1" in operator.page("/registro?tipo=released")
