@@ -6,7 +6,7 @@
     keys/          allowed public keys, except those that `aulario restore` generates
     signers/       the servers' public keys, to verify the checkpoints
     programs/ID    the program ids that a faculty has assigned
-    web.json       the calendar feeds and the names of the API tokens; older backups lack it
+    web.json       the calendar feeds, the names of the API tokens and the revoked grants; older backups lack it
     time           the log has every event before this time, in µs since the Unix epoch; older backups lack it
     complete       the last event that was copied and verified; written last
     before-restore-ID/   the backup of cluster ID, from which the present cluster was restored

@@ -15,6 +15,7 @@ ARCHIVE = Path(__file__).with_name("backup-format-1.tar.xz")
 """A backup of the stored cluster, made before backups had a `web.json`."""
 
 WEB_FORMAT_1 = Path(__file__).with_name("backup-web-format-1.json")
+WEB_FORMAT_2 = Path(__file__).with_name("backup-web-format-2.json")
 TIME_FORMAT_1 = Path(__file__).with_name("backup-time-format-1")
 """A backup's time: 2040-01-01 00:00 UTC."""
 
@@ -44,8 +45,9 @@ def test_time_in_format_1_is_shown_by_an_audit(backup):
     assert "the backup was made at 2040-01-01 00:00:00 UTC" in replayed.stdout + replayed.stderr
 
 
-def test_feeds_and_tokens_in_format_1_are_restored_and_listed(backup, tmp_path):
-    shutil.copy(WEB_FORMAT_1, backup / "web.json")
+@pytest.mark.parametrize("sample", [WEB_FORMAT_1, WEB_FORMAT_2], ids=["format 1", "format 2"])
+def test_feeds_and_tokens_are_restored_and_listed(backup, tmp_path, sample):
+    shutil.copy(sample, backup / "web.json")
     restored = aulario("restore", backup, "--dir", tmp_path / "new")
     feed = find_feed(tmp_path / "new", FEED_CODE)
     assert (feed.subject, feed.name) == ("program", 'Cálculo "I"')

@@ -8,6 +8,7 @@ from playwright.sync_api import expect
 from es.log.base import LogWrite
 from es.log.lmdb_log import LmdbLog
 from ops.lab.scratch_directory import free_base_port
+from tests.api.feeds import grants_of
 from tests.process.running_cluster import aulario, wait_for
 from tests.unit.rooms.decisions.test_dated_bookings import TODAY
 from tests.web.site import pages_of
@@ -48,6 +49,51 @@ def test_operator_creates_a_link_by_keyboard_and_its_code_works_without_javascri
     expect(page.locator("#links")).to_have_count(0)
     coordinator.reload()
     assert coordinator.count("#sign-in") == 1
+
+
+def test_loading_a_named_link_signs_nobody_in_until_its_button_is_pressed(visit, browse):
+    operator = browse("/sistema/accesos")
+    assert "queda en el registro" in operator.text("#nombre-hint")
+    operator.fill("#nombre", "Eva Ruiz")
+    operator.check("[value=lector]")
+    operator.click("Crear un enlace")
+    link = operator.value("#enlace")
+
+    scanner = visit(link, signed_in=False)
+    expect(scanner.locator(".lead")).to_contain_text("Este enlace es para Eva Ruiz")
+    assert scanner.context.cookies() == []
+    visit.check_look(scanner, "named-link")
+    page = visit(link, signed_in=False)
+    expect(page.locator(".lead")).to_contain_text("Eva Ruiz")
+    page.get_by_role("button", name="Entrar").click()
+    page.wait_for_url("**/hoy")
+    page.goto(link)
+    page.wait_for_url("**/hoy")
+    operator.goto("/sistema/accesos")
+    operator.click("Revocar: Eva Ruiz")
+
+
+def test_operator_removes_a_person_with_the_token_that_they_created(site, browse, check_look):
+    operator = browse("/sistema/accesos")
+    operator.fill("#nombre", "Olga Núñez")
+    operator.check("[value=operador]")
+    operator.click("Crear un enlace")
+    olga = browse("/entrar", signed_in=False)
+    olga.sign_in(operator.value("#enlace"))
+    olga.goto("/sistema/accesos")
+    olga.fill("#token-name", "pantallas")
+    olga.click("Crear un token")
+    grants_of(site.cluster.directory).create_feed("room", "A-1", "Olga Núñez")
+
+    operator.goto("/sistema/accesos")
+    check_look(operator, "access")
+    operator.click("Olga Núñez")
+    assert operator.is_checked("Token pantallas") and not operator.is_checked("Aula A-1")
+    check_look(operator, "access-person")
+    operator.click("Retirar el acceso a Olga Núñez")
+    assert [operator.count(table) for table in ("#links", "#tokens", "#feeds")] == [0, 0, 1]
+    olga.goto("/hoy")
+    assert olga.count("#sign-in") == 1
 
 
 def test_start_page_leads_to_the_form_that_dismisses_a_denied_request(browse, check_look):

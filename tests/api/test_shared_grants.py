@@ -1,0 +1,217 @@
+"""Two web interfaces accept the same links, sessions, tokens and feeds."""
+
+import json
+import re
+from concurrent.futures import ThreadPoolExecutor
+from copy import copy
+from hashlib import sha256
+from urllib.parse import urlencode, urlsplit
+
+import pytest
+
+from ops.cluster.sign_in_codes import hash_of, new_code
+from tests.api.browser import LINKS, Browser
+from tests.api.client import exported_events
+from tests.api.feeds import grants_of
+from tests.api.second_interface import second_interface, second_interface_behind
+from tests.process.running_cluster import wait_for
+
+TOKENS = "/sistema/programas"
+
+
+@pytest.fixture(scope="module")
+def other(api, tmp_path_factory):
+    with second_interface(api, tmp_path_factory.mktemp("b")) as client:
+        yield client
+
+
+@pytest.fixture
+def operator(api):
+    return Browser(api, "operator:local")
+
+
+def new_link(browser, name, role="lector", faculty=""):
+    return re.search(
+        r"/entrar#([\w-]+)", browser.post(LINKS, nombre=name, rol=role, facultad=faculty).content.decode()
+    )[1]
+
+
+def new_token(browser, name):
+    return re.search(r"aulario_[\w-]{32}", browser.post(TOKENS, nombre=name, como="auditor:local").content.decode())[0]
+
+
+def new_feed(browser):
+    return re.search(r"/calendario/\w+\.ics", browser.post("/aulas/calendario?aula=B01-C01").content.decode())[0]
+
+
+def submit_code(api, code, **fields):
+    headers = {"Origin": api.url, "Content-Type": "application/x-www-form-urlencoded", "Accept-Language": "en"}
+    return api.send("POST", "/entrar", urlencode({"code": code, **fields}).encode(), headers=headers)
+
+
+def moved(browser, api):
+    """Return the same browser behind a proxy that has switched to another interface."""
+    cookie = browser.headers["Cookie"].partition("=")[2]
+    browser = copy(browser)
+    browser._api = api
+    browser.headers = browser.headers | {"Origin": api.url, "Cookie": f"aulario-{api.port}={cookie}"}
+    return browser
+
+
+def test_session_token_and_feed_work_and_end_on_the_other_interface(api, other, operator, term):
+    person = moved(operator.invite(term, "lector"), other)
+    token = api.run("web", "token", "new", term).strip()
+    feed = urlsplit(api.run("web", "calendar", "new", "B01-C01").strip()).path
+
+    def statuses():
+        other.wait_for_newest_event()
+        return (
+            person.get("/sesion").status,
+            other.call("GET", "/rooms", token=token).status,
+            other.send("GET", feed).status,
+        )
+
+    assert statuses() == (204, 200, 200)
+    feed_id = sha256(feed.removeprefix("/calendario/").removesuffix(".ics").encode()).hexdigest()[:10]
+    assert all(text in Browser(other, "operator:local").page(LINKS) for text in (term, feed_id))
+    operator.post(LINKS, retira=term)
+    operator.post(TOKENS, revoca=term)
+    operator.post(LINKS, revoca=feed_id)
+    assert statuses() == (303, 401, 404)
+
+
+def test_link_redeemed_on_two_interfaces_at_once_gives_one_session(api, other, operator, term):
+    code = new_link(operator, term)
+    other.wait_for_newest_event()
+    with ThreadPoolExecutor() as pool:
+        replies = list(pool.map(lambda interface: submit_code(interface, code), (api, other, api, other)))
+    assert sorted(reply.status for reply in replies) == [303, 403, 403, 403]
+
+
+def test_interface_that_has_not_seen_a_redemption_gives_no_second_session(api, other, operator, term):
+    code = new_link(operator, term)
+    other.wait_for_newest_event()
+    with second_interface_behind():
+        assert [submit_code(interface, code).status for interface in (api, other)] == [303, 403]
+
+
+def test_revoked_token_cannot_write_through_an_interface_that_has_not_seen_the_revocation(api, other, term):
+    def book(name):
+        return other.call("PUT", f"/faculties/1/requests/{term}-{name}", {"program": name, "term": term}, token=token)
+
+    token = api.token("program:1/*", name=term)
+    other.wait_for_newest_event()
+    assert book("Art").json["status"] == "ACCEPTED"
+    with second_interface_behind():
+        api.run("web", "token", "revoke", term)
+        last_seq = api.cluster.active()["commit"]
+        assert other.call("GET", "/rooms", token=token).status == 200
+        assert book("Botany").status == 401
+    assert api.cluster.active()["commit"] == last_seq
+
+
+def test_revoked_operator_cannot_change_grants_through_an_interface_that_is_behind(api, other, operator, term):
+    dismissed, colleague = moved(operator.invite(term, "operador"), other), operator.invite(f"{term} Eva", "lector")
+    other.wait_for_newest_event()
+    with second_interface_behind():
+        operator.post(LINKS, retira=term)
+        last_seq = api.cluster.active()["commit"]
+        for reply in (
+            dismissed.post(LINKS, nombre="Accomplice", rol="operador"),
+            dismissed.post(TOKENS, nombre=term, como="operator:local"),
+            dismissed.post(LINKS, retira=f"{term} Eva"),
+        ):
+            assert reply.headers["Location"].startswith("/entrar?")
+        assert moved(colleague, other).get("/sesion").status == 204
+    assert api.cluster.active()["commit"] == last_seq
+
+
+def test_signing_out_ends_the_session_on_every_interface(api, other, operator, term):
+    person = operator.invite(term, "coordinador", 1)
+    assert person.post("/salir").headers["Location"] == "/entrar"
+    other.wait_for_newest_event()
+    assert [browser.get("/sesion").status for browser in (person, moved(person, other))] == [303, 303]
+    assert term not in operator.page(LINKS)
+
+
+def test_signing_out_ends_one_console_session(api, operator):
+    second = Browser(api, "operator:local")
+    second.post("/salir")
+    assert [browser.get("/sesion").status for browser in (second, operator)] == [303, 204]
+
+
+def test_script_of_the_sign_in_page_does_not_use_a_named_link(api, operator, term):
+    code = new_link(operator, term)
+    reply = submit_code(api, code, automatico="si")
+    assert (reply.status, reply.headers["Set-Cookie"]) == (200, None)
+    assert f"This link is for {term}." in reply.content.decode()
+    assert submit_code(api, code).status == 303
+    assert submit_code(api, new_code(api.directory), automatico="si").status == 303
+
+
+def test_own_link_opened_again_leads_to_the_start_page(api, operator, term):
+    for code in (new_link(operator, term), new_code(api.directory)):
+        reply = Browser(api, code=code).post("/entrar", code=code.lower(), automatico="si")
+        assert (reply.status, reply.headers["Location"]) == (303, "/")
+        assert operator.post("/entrar", code=code).status == 403
+
+
+def test_removing_a_person_ends_their_sessions_and_the_selected_grants_that_they_created(api, operator, term):
+    laptop, phone = operator.invite(term, "operador"), operator.invite(term, "lector")
+    colleague, unused_code = laptop.invite(f"{term} Eva", "lector"), new_link(laptop, f"{term} Luis")
+    token, feed = new_token(laptop, term), new_feed(laptop)
+
+    page = operator.page(f"{LINKS}?persona={term}")
+    assert len(re.findall(r'name="revoca"', page)) == 4
+    operator.post(LINKS, retira=term, revoca=re.findall(r'name="revoca" value="(\w+)" checked', page))
+    assert [browser.get("/sesion").status for browser in (laptop, phone, colleague)] == [303, 303, 204]
+    assert submit_code(api, unused_code).status == 403
+    assert (api.call("GET", "/rooms", token=token).status, api.send("GET", feed).status) == (401, 200)
+
+
+def test_coordinator_cannot_see_or_remove_people(operator, term):
+    coordinator, reader = operator.invite(f"{term} Ana", "coordinador", 1), operator.invite(term + "x", "lector")
+    assert f"{term}x" not in coordinator.page(TOKENS)
+    assert coordinator.get(f"{LINKS}?persona={term}x").status == 403
+    assert coordinator.post(LINKS, retira=f"{term}x").status == 403
+    assert reader.get("/sesion").status == 204
+
+
+@pytest.mark.parametrize("command", ["revoke", "rotate"])
+def test_revoked_key_ends_sessions_and_narrows_tokens_on_the_other_interface(api, other, term, command):
+    owner = f"operator:{term}"
+    api.run("keys", "new", owner)
+    person = moved(Browser(api, owner).invite(term, "operador"), other)
+    only_token, wider_token = api.token(owner), api.token(owner, "auditor:local")
+    api.run("keys", command, owner)
+    other.wait_for_newest_event()
+    assert person.get("/sesion").status == 303
+    assert [other.call("GET", "/rooms", token=token).status for token in (only_token, wider_token)] == [401, 200]
+    assert list(map(str, api.tokens.authenticate(wider_token).principals)) == ["auditor:local"]
+
+
+def test_grants_are_listed_by_the_machine_that_created_them(api, other, operator, term):
+    new_token(operator, f"{term}-a")
+    new_token(Browser(other, "operator:local"), f"{term}-b")
+    grants = grants_of(api.directory)
+    for machine in "ab":
+        assert [grant.name for grant in grants.created_on(machine) if term in grant.name] == [f"{term}-{machine}"]
+
+
+def test_no_secret_is_in_a_file_export_or_backup_and_no_hash_is_shown(api, operator, term, tmp_path):
+    code, token, feed = new_link(operator, term), new_token(operator, term), new_feed(operator)
+    session = Browser(api, code=code).headers["Cookie"].partition("=")[2]
+    secrets = [code, code.replace("-", ""), session, token, re.search(r"[0-9a-f]{32}", feed)[0]]
+    assert len(secrets[1]) * 5 >= 128
+    api.run("backup", tmp_path / "backup")
+    wait_for(lambda: not list(api.directory.glob("web/tokens/*")), "files that have moved into the log")
+
+    paths = [*api.directory.glob("server-*/*.mdb"), *api.directory.glob("logs/*"), *api.directory.glob("web/*.jsonl")]
+    paths = [path for path in (*paths, *tmp_path.rglob("*")) if path.is_file() and path.name != "lock.mdb"]
+    stored = b"".join(path.read_bytes() for path in paths).decode("latin-1")
+    shown = operator.page("/registro") + operator.page(LINKS) + json.dumps(api.get("/events", limit=1000))
+    exported = json.dumps(exported_events(api))
+    assert hash_of(code) in stored and term in shown and term in exported
+    for secret in secrets:
+        assert secret not in stored + shown + exported
+        assert sha256(secret.encode()).hexdigest() not in shown
