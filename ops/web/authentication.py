@@ -118,7 +118,7 @@ class UserSessions:
 
     def invite(self, creator: SignedInUser, name: str, identities: Sequence[Principal]) -> str:
         """Create a named link and return its code. Raises KeysError if an identity is not allowed here, or OSError."""
-        keys = dict(self.own_key(str(identity)) for identity in identities)
+        keys = self.keys_for(identities, creator)
         code = random_code(_LINK_LETTERS)
         self.grants.create(Grant(LINK, hash_of(code), name, now_us(), keys, creator=creator.label), creator.attribution)
         self.note(creator, "created a sign-in link", whose=name, principals=list(map(str, identities)))
@@ -239,6 +239,15 @@ class UserSessions:
             os.write(descriptor, f"{line}\n".encode())
         finally:
             os.close(descriptor)
+
+    def keys_for(self, identities: Sequence[Principal], creator: SignedInUser | None) -> dict[Principal, str]:
+        """Return the fingerprints of the keys that a new link or token is tied to. Raises KeysError."""
+        held = dict(creator.grant.keys) if creator and creator.grant else {}
+        if creator is not None and self.grants.log.is_active:
+            # A proxy's user may act as an operator whose secret key is on another machine.
+            remote = set(creator.speaks_as) - set(self.local_principals()) - held.keys()
+            held |= {owner: self._allowed_key(owner) for owner in remote}
+        return {owner: held[owner] if owner in held else self.own_key(str(owner))[1] for owner in identities}
 
     def own_key(self, restricted_to: str) -> tuple[Principal, str]:
         """Return the owner and fingerprint of the key that a new session is tied to.

@@ -9,6 +9,8 @@ from urllib.parse import urlencode, urlsplit
 
 import pytest
 
+from nodes.keys.secret_keys import secret_path
+from nodes.rooms.principals import principal
 from ops.cluster.sign_in_codes import hash_of, new_code
 from tests.api.browser import LINKS, Browser
 from tests.api.client import exported_events
@@ -188,6 +190,16 @@ def test_revoked_key_ends_sessions_and_narrows_tokens_on_the_other_interface(api
     assert person.get("/sesion").status == 303
     assert [other.call("GET", "/rooms", token=token).status for token in (only_token, wider_token)] == [401, 200]
     assert list(map(str, api.tokens.authenticate(wider_token).principals)) == ["auditor:local"]
+
+
+def test_operator_creates_grants_on_a_machine_without_their_secret_key(api, other, term):
+    owner = f"operator:{term}"
+    api.run("keys", "new", owner)
+    person = moved(Browser(api, owner).invite(term, "operador"), other)
+    secret_path(api.cluster.config.keys, principal(owner)).unlink()
+    other.wait_for_newest_event()
+    assert person.post(TOKENS, nombre=term, como=owner).status == 200
+    assert person.invite(f"{term} Eva", "operador").get(LINKS).status == 200
 
 
 def test_grants_are_listed_by_the_machine_that_created_them(api, other, operator, term):

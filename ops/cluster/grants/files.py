@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import fcntl
 import os
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
@@ -24,6 +24,7 @@ from nodes.keys.key_file import flush_directory, make_directory, malformed, read
 from nodes.rooms.principals import Principal, principal
 from ops.cluster.grants.model import FEED, LINK, TOKEN, Grant
 from ops.cluster.sign_in_codes import web_directory
+from projections.rooms.domain.attribution import Attribution
 
 _FOLDERS: Final = {LINK: "invitations", TOKEN: "tokens", FEED: "calendars"}
 _REVOKED: Final = "revoked"
@@ -91,15 +92,19 @@ class GrantFiles:
         self._delete(_FOLDERS[grant.kind], grant.hash)
         self._delete(_FOLDERS[grant.kind], f"{grant.hash}.used")
 
-    def add_revocation(self, grant_id: str, reason: str) -> None:
-        self._store(_REVOKED, grant_id, {"reason": reason})
+    def add_revocation(self, grant_id: str, reason: str, by: Attribution | None) -> None:
+        by = by or Attribution()
+        self._store(_REVOKED, grant_id, {"reason": reason, "name": quote(by.name), "via": by.via})
 
     def is_revoked(self, grant_id: str) -> bool:
         return os.path.exists(f"{self._root}/{_REVOKED}/{grant_id}")  # every request gets here
 
-    def revocations(self) -> dict[str, str]:
-        """Return the reason of each revocation by grant id."""
-        return self._read_field(_REVOKED, "reason")
+    def revocations(self) -> dict[str, tuple[str, Attribution]]:
+        """Return the reason and author of each revocation by grant id."""
+        return {
+            grant_id: (fields["reason"], Attribution(unquote(fields["name"]), fields["via"]))
+            for grant_id, fields in self._read_all(_REVOKED)
+        }
 
     def delete_revocation(self, grant_id: str) -> None:
         self._delete(_REVOKED, grant_id)
@@ -112,7 +117,7 @@ class GrantFiles:
 
     def key_revocations(self) -> dict[str, Principal]:
         """Return the owner of each revoked key by fingerprint."""
-        return {key: principal(unquote(owner)) for key, owner in self._read_field(_REVOKED_KEYS, "owner").items()}
+        return {key: principal(unquote(fields["owner"])) for key, fields in self._read_all(_REVOKED_KEYS)}
 
     def delete_key_revocation(self, fingerprint: str) -> None:
         self._delete(_REVOKED_KEYS, fingerprint)
@@ -143,10 +148,8 @@ class GrantFiles:
         except FileNotFoundError:
             return []
 
-    def _read_field(self, folder: str, field: str) -> dict[str, str]:
-        values = {}
+    def _read_all(self, folder: str) -> Iterator[tuple[str, Mapping[str, str]]]:
         for name in self._list(folder):
             path = self._root / folder / name
             with suppress(FileNotFoundError):  # forwarded in the meantime
-                values[name] = strings_in(path, read(path)[1])[field]
-        return values
+                yield name, strings_in(path, read(path)[1])

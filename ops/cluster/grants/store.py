@@ -154,12 +154,13 @@ class GrantStore:
     def revoke(self, grants: Sequence[Grant], by: Attribution | None = None, reason: str = REVOKED) -> bool:
         """Revoke grants on this machine, and return False if other machines still accept them."""
         send = partial(self.log.revoke, [grant.id for grant in grants], reason, by)
-        # The primary must check a person first. A command's revocation need not wait for it.
-        is_logged = self.log.is_active and by is not None and send()
+        # Only the primary can check the grant of the person who acts. Other revocations do not wait for it.
+        needs_check = self.log.is_active and by is not None and bool(by.grant_id)
+        is_logged = needs_check and send()
         for grant in grants:
-            self.files.add_revocation(grant.id, reason)
+            self.files.add_revocation(grant.id, reason, by)
             self.files.delete(grant)
-        return is_logged or not self.log.is_active or (by is None and send())
+        return is_logged if needs_check else not self.log.is_active or send()
 
     def revoke_keys(self, owner: Principal, fingerprints: Sequence[str]) -> bool:
         """End the sessions that depend on these keys, and remove the keys from tokens, like `revoke`."""
@@ -186,10 +187,10 @@ class GrantStore:
             self._forward_cookies()
 
     def _forward_revocations(self) -> bool:
-        for grant_id, reason in self.files.revocations().items():
+        for grant_id, (reason, by) in self.files.revocations().items():
             if self.log.is_revoked(grant_id):
                 self.files.delete_revocation(grant_id)
-            elif not self.log.revoke([grant_id], reason):
+            elif not self.log.revoke([grant_id], reason, by):
                 return False
         for fingerprint, owner in self.files.key_revocations().items():
             if self.log.is_key_revoked(owner, fingerprint):

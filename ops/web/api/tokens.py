@@ -40,7 +40,7 @@ def create_token(
     """Create a token. Raises TokenRefused, KeysError if a principal is not allowed here, and like `GrantStore`."""
     if not _NAME.fullmatch(name):
         raise TokenRefused("tokens.bad_name", limit=NAME_CHARS_MAX)
-    keys = dict(people.own_key(str(owner)) for owner in principals)
+    keys = people.keys_for(principals, creator)
     secret = _PREFIX + secrets.token_urlsafe(_RANDOM_BYTES)
     token = Grant(TOKEN, hash_secret(secret), name, now_us(), keys, creator=creator.label if creator else "")
     with people.grants.files.locked():
