@@ -21,6 +21,7 @@ from es.log.verify import verify_in_child
 from es.replication.log_invariants import BrokenRule, LogInvariantChecker
 from nodes.config.cluster import ClusterConfig, ConfigError, ServerConfig
 from ops.config.local_servers import is_here, log_elsewhere
+from ops.config.machines import Machine, joined_machine
 from ops.log.backup_directory import check_marker
 from ops.log.reader import (
     LOG_DIRECTORY,
@@ -32,12 +33,14 @@ from ops.log.reader import (
     server_of,
     standalone_log,
 )
+from ops.log.remote_checkpoints import CheckpointComparison, compare_checkpoints
 from ops.log.saved_results import RECEIPT, LoggedOutcomes, SavedResults, read_results, receipts_beyond
 from ops.log.subprocess_reader import from_child
 from ops.terminal.exit_codes import INTEGRITY, OK, UNREACHABLE, CommandExit
 from ops.terminal.options import DIRECTORY, FILE_THERE, config_option, configuration
 from ops.terminal.output import JSON, TABLE, count, output_option, print_json
 from ops.terminal.streams import telling
+from ops.terminal.wrapping import echo
 from projections.chat.checker import MembershipChecker
 from projections.rooms.audit.checker import Seen, audit_rooms
 
@@ -73,8 +76,9 @@ def check(
     a receipt must appear in a log. A receipt may be beyond the end of one log if another log contains it. Fields that
     logs do not store are not checked: `copias`, `reason`, `elapsed_ms`, and the `transaction_id` of a term closing.
 
-    If the cluster spans several machines, only local logs are checked and the others are listed. A data directory that
-    was copied before its server first ran on another machine does not count as that server's log.
+    If the cluster spans several machines, the local log is compared with the signed checkpoints that the other servers
+    have sent, which shows up to which event the logs are equal. A data directory that was copied before its server
+    first ran on another machine does not count as that server's log.
 
     Exit status 4 if a rule is violated or a server's log is missing; 3 if no server of the cluster is on this machine
     or has ever run here.
@@ -87,6 +91,7 @@ def check(
       aulario audit check --dir cluster --receipts results.jsonl
     """
     not_here: dict[str, str] = {}
+    config: ClusterConfig | None = None
     if data_dirs:
         _check_data_dirs(data_dirs)
     elif (standalone := standalone_log(directory or Path("cluster"), config_file)) is not None:
@@ -97,7 +102,9 @@ def check(
     else:
         directory = (directory or Path("cluster")).absolute()
         cluster_text = f"of {config_file}" if config_file is not None else f"in {directory}"
-        servers, not_here = _servers_here(configuration(directory, config_file), cluster_text)
+        config = configuration(directory, config_file)
+        machine = joined_machine(directory, config) if config_file is None else None
+        servers, not_here = _servers_here(config, machine, cluster_text)
         data_dirs = tuple(server.data for server in servers)
 
     from_child(place_of(data_dirs), partial(_verify, data_dirs))
@@ -107,7 +114,14 @@ def check(
         logs, copies = _without_copies(data_dirs, servers)
         remote_servers = not_here | copies
         common_seq = held_by_all(logs) if is_cluster and not remote_servers else 0
-        return check_logs(logs, results, tuple(remote_servers), common_seq), remote_servers
+        comparisons = []
+        if config is not None and remote_servers:
+            comparisons = compare_checkpoints(logs[0], config, list(remote_servers))
+        findings = check_logs(logs, results, tuple(remote_servers), common_seq)
+        if comparisons:
+            findings["checkpoints"] = [comparison._asdict() for comparison in comparisons]
+            findings["ok"] &= not any(comparison.contradiction for comparison in comparisons)
+        return findings, remote_servers
 
     findings, not_here = from_child(place_of(data_dirs), checked)
     outcome, exit_code = ("no rule is broken", OK) if findings["ok"] else ("the logs break the rules", INTEGRITY)
@@ -167,9 +181,11 @@ def _check_data_dirs(data_dirs: Sequence[Path]) -> None:
             raise click.UsageError(f"{first_dir} and {data_dir} are the same directory: name each log only once")
 
 
-def _servers_here(config: ClusterConfig, cluster_text: str) -> tuple[list[ServerConfig], dict[str, str]]:
+def _servers_here(
+    config: ClusterConfig, machine: Machine | None, cluster_text: str
+) -> tuple[list[ServerConfig], dict[str, str]]:
     """Return the local servers, and a message for each remote server by name. Raise CommandExit if none is local."""
-    local_servers = [server for server in config.servers if is_here(server)]
+    local_servers = list(filter(is_here, config.servers) if machine is None else machine.servers)
     remote_names = [f"server-{server.name}" for server in config.servers if server not in local_servers]
     if not local_servers:
         message = f"no server of the cluster {cluster_text} is on this machine"
@@ -336,7 +352,15 @@ def _print_findings(findings: dict[str, Any], not_here: Mapping[str, str]) -> No
         _print_violations(f"{log['data']}: {count(log['events'], 'event')}", log["violations"])
     for message in not_here.values():
         click.echo(message)
-    if len(findings["logs"]) > 1:
+    comparisons = [CheckpointComparison(**fields) for fields in findings.get("checkpoints", ())]
+    for comparison in comparisons:
+        echo(f"{comparison.server}: {comparison.describe()}")
+    equal_to_seq = min((comparison.equal_to_seq for comparison in comparisons), default=0)
+    if any(comparison.contradiction for comparison in comparisons):
+        click.echo("logs differ: keep every data directory unchanged, and run `aulario log verify` on each machine")
+    elif equal_to_seq and "differ_at_seq" not in findings:
+        click.echo(f"logs equal up to seq {min(equal_to_seq, findings['compared_to_seq'])}")
+    elif len(findings["logs"]) > 1:
         click.echo(_comparison(findings))
     elif findings["not_here"]:
         click.echo("the logs could not be compared")
