@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Collection, Iterable, Mapping
+from hashlib import sha256
 from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
@@ -54,6 +55,7 @@ class AllowList:
         "_entries",
         "_keys_directory",
         "_newest",
+        "digests",
         "problems",
         "revoked",
     )
@@ -65,6 +67,8 @@ class AllowList:
         self._by_curve: Mapping[bytes, PublicKeys] = {}
         self._by_principal: Mapping[Principal, Mapping[str, PublicKeys]] = {}
         self._newest: Mapping[Principal, PublicKeys] = {}
+        self.digests: Mapping[str, str] = {}
+        """A digest of the allowed keys of each kind of principal, by which machines compare their lists."""
         self.problems: tuple[str, ...] = ()
         """An error message for each file or directory that was ignored."""
         self.revoked: frozenset[str] = frozenset()
@@ -152,7 +156,15 @@ class AllowList:
             principal: max(group.values(), key=lambda key: (key.created, key.fingerprint))
             for principal, group in by_principal.items()
         }
+        self.digests = _digests_by_kind(by_curve.values())
         return True
+
+
+def _digests_by_kind(keys: Iterable[PublicKeys]) -> dict[str, str]:
+    lines_by_kind: dict[str, list[bytes]] = {}
+    for key in keys:
+        lines_by_kind.setdefault(key.principal.kind, []).append(key.curve + key.principal.name.encode())
+    return {kind: sha256(b"\n".join(sorted(lines))).hexdigest()[:16] for kind, lines in lines_by_kind.items()}
 
 
 def _file_version(entry: os.DirEntry[str]) -> _FileVersion:

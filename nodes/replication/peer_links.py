@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 import zmq
 
@@ -44,6 +44,9 @@ from nodes.transport.sockets import Context, Socket
 TO_FOLLOWER: Final = (Batches, Mismatch, RolledBack)
 """The primary's replies, which are sent over the connection on which the follower last sent a message."""
 
+UNREACHED_US: Final = 2_000_000
+"""An endpoint is reported as unreachable after this time, which is enough to restart a server."""
+
 LINK_WHYS: Final = ("malformed", "link full", PEER_GONE, "bad frames", "not its own", "called again")
 
 
@@ -74,7 +77,8 @@ class PeerLinks:
         self._names = {server.name for server in config.servers}
         self._calls = Reconnector(loop, context)
         self._peers: dict[str, Socket] = {}
-        self._sources: list[Socket] = []
+        self._sources: dict[Socket, tuple[str, str]] = {}
+        """The process and the endpoint to which each outgoing socket connects."""
         self._listeners: list[Listener] = []
         self.open()
 
@@ -86,31 +90,48 @@ class PeerLinks:
         self._repair = self._door(
             authorization.REPAIR, sockets.repair_router(context, server.repair, security), self._on_repair
         )
-        witness = sockets.witness_dealer(context, self._config.witness.endpoint, security)
-        self._peers[WITNESS] = self._watch(witness, authorization.WITNESS, principals.WITNESS)
+        witness_endpoint = self._config.witness.endpoint
+        witness = sockets.witness_dealer(context, witness_endpoint, security)
+        self._peers[WITNESS] = self._watch(witness, authorization.WITNESS, principals.WITNESS, witness_endpoint)
         for other in self._config.servers:
             if other.name != server.name:
                 peer = principals.server(other.name)
-                self._peers[other.name] = self._watch(
-                    sockets.repair_dealer(context, other.repair, peer, security), authorization.REPAIR, peer
-                )
-                self._watch(sockets.batch_sub(context, other.batches, peer, security), authorization.BATCHES, peer)
-                self._watch(sockets.beacon_sub(context, other.beacons, peer, security), authorization.BEACONS, peer)
+                repair = sockets.repair_dealer(context, other.repair, peer, security)
+                self._peers[other.name] = self._watch(repair, authorization.REPAIR, peer, other.repair)
+                batches = sockets.batch_sub(context, other.batches, peer, security)
+                self._watch(batches, authorization.BATCHES, peer, other.batches)
+                beacons = sockets.beacon_sub(context, other.beacons, peer, security)
+                self._watch(beacons, authorization.BEACONS, peer, other.beacons)
 
     def _door(self, name: str, bound: Socket, on_ready: Callable[[ClockReading], None] | None = None) -> Listener:
         listener = Listener(name, bound, self._authenticator, self._loop, self._context, on_ready)
         self._listeners.append(listener)
         return listener
 
-    def _watch(self, source: Socket, listener_name: str, peer: Principal) -> Socket:
+    def _watch(self, source: Socket, listener_name: str, peer: Principal, endpoint: str) -> Socket:
         """Poll an outgoing socket for messages and keep it connected.
 
         `listener_name` names the listener of `peer` that it uses.
         """
         self._loop.register(source, partial(self._on_ready, source, listener_name, peer))
         self._calls.keep(source)
-        self._sources.append(source)
+        self._sources[source] = "witness" if peer == principals.WITNESS else f"server-{peer.name}", endpoint
         return source
+
+    def status(self, now: ClockReading) -> dict[str, Any]:
+        """Return the peers' unreachable endpoints, and the peers with a working connection, by process name.
+
+        This method may be called from any thread.
+        """
+        unreachable: dict[str, list[str]] = {}
+        connected: set[str] = set()
+        for source, (process, endpoint) in self._sources.copy().items():
+            since_us = self._calls.failing_since_us(source)
+            if since_us is None:
+                connected.add(process)
+            elif now.boot_us - since_us >= UNREACHED_US:
+                unreachable.setdefault(process, []).append(endpoint)
+        return {"unreachable": unreachable, "connected": sorted(connected)}
 
     def tick(self, now: ClockReading) -> None:
         """Reconnect sockets that libzmq has abandoned. Call this several times per second."""

@@ -136,6 +136,7 @@ class Server:
             digests=self._digests,
             frontend=self.front,
             authenticator=authenticator,
+            links=self._links if isinstance(self._links, PeerLinks) else None,
         )
         loop.register(self._writer.ready_fd, self._on_written)
         self._clients = ClientSockets(

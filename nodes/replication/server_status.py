@@ -7,9 +7,11 @@ from typing import Any
 
 from es.replication.replica import Replica
 from nodes.config.cluster import ClusterConfig, ServerConfig
+from nodes.config.digests import server_digests
 from nodes.process.loop import read_clock
 from nodes.replication.application import ApplicationFrontend
 from nodes.replication.digests.manager import DigestManager
+from nodes.replication.peer_links import PeerLinks
 from nodes.replication.recent_epochs import RecentEpochs
 from nodes.replication.signed_checkpoints.issuer import CheckpointIssuer
 from nodes.transport.authenticator import Authenticator
@@ -27,6 +29,7 @@ class ServerStatus:
         digests: DigestManager,
         frontend: ApplicationFrontend,
         authenticator: Authenticator,
+        links: PeerLinks | None = None,
     ) -> None:
         self._config = config
         self._server = server
@@ -35,6 +38,7 @@ class ServerStatus:
         self._digests = digests
         self._frontend = frontend
         self._authenticator = authenticator
+        self._links = links
         self.recent_epochs = RecentEpochs()
 
     def describe(self) -> dict[str, Any]:
@@ -65,6 +69,9 @@ class ServerStatus:
             "signed": self._checkpoints.signed_seq,
             "state_digest": self._digests.status,
             "recent_epochs": self.recent_epochs.status,
+            "configuration_digests": server_digests(self._config),
+            "key_digests": self._authenticator.key_digests,
+            **({} if self._links is None else self._links.status(read_clock())),
             **self._frontend.status(),
         }
 

@@ -19,6 +19,7 @@ from es.replication.effects import Halt
 from es.replication.messages import Checkpointed, Register, pack, unpack, unpack_register
 from es.replication.witness import WITNESS_WHYS, SaveRegister, SendReply, Witness, WitnessEffect
 from nodes.config.cluster import ClusterConfig, http_address
+from nodes.config.digests import process_digests
 from nodes.config.protocol_timing import protocol_timing
 from nodes.keys import principals
 from nodes.process.exporter import HttpExporter, registry_of
@@ -170,6 +171,8 @@ class WitnessProcess(Collector):
             "primary": None if register is None else register.primary.node,
             "in_sync": [] if register is None else [member.node for member in register.in_sync],
             "bootstrap": waiting,
+            "configuration_digests": process_digests(self._config),
+            "key_digests": self._authenticator.key_digests,
         }
 
     def collect(self) -> Iterator[Metric]:

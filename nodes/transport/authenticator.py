@@ -88,6 +88,15 @@ class Authenticator:
         """The fingerprint of this process's own key, or None if security is disabled."""
         return self.security.fingerprint if isinstance(self.security, CurveSecurity) else None
 
+    @property
+    def key_digests(self) -> dict[str, str]:
+        """The digests of the allowed keys, for each kind of principal that this process accepts or connects to."""
+        if not isinstance(self.security, CurveSecurity):
+            return {}
+        kinds = {"server", "witness"}.union(*self._roles.table.values())
+        digests = self.security.allow_list.digests
+        return {kind: digests.get(kind, "") for kind in sorted(kinds)}
+
     def limits_of(self, listener_name: str) -> ConnectionLimits:
         """Return the connection limits of the named listener."""
         return self._limits.get(listener_name) or wanted_limits(listener_name)

@@ -27,12 +27,14 @@ class _OutgoingConnection:
     """Connection state of one monitored socket.
 
     `lost_us` is the time of the disconnect, or None while connected or reconnecting. `is_logged` suppresses further
-    warnings until the next successful handshake.
+    warnings until the next successful handshake. `failing_since_us` is the time of the first event since that
+    handshake, so it is None while the connection works.
     """
 
     events: Socket
     lost_us: int | None = None
     is_logged: bool = False
+    failing_since_us: int | None = None
 
 
 class Reconnector:
@@ -54,6 +56,11 @@ class Reconnector:
         self._loop.unregister(state.events)
         socket.disable_monitor()
         state.events.close()
+
+    def failing_since_us(self, socket: Socket) -> int | None:
+        """Return since when the socket has been trying to connect, or None. May be called from any thread."""
+        state = self._connections.get(socket)
+        return None if state is None else state.failing_since_us
 
     def tick(self, now: ClockReading) -> int:
         """Reconnect sockets that libzmq has abandoned and return their number.
@@ -78,3 +85,6 @@ class Reconnector:
             state.lost_us = now.boot_us if event == zmq.EVENT_DISCONNECTED else None
             if event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
                 state.is_logged = False
+                state.failing_since_us = None
+            elif state.failing_since_us is None:
+                state.failing_since_us = now.boot_us

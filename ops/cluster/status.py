@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Container, Iterable, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
@@ -14,8 +15,11 @@ from es.log.directory_lock import holder_of
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list import AllowList
 from ops.cluster.digest_status import agreement, digest_lines
-from ops.cluster.status_advice import clock_warnings, single_copy_warnings
-from ops.cluster.status_polling import label, observe, processes_in, strangers, unreadiness
+from ops.cluster.status_advice import clock_warnings, commit_warnings, find_fault, single_copy_warnings
+from ops.cluster.status_machines import connected_processes, connection_warnings, difference_warnings
+from ops.cluster.status_polling import is_expected, label, observe, processes_in, strangers, unreadiness
+from ops.cluster.status_web import observe_web
+from ops.config.directory import read_processes, running_config
 from ops.terminal.exit_codes import UNREACHABLE, CommandExit
 from ops.terminal.options import config_option, configuration, directory_option, where_of
 from ops.terminal.output import CSV, JSON, TABLE, output_option, print_json, print_rows, print_table
@@ -25,6 +29,9 @@ COLUMNS = ("process", "state", "pid", "role", "epoch", "seq", "in_sync", "endpoi
 TABLE_COLUMNS = ("process", "state", "pid", "role", "primary", "epoch", "seq", "in_sync", "endpoint")
 VERSION = "version"
 """The table includes this column only if the processes run different versions."""
+
+OFF: Final = "off"
+"""The state of an optional web interface that is not running. CSV omits it: scripts expect every row to be up."""
 
 WAIT_S: Final = 60
 POLL_S: Final = 0.2
@@ -57,11 +64,12 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
              Only these servers can take over as primary.
 
     A process is up, dead, silent (running but not answering), or foreign (another process uses its port). A server's
-    role is primary or backup.
+    role is primary or backup. A web interface is off, not dead, unless `aulario up` started it or `web_http` is set.
 
-    Below the table are the servers' latest state digests and whether they agree. Standard error explains what running
-    servers are waiting for, and at which address a server does not answer a faculty. It also warns if only one copy
-    of the log is left, or if a server's clock differs from the time in the log.
+    Below the table are the servers' latest state digests and whether they agree. Standard error explains why the
+    cluster cannot commit, which ports are unreachable from where, and which machine has different settings or allowed
+    keys, each with the next step. It also warns if only one copy of the log is left, or if a server's clock differs
+    from the time in the log.
 
     \b
     Examples:
@@ -71,26 +79,37 @@ def status(directory: Path, config_file: Path | None, output: str, wait_s: int |
     """
     config = configuration(directory, config_file)
     until_s = time.monotonic() + (wait_s or 0)
-    cluster_status = observe(config)
-    while (unready_reason := wait_s and unreadiness(cluster_status)) and time.monotonic() < until_s:
+    while True:
+        cluster_status = _observe_with_web(config, directory.absolute() if config_file is None else None)
+        unready_reason = wait_s and (unreadiness(cluster_status) or find_fault(cluster_status))
+        if not unready_reason or time.monotonic() >= until_s:
+            break
         time.sleep(POLL_S)
-        cluster_status = observe(config)
     processes = processes_in(cluster_status)
+    connected = connected_processes(cluster_status)
     for process in processes:
-        if not process["alive"]:
+        if not process["alive"] and "data" in process:
             process["pid"] = _lock_holder(process)
     if output == JSON:
         print_json({**cluster_status, "state_digests": agreement(cluster_status["servers"])})
     elif output == CSV:
-        print_rows(_rows(processes), (*COLUMNS, VERSION), output)
+        rows = [row for row in _rows(processes, connected) if row["state"] != OFF]
+        print_rows(rows, (*COLUMNS, VERSION), output)
     else:
         _print_table(cluster_status, processes)
     _print_warnings(config, cluster_status, processes, where_of(directory, config_file))
-    if not any(process["alive"] for process in processes):
+    if not any(process["alive"] for process in processes if process.get("kind") != "web"):
         location = f"of {config_file}" if config_file is not None else f"in {directory.absolute()}"
         raise CommandExit(f"no process of the cluster {location} answers", UNREACHABLE)
     if unready_reason:
         raise CommandExit(f"not ready within {wait_s} s: {unready_reason}", UNREACHABLE)
+
+
+def _observe_with_web(config: ClusterConfig, directory: Path | None) -> dict[str, Any]:
+    was_started = directory is not None and "web" in read_processes(directory) and running_config(directory) is not None
+    with ThreadPoolExecutor(1) as pool:  # so that a lost machine costs only one timeout
+        web_interfaces = pool.submit(observe_web, config, was_started=was_started)
+        return {**observe(config), "web_interfaces": web_interfaces.result()}
 
 
 def _print_table(cluster_status: Mapping[str, Any], processes: list[dict[str, Any]]) -> None:
@@ -103,7 +122,7 @@ def _print_table(cluster_status: Mapping[str, Any], processes: list[dict[str, An
     elif any(versions):
         title += f", version {versions.pop()}"
     echo(title)
-    print_table(_table_rows(processes), columns)
+    print_table(_table_rows(processes, connected_processes(cluster_status)), columns)
     for line in digest_lines(cluster_status["servers"]):
         echo(line)
 
@@ -119,7 +138,10 @@ def _print_warnings(
         command = f"aulario keys allow {name}.{key}.toml {cluster_option}"
         echo(f"{name}'s key is not allowed here: {command}", err=True)
     for warning in (
+        *commit_warnings(cluster_status, cluster_option),
         *_warnings(cluster_status, disallowed),
+        *difference_warnings(config, cluster_status, cluster_option),
+        *connection_warnings(config, cluster_status, cluster_option),
         *single_copy_warnings(cluster_status, cluster_option),
         *clock_warnings(cluster_status),
     ):
@@ -140,9 +162,11 @@ def _warnings(cluster_status: Mapping[str, Any], disallowed: Container[str]) -> 
     because their key has already been reported as the cause.
     """
     live_servers = [server for server in cluster_status["servers"] if server["alive"]]
-    for server in live_servers:
-        if server["waits_for"]:
-            yield f"{label(server)} waits: {server['waits_for']}"
+    # A server with a register cannot tell an empty witness from an unreachable one, and would advise a restart.
+    if not cluster_status.get("witness", {}).get("bootstrap"):
+        for process in (*live_servers, *cluster_status["web_interfaces"]):
+            if process["waits_for"]:
+                yield f"{label(process)} waits: {process['waits_for']}"
     if agreement(live_servers)["agree"] is False:
         yield (
             "the servers computed different states from the same log: fix the application, "
@@ -168,14 +192,16 @@ def _lock_holder(process: dict[str, Any]) -> int | None:
     return None
 
 
-def _state(process: Mapping[str, Any]) -> str:
+def _state(process: Mapping[str, Any], connected: Container[str]) -> str:
     if process["alive"]:
         return "up"
     if process["foreign"] is not None:
         return "foreign"
-    if process["pid"] is not None:
+    if process["pid"] is not None or label(process) in connected:
         return "silent"
-    return "standby" if process.get("standby") else "dead"
+    if is_expected(process):
+        return "dead"
+    return "standby" if process.get("standby") else OFF
 
 
 def _role(process: Mapping[str, Any]) -> str | None:
@@ -186,17 +212,17 @@ def _role(process: Mapping[str, Any]) -> str | None:
     return None
 
 
-def _table_rows(processes: list[dict[str, Any]]) -> Iterator[Mapping[str, Any]]:
-    for process, row in zip(processes, _rows(processes), strict=True):
+def _table_rows(processes: list[dict[str, Any]], connected: Container[str] = ()) -> Iterator[Mapping[str, Any]]:
+    for process, row in zip(processes, _rows(processes, connected), strict=True):
         yield {**row, "role": process.get("role"), "primary": process.get("primary") or process.get("follows")}
 
 
-def _rows(processes: list[dict[str, Any]]) -> Iterator[Mapping[str, Any]]:
+def _rows(processes: list[dict[str, Any]], connected: Container[str]) -> Iterator[Mapping[str, Any]]:
     for process in processes:
         yield {
             **process,
             "process": label(process),
-            "state": _state(process),
+            "state": _state(process, connected),
             "role": _role(process),
             "endpoint": process.get("requests") or process.get("endpoint"),
         }

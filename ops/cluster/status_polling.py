@@ -3,7 +3,7 @@
 The cluster status is the JSON output of `aulario up` and `aulario status`. It has `servers` in configured order,
 `witness` (or `engine`, if JetStream stores the log), `faculties`, and a chat's services as `parts`. Each entry combines
 a process's configuration and current status. A process that does not respond has `"alive": false`. If a different
-process responds at its address, `"foreign"` names that process.
+process responds at its address, `"foreign"` names that process. `aulario status` adds `web_interfaces`.
 """
 
 from __future__ import annotations
@@ -78,8 +78,8 @@ def assemble(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plai
         answer = answers[process]
         foreign = None
         if answer is not None and not ({"cluster_id": config.cluster_id} | identity).items() <= answer.items():
-            foreign, answer = _describe_process(answer), None
-        fields = {key: None if answer is None else answer.get(key) for key in (*keys, "key", "version")}
+            foreign, answer = describe_process(answer), None
+        fields = {key: None if answer is None else answer.get(key) for key in (*keys, *_COMMON_KEYS)}
         return {"alive": answer is not None, "foreign": foreign, **fields}
 
     return {
@@ -123,7 +123,13 @@ def assemble(config: ClusterConfig, answers: Mapping[str, Plain | None]) -> Plai
 def processes_in(cluster_status: Mapping[str, Any]) -> list[Plain]:
     """Return the entries of all processes in a cluster status."""
     witness = [cluster_status["witness"]] if "witness" in cluster_status else []
-    return [*cluster_status["servers"], *witness, *cluster_status["faculties"], *cluster_status.get("parts", ())]
+    others = [*cluster_status.get("parts", ()), *cluster_status.get("web_interfaces", ())]
+    return [*cluster_status["servers"], *witness, *cluster_status["faculties"], *others]
+
+
+def is_expected(process: Mapping[str, Any]) -> bool:
+    """Return whether a process should be running. A standby service or an optional web interface need not."""
+    return not process.get("standby") and process.get("expected", True)
 
 
 def _parts(parts: list[Plain]) -> list[Plain]:
@@ -140,22 +146,23 @@ def _part(part: ServiceConfig, state: Plain) -> Plain:
     return {**fields, "data": str(part.data or ""), "endpoint": part.endpoint, "http": part.http}
 
 
-def _describe_process(answer: Plain) -> str:
+def describe_process(answer: Plain) -> str:
     """Return a short description of the process that sent this `/status`."""
     kind, cluster_id = answer.get("kind"), answer.get("cluster_id")
-    if kind not in ("server", "witness", "faculty", "part"):
+    if kind not in ("server", "witness", "faculty", "part", "web"):
         return "no process of Aulario"
     reported_name = answer.get("id") if kind == "faculty" else answer.get("name")
     name = f"{kind} {reported_name!r}" if isinstance(reported_name, int | str) else kind
     return f"{name} of cluster {cluster_id!r}" if isinstance(cluster_id, str) else name
 
 
+_COMMON_KEYS = ("key", "version", "configuration_digests", "key_digests")
 _SERVER_KEYS = (
     "pid", "role", "state", "active", "ready", "epoch", "seq", "commit", "in_sync", "waits_for", "state_digest",
-    "clock_skew_s",
+    "clock_skew_s", "unreachable", "connected",
 )  # fmt: skip
 _TAKING_OVER = ("promising", "claiming", "opening")
-_WITNESS_KEYS = ("pid", "epoch", "primary", "in_sync")
+_WITNESS_KEYS = ("pid", "epoch", "primary", "in_sync", "bootstrap")
 _FACULTY_KEYS = ("pid", "follows", "epoch", "unreached")
 
 
@@ -181,9 +188,7 @@ def unreadiness(cluster_status: Plain) -> str | None:
     conflicts = strangers(cluster_status)
     if conflicts:
         return "; ".join(f"{name}'s port is in use by {other}" for name, other, _ in conflicts)
-    unresponsive_processes = [
-        label(process) for process in processes if not (process["alive"] or process.get("standby"))
-    ]
+    unresponsive_processes = [label(process) for process in processes if not process["alive"] and is_expected(process)]
     if unresponsive_processes:
         return f"no answer from {', '.join(unresponsive_processes)}"
     active_servers = [server for server in cluster_status["servers"] if server["active"]]
@@ -230,6 +235,8 @@ def label(process: Mapping[str, Any]) -> str:
     """Return the name of a process as used in messages and file names."""
     if "part" in process:
         return str(process["part"])
+    if process.get("kind") == "web":
+        return f"web-{process['name']}"
     if "id" in process:
         return f"faculty-{process['id']}"
     return f"server-{process['name']}" if "name" in process else "witness"

@@ -14,6 +14,7 @@ from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
 from nodes.config.cluster import ClusterConfig, http_address
+from nodes.config.digests import web_digests
 from nodes.config.web_interfaces import WebInterfaceConfig
 from nodes.process.errors import BindFailed
 from nodes.process.exporter import HttpExporter, registry_of
@@ -53,6 +54,7 @@ def _status(config: ClusterConfig, interface: WebInterfaceConfig, follower: LogF
         "name": interface.name,
         "pid": os.getpid(),
         "cluster_id": config.cluster_id,
+        "configuration_digests": web_digests(config),
         "url": interface.url,
         "ready": reason is None,
         "waits_for": reason,

@@ -28,7 +28,8 @@ def test_reply_names_the_dead_witness_when_no_server_can_become_primary(tmp_path
         process = aulario("release", "t1", "--faculty", 1, "--reason", "gotera", "--dir", running.directory)
         assert (process.returncode, reason in process.stdout) == (3, True), process.stdout
         status = aulario("status", "--dir", running.directory)
-        assert status.stderr == f"server-{passive['name']} waits: {reason}\n"
+        expected = ["cannot commit: no server answers as primary", f"server-{passive['name']} waits: {reason}"]
+        assert status.stderr.splitlines() == expected
 
 
 @pytest.mark.parametrize("pattern", ["async", "lbb"])

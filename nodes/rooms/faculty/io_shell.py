@@ -15,6 +15,7 @@ import zmq
 
 from es.replication.clock_reading import ClockReading
 from nodes.config.cluster import ClusterConfig, FacultyConfig
+from nodes.config.digests import process_digests
 from nodes.keys import principals
 from nodes.process.logs import logger
 from nodes.process.loop import PollRegistry, drain, read_clock
@@ -181,6 +182,8 @@ class FacultyShell:
             "pid": os.getpid(),
             "cluster_id": self._config.cluster_id,
             "key": self._authenticator.key,
+            "configuration_digests": process_digests(self._config),
+            "key_digests": self._authenticator.key_digests,
             "pattern": self._pattern,
             "one_round_trip": self._faculty.uses_one_round_trip,
             "endpoint": self._faculty.endpoint,

@@ -1,0 +1,49 @@
+"""Collect the state of a cluster's web interfaces for `aulario status`."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from typing import Final
+
+from nodes.config.cluster import ClusterConfig
+from nodes.config.web_interfaces import WebInterfaceConfig, spans_machines, web_interfaces
+from ops.cluster import status_polling
+from ops.cluster.status_polling import ASKING_AT_ONCE, Plain, describe_process
+
+_FIELDS: Final = (
+    "pid", "key", "version", "ready", "waits_for", "follows", "seq", "configuration_digests", "key_digests",
+)
+
+
+def observe_web(config: ClusterConfig, *, was_started: bool) -> list[Plain]:
+    """Query the web interfaces concurrently and return their entries for the cluster status.
+
+    An entry is `expected` if the configuration requires the interface, or if it is on this machine and `was_started` by
+    the running `aulario up`. A cluster may run without the others.
+    """
+    with ThreadPoolExecutor(ASKING_AT_ONCE) as pool:
+        return list(pool.map(partial(_observe_interface, config, was_started), web_interfaces(config)))
+
+
+def _observe_interface(config: ClusterConfig, was_started: bool, interface: WebInterfaceConfig) -> Plain:
+    is_local = config.server(interface.name).data.exists()
+    is_expected = interface.is_required or (was_started and is_local)
+    answer, foreign = status_polling.fetch_status(interface.http), None
+    if answer is not None and (answer.get("kind"), answer.get("cluster_id")) != ("web", config.cluster_id):
+        answer, foreign = None, describe_process(answer)
+    elif answer is None and is_local and not interface.is_required:
+        # An interface of an earlier release answers only on the port of its pages.
+        answer = status_polling.fetch_status(interface.url)
+        if answer is not None and answer.get("kind") != "web":
+            answer = None
+    return {
+        "kind": "web",
+        "name": interface.name,
+        "alive": answer is not None,
+        "expected": is_expected,
+        "foreign": foreign if is_expected else None,
+        **{field: (answer or {}).get(field) for field in _FIELDS},
+        "endpoint": interface.http if spans_machines(config) else interface.url,
+        "http": interface.http,
+    }

@@ -1,0 +1,93 @@
+"""`aulario status` and `audit check` on three joined machines, each with its own loopback address and directory."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import signal
+
+import pytest
+
+from ops.config.directory import next_config
+from ops.lab.scratch_directory import free_base_port
+from tests.process.running_cluster import WITHIN_S, aulario, spawn, wait_for
+from tests.unit.ops.command import aulario_in_terminal
+
+HOSTS = {"a": "127.0.0.2", "b": "127.0.0.3", "witness": "127.0.0.4"}
+SETTINGS = {"AULARIO_TIMING_PROFILE": "slow"}
+
+
+class Machines:
+    def __init__(self, root):
+        self.root = root
+        self.running = {}
+        options = [f"--machine={name}={host}" for name, host in HOSTS.items()]
+        created = aulario("init", "--dir", root, "--faculties", 1, "--base-port", free_base_port(), *options)
+        assert created.returncode == 0, created.stderr
+
+    def join(self, name):
+        joined = aulario("join", self.root / f"{name}.bundle", "--dir", self.root / name)
+        assert joined.returncode == 0, joined.stderr
+
+    def start(self, name):
+        log = self.root / f"{name}.log"
+        self.running[name] = spawn("up", "--dir", self.root / name, settings=SETTINGS, stderr=log)
+
+    def stop(self, name):
+        process = self.running.pop(name)
+        process.send_signal(signal.SIGTERM)
+        process.communicate(timeout=WITHIN_S)
+
+    def status(self, *options):
+        return aulario("status", "--dir", self.root / "a", *options)
+
+    def wait_for_warning(self, text):
+        wait_for(lambda: text in self.status().stderr, text, within_s=30)
+        lines = aulario_in_terminal("status", "--dir", self.root / "a")
+        assert all(len(line) <= 100 or "--dir" in line for line in lines)  # commands are never wrapped
+
+
+@pytest.fixture
+def machines(tmp_path):
+    machines = Machines(tmp_path)
+    yield machines
+    for name in list(machines.running):
+        machines.stop(name)
+
+
+def test_status_follows_a_cluster_from_its_first_start_to_a_witness_that_joins_again(machines, tmp_path):
+    for name in HOSTS:
+        machines.join(name)
+    # Both web interfaces would serve their pages on the same port of 127.0.0.1.
+    toml, spare_port = tmp_path / "b/aulario.toml", next_config(tmp_path / "b").base_port + 190
+    toml.write_text(toml.read_text().replace('name = "b"\n', f'name = "b"\nweb_port = {spare_port}\n'))
+    machines.start("a")
+    machines.start("witness")
+    machines.wait_for_warning("the witness is waiting for server-b:")
+
+    machines.start("b")
+    assert machines.status("--wait", 30).returncode == 0
+    wait_for(lambda: machines.status().stderr == "", "no warnings")
+    assert not (tmp_path / "witness/witness/bootstrap").exists()
+    audit = "audit", "check", "--dir", tmp_path / "b"
+    wait_for(lambda: "logs equal up to seq" in aulario(*audit).stdout, "a matching checkpoint", within_s=20)
+
+    next((tmp_path / "b/keys/allowed").glob("auditor-*")).unlink()
+    machines.wait_for_warning("the allowed keys differ on machine b (server-b): auditor")
+
+    machines.stop("b")
+    beacons = next_config(tmp_path / "b").server("a").beacons
+    wrong_beacons = beacons.replace(HOSTS["a"], HOSTS["witness"])  # the port is in the test's range, and unused there
+    toml.write_text(toml.read_text().replace(beacons, wrong_beacons))
+    machines.start("b")
+    machines.wait_for_warning(f"server-b cannot connect to server-a at {wrong_beacons}\n")
+    assert "the configuration differs on machine b (server-b, web-b): servers\n" in machines.status().stderr
+
+    machines.stop("witness")
+    machines.wait_for_warning("if the machine is lost, stop all servers")
+    shutil.rmtree(tmp_path / "witness")
+    machines.join("witness")
+    machines.start("witness")
+    machines.wait_for_warning("the witness has no register, although the cluster has run before")
+    assert json.loads(machines.status("-o", "json").stdout)["witness"]["epoch"] == 0
+    assert not (tmp_path / "witness/witness/register").exists()

@@ -1,0 +1,184 @@
+"""`aulario status` explains faults between machines, given what the processes report."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+
+import pytest
+from click.testing import CliRunner
+
+from nodes.config.cluster import PROFILES, one_host
+from nodes.config.digests import process_digests, server_digests
+from nodes.config.file import load, render
+from nodes.config.term_dates import TermDatesConfig
+from nodes.config.web_interfaces import web_interfaces
+from ops.cluster import status_polling
+from ops.cluster.status import status
+from ops.config.machines import with_hosts
+from ops.terminal.exit_codes import CommandExit
+
+THREE_MACHINES = {"a": "127.0.0.2", "b": "127.0.0.3", "witness": "127.0.0.4"}
+
+
+class Cluster:
+    """A healthy cluster's reports, which a test changes or removes before it runs the command."""
+
+    def __init__(self, directory, monkeypatch, hosts):
+        config = one_host(directory, cluster_id="c", faculties=1, base_port=20_000)
+        (directory / "aulario.toml").write_text(render(with_hosts(config, hosts) if hosts else config, directory))
+        self.directory = directory
+        self.config = config = load(directory / "aulario.toml", {}, {})
+        server = {"kind": "server", "ready": True, "in_sync": ["a", "b"]}
+        server["configuration_digests"] = server_digests(config)
+        self.reports = {
+            "server-a": {**server, "name": "a", "active": True},
+            "server-b": {**server, "name": "b"},
+            "witness": {"kind": "witness", "in_sync": ["a", "b"], "configuration_digests": process_digests(config)},
+            "faculty-1": {"kind": "faculty", "id": 1, "follows": "a"},
+        }
+        self.names = {url: name for name, url in status_polling.process_names(config).items()}
+        for interface in web_interfaces(config):
+            self.reports[f"web-{interface.name}"] = {"kind": "web", "ready": True}
+            self.names[interface.http] = f"web-{interface.name}"
+        monkeypatch.setattr(status_polling, "fetch_status", self.fetch_status)
+
+    def fetch_status(self, url):
+        report = self.reports.get(self.names.get(url))
+        return report and {"cluster_id": "c", "epoch": 2, "pid": 1, **report}
+
+    def stop(self, *names):
+        for name in names:
+            del self.reports[name]
+
+    def status(self, *options):
+        result = CliRunner().invoke(status, ["--dir", str(self.directory), *options])
+        if isinstance(result.exception, CommandExit):
+            result.exit_code = result.exception.exit_code
+        return result
+
+    def warnings(self):
+        result = self.status()
+        assert result.exit_code == 0, result.output
+        return result.stderr
+
+    def state(self, name):
+        return next(line.split()[1] for line in self.status().stdout.splitlines() if f" {name} " in line)
+
+
+@pytest.fixture
+def cluster(tmp_path, monkeypatch):
+    return Cluster(tmp_path, monkeypatch, THREE_MACHINES)
+
+
+def test_healthy_cluster_has_no_warnings(cluster):
+    result = cluster.status("--wait", "1")
+    assert (result.exit_code, result.stderr) == (0, "")
+
+
+def test_machine_that_differs_from_the_majority_is_named_with_the_setting(cluster):
+    changed = replace(cluster.config, timing=PROFILES["slow"])
+    cluster.reports["server-a"]["configuration_digests"] = server_digests(changed)
+    assert cluster.warnings().splitlines()[0] == "the configuration differs on machine a (server-a): timing"
+
+
+@pytest.mark.parametrize("name", ["a", "b"])
+def test_local_file_decides_which_of_two_servers_differs(cluster, name):
+    changed = replace(cluster.config, dates={"2026-2": TermDatesConfig("2026-08-03", "2026-11-27")})
+    cluster.reports[f"server-{name}"]["configuration_digests"] = server_digests(changed)
+    assert f"differs on machine {name} (server-{name}): dates\n" in cluster.warnings()
+
+
+def test_paths_do_not_affect_the_digests(tmp_path):
+    here, there = (one_host(tmp_path / name, cluster_id="c", faculties=1, base_port=20_000) for name in "12")
+    assert server_digests(here) == server_digests(there)
+
+
+def test_machine_with_other_keys_is_named_and_released_processes_are_not(cluster):
+    for name, digest in (("server-a", "new"), ("server-b", "new"), ("witness", "old")):
+        cluster.reports[name]["key_digests"] = {"server": digest, "witness": "same"}
+    warnings = cluster.warnings()
+    assert warnings.startswith("the allowed keys differ on machine witness (witness): server\n")
+    assert "aulario accept-machine" in warnings
+
+
+def test_unreachable_port_is_named_with_the_server_that_needs_it(cluster):
+    endpoint = cluster.config.server("a").batches
+    cluster.reports["server-b"]["unreachable"] = {"server-a": [endpoint]}
+    assert cluster.warnings().startswith(f"server-b cannot connect to server-a at {endpoint}\n")
+
+
+def test_server_with_a_blocked_http_port_is_silent_and_needs_no_replacement(cluster):
+    cluster.stop("server-b", "web-b")
+    cluster.reports["server-a"]["connected"] = ["server-b", "witness"]
+    assert cluster.state("server-b") == "silent"
+    assert cluster.config.server("b").http in cluster.warnings()
+    assert "replace" not in cluster.warnings()
+
+
+@pytest.mark.parametrize(
+    ("hosts", "lost", "command"),
+    [
+        (THREE_MACHINES, ["server-b", "web-b"], "aulario replace-machine b"),
+        (THREE_MACHINES, ["witness", "faculty-1"], "aulario replace-witness"),
+        ({"a": "127.0.0.2", "b": "127.0.0.3"}, ["server-b", "web-b", "witness", "faculty-1"], "aulario backup"),
+    ],
+)
+def test_lost_machine_gets_the_command_that_replaces_it(tmp_path, monkeypatch, hosts, lost, command):
+    cluster = Cluster(tmp_path, monkeypatch, hosts)
+    cluster.stop(*lost)
+    assert command in cluster.warnings()
+
+
+def test_idle_primary_without_backup_and_witness_cannot_commit(cluster):
+    cluster.reports["server-b"]["unreachable"] = {"server-a": [cluster.config.server("a").repair]}
+    assert "cannot commit" not in cluster.warnings()
+    cluster.reports["server-a"]["unreachable"] = {"witness": [cluster.config.witness.endpoint]}
+    assert cluster.warnings().startswith("cannot commit: server-a needs either server-b or the witness\n")
+    assert cluster.status("--wait", "1").exit_code == 3
+
+
+def test_new_witness_names_the_servers_that_it_waits_for(cluster):
+    cluster.stop("server-b", "web-b")
+    for report in cluster.reports.values():
+        report.update(epoch=0, active=False, in_sync=[])
+    cluster.reports["witness"]["bootstrap"] = {"missing": ["b"], "registered": []}
+    assert cluster.warnings().startswith("the witness is waiting for server-b")
+    assert "replace" not in cluster.warnings()
+
+
+def test_witness_that_was_joined_again_must_be_replaced(cluster):
+    cluster.reports["witness"].update(epoch=0, in_sync=[], bootstrap={"missing": ["a", "b"], "registered": ["a"]})
+    assert "aulario replace-witness" in cluster.warnings()
+    assert cluster.status("--wait", "1").exit_code == 3
+
+
+def test_servers_that_were_all_joined_again_need_a_restore(cluster):
+    cluster.reports["server-a"].update(active=False, ready=False)
+    assert "aulario restore" not in cluster.warnings()
+    cluster.reports["server-b"].update(ready=False)
+    assert "aulario restore" in cluster.warnings()
+
+
+def test_required_web_interface_that_is_down_fails_the_wait(cluster):
+    cluster.stop("web-b")
+    result = cluster.status("--wait", "1")
+    assert (result.exit_code, cluster.state("web-b")) == (3, "dead")
+    assert "no answer from machine b (web-b)" in result.stderr
+    assert "replace" not in result.stderr
+
+
+def test_web_interface_that_is_not_ready_reports_why(cluster):
+    cluster.reports["web-a"].update(ready=False, waits_for="its server is behind")
+    result = cluster.status("--wait", "1")
+    assert (result.exit_code, result.stderr.splitlines()[0]) == (3, "web-a waits: its server is behind")
+
+
+def test_cluster_without_a_web_interface_shows_no_problem(tmp_path, monkeypatch):
+    cluster = Cluster(tmp_path, monkeypatch, hosts=None)
+    cluster.stop("web-a")
+    result = cluster.status("--wait", "1")
+    assert (result.exit_code, result.stderr, cluster.state("web-a")) == (0, "", "off")
+    assert "web" not in cluster.status("-o", "csv").stdout.replace(str(tmp_path), "")
+    (interface,) = json.loads(cluster.status("-o", "json").stdout)["web_interfaces"]
+    assert (interface["alive"], interface["expected"]) == (False, False)
