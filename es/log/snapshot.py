@@ -12,6 +12,7 @@ Snapshots are only an optimization: a process that cannot use one replays the lo
 
 from __future__ import annotations
 
+import zlib
 from collections.abc import Collection
 from hashlib import sha256
 from typing import Any, NamedTuple, Protocol
@@ -26,6 +27,8 @@ from es.safe_msgpack import unpack_whole
 
 FORMAT = 1
 _DOMAIN = b"es snapshot\0"
+_COMPRESSED = 1
+"""The msgpack extension type of a value that `compress` returned."""
 
 
 class Projection(Protocol):
@@ -76,6 +79,21 @@ class RestoreFailed(EsError):
     """The application raised an exception while it loaded an intact snapshot, and may hold part of the state."""
 
     code = "RESTORE_FAILED"
+
+
+def compress(value: Plain) -> Plain:
+    """Compress a rarely used part of a read model, for its memory and its snapshot.
+
+    Do not use this in a state machine: zlib's output can differ between machines, and so would their state digests.
+    """
+    compressed: Plain = msgpack.ExtType(_COMPRESSED, zlib.compress(msgpack.packb(value), level=1))
+    return compressed
+
+
+def decompress(compressed: Any) -> Any:
+    """Return the value that was passed to `compress`, with tuples for its sequences."""
+    _, data = compressed
+    return msgpack.unpackb(zlib.decompress(data), use_list=False)
 
 
 def state_digest(projection: Projection) -> bytes:
@@ -163,7 +181,19 @@ def is_replayed(snapshot: Snapshot, projection: Projection, log: EventLog) -> bo
     Raises LogDamaged or UnknownEvent.
     """
     catch_up(projection, log, snapshot.seq)
-    return _encode_state(projection) == snapshot.body
+    body = _encode_state(projection)
+    if body == snapshot.body:
+        return True
+    try:  # another build of zlib may have compressed the same values differently
+        return _uncompressed(body) == _uncompressed(snapshot.body)
+    except (ValueError, zlib.error):
+        return False
+
+
+def _uncompressed(body: bytes) -> bytes:
+    plain = msgpack.unpackb(body, ext_hook=lambda _, data: zlib.decompress(data))
+    uncompressed: bytes = msgpack.packb(plain)
+    return uncompressed
 
 
 def restore(projection: Projection, snapshot: Snapshot) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial, update_wrapper
@@ -160,11 +161,13 @@ def from_longest_log(
     quiet: bool = False,
     at: LogPoint | None = None,
     meeting_day: TimePoint | None = None,
+    show: Callable[[_Projection], None] | None = None,
 ) -> _Result:
     """Replay the log chosen by `longest_log` into an empty read model (projection), and return `read(projection)`.
 
     With `at`, stop at that point. Both steps run in a child process. Unless `quiet`, report the log and the last event
     read on stderr, and warn if the log ends before `at`, or before the end of a `meeting_day` that has begun.
+    `show(projection)` then prints in the child, which saves sending a whole read model to its parent.
     """
 
     def read_log() -> _Result:
@@ -178,6 +181,9 @@ def from_longest_log(
                 source.warn_if_beyond_end(at)
             elif meeting_day is not None and not is_in_future(meeting_day):
                 source.warn_if_beyond_end(meeting_day)
+        if show is not None:
+            show(projection)
+            sys.stdout.flush()
         return result
 
     with longest_log(cluster) as source:

@@ -85,15 +85,13 @@ def allocations(
     """
     into.check(selected, output)
 
-    def check_filter(history: RequestHistory) -> RequestHistory:
-        selected.check(history)
-        return history
+    def show(history: RequestHistory) -> None:
+        if into.path is None:
+            print_allocations(history, selected, output, selected.first_day(history, at))
+        else:
+            print_copy(into, history, selected, cluster, selected.first_day(history, at))
 
-    history = from_longest_log(cluster, RequestHistory(), check_filter, at=at)
-    if into.path is None:
-        print_allocations(history, selected, output, selected.first_day(history, at))
-    else:
-        print_copy(into, history, selected, cluster, selected.first_day(history, at))
+    from_longest_log(cluster, RequestHistory(), selected.check, at=at, show=show)
 
 
 @click.command("list")

@@ -138,7 +138,7 @@ def _rows(
     history: RequestHistory, term: str, sections: Sequence[PlacedSection], today: date
 ) -> Mapping[_Program, Mapping[str, Any]]:
     counts: defaultdict[_Program, Counter[str]] = defaultdict(Counter)
-    term_requests = {number: request for number, request in enumerate(history.wishes.values) if request.term == term}
+    term_requests = dict(history.wishes.of_term(term))
     denied_code = RESULTS.index(DENIED)
     for row, number in enumerate(history.wish):
         if (request := term_requests.get(number)) is not None:

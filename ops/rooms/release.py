@@ -135,7 +135,7 @@ def _look_up(transaction: str, faculty_id: int, cluster: ClusterOptions) -> _Tra
         except CommandExit as error:
             return error  # raising it would look like a missing log
         rows = (row for row in history.rows_with(transaction_id) if history.asker_of(row).faculty_id == faculty_id)
-        term = next((history.wish_of(row).term for row in rows), None)
+        term = next((history.term_of(row) for row in rows), None)
         term, booking = current_booking(history, faculty_id, transaction_id) or (term, None)
         return _Transaction(transaction_id, term, booking, history.seq)
 

@@ -71,6 +71,8 @@ class AllocationFilter(NamedTuple):
     def _allocations_of_anyone(self, history: RequestHistory, today: date | None) -> Iterator[Allocation]:
         query = AllocationHistory(history, today)
         for term in self._terms(history):
+            if not self.include_ended and history.terms[term].closed_seq is not None:
+                continue  # closing a term ends all its allocations
             if self.include_ended and self.room is not None:
                 yield from filter(self._matches, query.room_history(term, self.room))
                 continue

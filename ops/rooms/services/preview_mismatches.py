@@ -49,7 +49,7 @@ def cause_of(history: RequestHistory, mismatch: PreviewMismatch) -> MismatchCaus
     row = next((row for row in rows if history.asker_of(row).faculty_id == request.faculty_id), None)
     if row is None:
         return MismatchCause("changed")
-    seq, term, requirements = history.decided[row], history.terms[history.wish_of(row).term], request.fit or ANY
+    seq, term, requirements = history.decided[row], history.terms[history.term_of(row)], request.fit or ANY
     catalog = term.catalog_at(seq)
     holders = [
         holder for holder in history.holders(term, seq - 1) if history.is_occupying(holder, seq - 1, requirements.times)

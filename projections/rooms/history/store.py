@@ -32,6 +32,7 @@ from projections.rooms.domain.requirements import ANY, NO_SUCH_ROOM, Requirement
 from projections.rooms.domain.term_calendar import TermCalendar, is_weekly, occupied, requested_times
 from projections.rooms.domain.transaction_ids import KEY_BYTES, key_of, request_id_of, transaction_id_of
 from projections.rooms.events import NAME
+from projections.rooms.history.parameter_table import ParameterTable
 from projections.rooms.history.records import AllocationVersion, Reinstatement, RoomReassignment
 from projections.rooms.history.records import InternedValues as InternedValues
 from projections.rooms.history.records import MoveRecord as MoveRecord
@@ -82,9 +83,10 @@ _COLUMNS: Final = (
 )  # fmt: skip
 _TABLES: Final = ("faculties", "programs", "_texts", "_term_names", "_asked_as")
 _INTERNED: Final[dict[str, Callable[..., Any]]] = {
-    "askers": Requester, "wishes": RequestParameters.from_plain, "notes": NonRequestEvent, "_releases": ReleaseRecord,
+    "notes": NonRequestEvent,
+    "_releases": ReleaseRecord,
     "attributions": Attribution,
-}  # fmt: skip
+}
 """The attributes that are copied into a snapshot without conversion."""
 
 
@@ -123,7 +125,7 @@ class RequestHistory:
         self._texts: dict[int, str] = {}
 
         self.askers = InternedValues[Requester]()
-        self.wishes = InternedValues[RequestParameters]()
+        self.wishes = ParameterTable()
         self.notes = InternedValues[NonRequestEvent]()
         self.kinds = bytearray()
         """For each event, an index into KINDS."""
@@ -322,7 +324,7 @@ class RequestHistory:
         self.ended[row], self.result[row] = 0, _ENDINGS["Confirmed"]
         self._active_rows[record.faculty_id, entry.request_id] = row
         # Others may have had its rooms in the meantime, so it becomes their latest occupant again.
-        term = self.terms[self.wish_of(row).term]
+        term = self.terms[self.term_of(row)]
         for room, mark in _marks_of(term, row, self.placements(row, self.seq)):
             term.moved.setdefault(room, []).append(RoomReassignment(self.seq, mark, is_given=True))
         return row
@@ -357,7 +359,7 @@ class RequestHistory:
         }
         for faculty_id, request_id in correction.dismissed:
             for row in self.rows_with(transaction_id_of(request_id)):
-                if self.asker_of(row).faculty_id == faculty_id and self.wish_of(row).term == term.name:
+                if self.asker_of(row).faculty_id == faculty_id and self.term_of(row) == term.name:
                     self.dismissed.setdefault(row, self.seq)
         optional_fields = {
             "at": correction.at,
@@ -398,6 +400,7 @@ class RequestHistory:
                 self.ended[row] = self.seq
                 self.result[row] = RESULTS.index(CLOSED)
                 del self._active_rows[self._transaction(row)]
+        self.wishes.close_term(term.name)
         return term.name
 
     def _transaction(self, row: int) -> tuple[int, str | bytes]:
@@ -415,10 +418,11 @@ class RequestHistory:
             tuple(self.dismissed.items()),
             tuple((row, tuple(reinstatements)) for row, reinstatements in self.reinstatements.items()),
         )
+        other_values = (tuple(getattr(self, name).values) for name in _INTERNED)
         return (
             tuple(bytes(memoryview(getattr(self, name))) for name in _COLUMNS),
             tuple(tuple(getattr(self, name).items()) for name in _TABLES),
-            tuple(tuple(getattr(self, name).values) for name in _INTERNED),
+            (tuple(self.askers.values), self.wishes.to_plain(), *other_values),
             tuple(catalog.rows.to_plain() for catalog in self._catalogs.values()),
             tuple(term.to_plain() for term in self.terms.values()),
             tuple(
@@ -452,7 +456,9 @@ class RequestHistory:
             setattr(self, name, array(column.typecode, data) if isinstance(column, array) else bytearray(data))
         for name, items in zip(_TABLES, tables, strict=True):
             setattr(self, name, dict(items))
-        for (name, factory), values in zip(_INTERNED.items(), interned, strict=False):
+        requesters, parameters, *other_values = interned
+        self.askers.restore(map(Requester._make, requesters))
+        for (name, factory), values in zip(_INTERNED.items(), other_values, strict=False):
             getattr(self, name).restore(factory(*value) for value in values)
         self._catalogs = {
             catalog.catalog_id: catalog for catalog in (Catalog.from_rows(CatalogRows(*rows)) for rows in catalogs)
@@ -460,6 +466,7 @@ class RequestHistory:
         self.terms = {
             term.name: term for term in (TermRoomHistory.from_plain(saved_term, self._catalogs) for saved_term in terms)
         }
+        self.wishes.restore(parameters, {name for name, term in self.terms.items() if term.closed_seq is not None})
         for row, saved_versions in versions:
             self.versions[row] = [
                 AllocationVersion(seq, parameters_index, tuple(map(Placement.from_plain, rooms)))
@@ -481,6 +488,13 @@ class RequestHistory:
         """Return the number of requests decided up to event `seq`, which is also the row index of the next one."""
         return bisect_right(self.decided, seq)
 
+    def rows_of_term(self, name: str) -> Iterator[int]:
+        """Yield the row indexes of a term's requests, without reading those made before or after it was open."""
+        if (term := self.terms.get(name)) is not None:
+            for row in range(self.rows_until(term.opened_seq), self.rows_until(term.closed_seq or self.seq)):
+                if self.term_of(row) == name:
+                    yield row
+
     def rows_with(self, transaction_id: str) -> Iterator[int]:
         """Yield the row indexes of all requests with this transaction id."""
         key, offset = key_of(request_id_of(transaction_id)), -1
@@ -500,7 +514,11 @@ class RequestHistory:
 
     def wish_of(self, row: int) -> RequestParameters:
         """Return what the request at this row index asks for, including all amendments."""
-        return self.wishes.values[self.wish[row]]
+        return self.wishes[self.wish[row]]
+
+    def term_of(self, row: int) -> str:
+        """Return the name of a request's term. Unlike `wish_of`, this does not decompress a closed term."""
+        return self.wishes.term_of(self.wish[row])
 
     def cancelled_seq(self, row: int) -> int:
         """Return the correction that cancelled all of a request's meetings, or 0 if it has any."""

@@ -6,7 +6,6 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
-from functools import cached_property
 from itertools import pairwise
 from operator import attrgetter
 from typing import Any, Final, NamedTuple
@@ -211,7 +210,7 @@ class AllocationHistory:
 
         With `room`, yield only those whose latest rooms include it, a part of it, or a joined room that contains it.
         """
-        rows = self._rows.get(term, ())
+        rows = self._confirmed_rows(term)
         if room is not None:
             term_history = self._history.terms[term]
             if (position := term_history.position_of(room)) is None:
@@ -230,7 +229,7 @@ class AllocationHistory:
         if (position := term_history.position_of(room)) is None:
             return []
         periods: list[Allocation] = []
-        for row in self._rows.get(term, ()):
+        for row in self._confirmed_rows(term):
             versions_of_rooms = self._room_versions(row)
             if len(versions_of_rooms) == 1:
                 periods += [self._allocation(row)] if versions_of_rooms[0].overlapping(term_history, position) else []
@@ -265,7 +264,7 @@ class AllocationHistory:
         if room is not None and position is None:
             return []
         changes = []
-        for row in self._rows.get(term, ()):
+        for row in self._confirmed_rows(term):
             timeline = self._timeline(row, term_history)
             later_versions = timeline[sum(version.seq <= since_seq for version in timeline) - 1 :]
             steps = [step for step in pairwise(later_versions) if _versions_differ(*step, term_history, position)]
@@ -289,7 +288,7 @@ class AllocationHistory:
         )
 
     def _allocated_rooms(self, term: str) -> list[RoomSelection]:
-        rows = (row for row in self._rows.get(term, ()) if self._history.result_of(row) != store.RELEASED)
+        rows = (row for row in self._confirmed_rows(term) if self._history.result_of(row) != store.RELEASED)
         return [self._current_version(row).rooms for row in rows]
 
     def use(self) -> Mapping[str, TermSummary]:
@@ -310,17 +309,16 @@ class AllocationHistory:
             )
         return totals
 
-    @cached_property
-    def _rows(self) -> Mapping[str, Sequence[int]]:
-        """The row indexes of the requests that were ever confirmed, by term, in order of confirmation."""
-        history, rows = self._history, defaultdict[str, list[int]](list)
+    def _confirmed_rows(self, term: str) -> Sequence[int]:
+        """Return the row indexes of a term's requests that were ever confirmed, in order of confirmation."""
+        history, rows = self._history, []
         confirmed_code, released_code, closed_code = map(RESULTS.index, (store.CONFIRMED, store.RELEASED, store.CLOSED))
-        for row, result in enumerate(history.result):
-            if result in (confirmed_code, released_code) or (
-                result == closed_code and history.answered[row] != history.ended[row]
-            ):
-                rows[history.wish_of(row).term].append(row)
-        return {term: sorted(term_rows, key=history.answered.__getitem__) for term, term_rows in rows.items()}
+        for row in history.rows_of_term(term):
+            result = history.result[row]
+            was_confirmed_until_closing = result == closed_code and history.answered[row] != history.ended[row]
+            if result in (confirmed_code, released_code) or was_confirmed_until_closing:
+                rows.append(row)
+        return sorted(rows, key=history.answered.__getitem__)
 
     def _room_versions(self, row: int) -> Sequence[_AllocationVersion]:
         """Return an allocation's rooms at its confirmation and after each correction, reversed release and reversal."""
@@ -331,7 +329,7 @@ class AllocationHistory:
             _AllocationVersion(history.answered[row], history.chosen(row), original, original_requirements)
         ]
         for seq, _, placements in versions[1:]:
-            catalog = history.terms[history.wish_of(row).term].catalog_at(seq)
+            catalog = history.terms[history.term_of(row)].catalog_at(seq)
             rooms = RoomSelection(*selection_of(catalog, placements))
             versions_of_rooms.append(_AllocationVersion(seq, rooms, placements, history.wish_at(row, seq).fit))
         for reinstatement in history.reinstatements.get(row, ()):
@@ -347,7 +345,7 @@ class AllocationHistory:
         """Return a version without the rooms that it has only before `day`, unless all of its meetings are earlier."""
         if day is None or not version.placements:
             return version
-        term, requirements = self._history.terms[self._history.wish_of(row).term], version.fit or ANY
+        term, requirements = self._history.terms[self._history.term_of(row)], version.fit or ANY
         dated_times = DatedTimes(Times.of(requirements.times), requirements.times, term.calendar_at(self._history.seq))
         if running_day(dated_times.calendar, day) is None or upcoming_times(dated_times, requirements, day) is None:
             return version
@@ -457,7 +455,7 @@ class AllocationHistory:
         `end_seq` is the correction that ended the period, or None if no correction did.
         """
         history, seq = self._history, start.seq
-        catalog = history.terms[history.wish_of(row).term].catalog
+        catalog = history.terms[history.term_of(row)].catalog
         classrooms, labs, mobile_labs = ([catalog.ids[position]] if position in kind else [] for kind in start.rooms)
         period = replace(
             self._allocation(row), classrooms=classrooms, labs=labs, mobile=mobile_labs, corrected=None,

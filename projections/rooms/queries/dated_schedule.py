@@ -132,7 +132,7 @@ class DatedSchedule:
         meetings: list[ScheduledMeeting] = []
         for request in requests:
             row = self._history.rows_until(request) - 1
-            if term := terms.get(self._history.wish_of(row).term):
+            if term := terms.get(self._history.term_of(row)):
                 meetings += term.meetings_of(row, day)
         return sorted(meetings, key=_by_time)
 
@@ -196,7 +196,7 @@ class _TermSchedule:
 
     def unplaced_meetings(self, day: date) -> Iterator[ScheduledMeeting]:
         for row in self._history.versions:
-            if self._history.wish_of(row).term == self.name and not self._has_ended(row):
+            if self._history.term_of(row) == self.name and not self._has_ended(row):
                 yield from self._unplaced(row, day)
 
     def meetings_of(self, row: int, day: date) -> Iterator[ScheduledMeeting]:

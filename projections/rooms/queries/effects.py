@@ -44,7 +44,7 @@ def current_booking(history: RequestHistory, faculty_id: int, transaction_id: st
     """Return the term and the state of a transaction, or None unless it is confirmed and has not been released."""
     for row in history.rows_with(transaction_id):
         if history.asker_of(row).faculty_id == faculty_id and RESULTS[history.result[row]] == CONFIRMED:
-            return history.wish_of(row).term, booking_at(history, row, history.seq)
+            return history.term_of(row), booking_at(history, row, history.seq)
     return None
 
 

@@ -83,7 +83,7 @@ class EventFilter:
             return False
         if self._faculty_id not in (None, history.asker_of(row).faculty_id):
             return False
-        return history.wish_of(row).term in self._positions
+        return history.term_of(row) in self._positions
 
     def _matches_request_event(self, seq: int) -> bool:
         history = self._history

@@ -139,7 +139,7 @@ def _blocking_request(
     """Return an occupant's meetings that conflict with `requested_hours`, in the weeks in which it has the room."""
     row, requirements = holder.row, history.wish_at(holder.row, seq).fit or ANY
     if is_scheduled(requirements.times):
-        calendar = history.terms[history.wish_of(row).term].calendar_at(seq)
+        calendar = history.terms[history.term_of(row)].calendar_at(seq)
         dated_times = occupant_times(history, holder, seq, calendar)
         assert dated_times is not None
         conflicting_times = dated_times.times & requested_times(calendar, requested_hours)
@@ -324,6 +324,6 @@ def _concurrent_requests(history: RequestHistory, row: int, term: str, waiting: 
     for other_row in range(row - 1, max(-1, row - 1 - LOOKED_AT_MAX), -1):
         if len(recent_rows) == OTHERS_MAX or history.ts_us(history.decided[other_row]) < since_us:
             break
-        if history.wish_of(other_row).term == term:
+        if history.term_of(other_row) == term:
             recent_rows.add(other_row)
     return [history.decided[other_row] for other_row in sorted(recent_rows | waiting, reverse=True)[:OTHERS_MAX]]

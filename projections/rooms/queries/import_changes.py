@@ -168,5 +168,5 @@ class _ImportReader:
 
     def _sections(self, row: int) -> set[tuple[str, int, str]]:
         history = self._history
-        term, faculty_id = history.wish_of(row).term, history.asker_of(row).faculty_id
+        term, faculty_id = history.term_of(row), history.asker_of(row).faculty_id
         return {(term, faculty_id, name) for name in names_of_row(history, row)}

@@ -54,7 +54,7 @@ def overview_of(history: RequestHistory, term: str, today: date) -> Overview:
     availability = Availability.of(history, term)
     return empty_overview(term, availability, today)._replace(
         pending=pending_decisions(history, term, availability, today),
-        has_requests=any(request.term == term for request in history.wishes.values),
+        has_requests=history.wishes.has_term(term),
         is_closed=history.terms[term].closed_seq is not None,
     )
 

@@ -132,10 +132,9 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
     """
     denials = defaultdict[tuple[int, str, int, bool], list[int]](list)
     replaced_seqs = set[int]()
-    first_denial = history.result.find(_DENIED, history.rows_until(history.terms[term].opened_seq))
-    for row in _rows_that_may_replace_denials(history, first_denial) if first_denial >= 0 else ():
+    for row in _rows_that_may_replace_denials(history, term):
         result, parameters = history.result[row], history.wish_at(row, 0)
-        if parameters.term != term or (result != _DENIED and result not in _GRANTED_RESULTS):
+        if result != _DENIED and result not in _GRANTED_RESULTS:
             continue
         requirements, faculty_id = parameters.fit or ANY, history.asker_of(row).faculty_id
         if origin := Origin.from_stored(requirements.origin):
@@ -181,9 +180,12 @@ def _are_of_one_import(history: RequestHistory, earlier_row: int, later_row: int
     return gap_us < _IMPORT_US and all(map(_IMPORTED_ID.fullmatch, ids))
 
 
-def _rows_that_may_replace_denials(history: RequestHistory, first_denial: int) -> Iterator[int]:
-    """Yield the rows from `first_denial` on whose program's name does not rule out that they replace a denial."""
-    rows = range(first_denial, len(history.result))
+def _rows_that_may_replace_denials(history: RequestHistory, term: str) -> Iterator[int]:
+    """Yield a term's rows from its first denial on, if their program's name lets them replace a denial."""
+    first_denial = history.result.find(_DENIED, history.rows_until(history.terms[term].opened_seq))
+    if first_denial < 0:
+        return iter(())
+    rows = [row for row in history.rows_of_term(term) if row >= first_denial]
     denied_names = {
         plain(names_of_row(history, row)[0])
         for row in rows if history.result[row] == _DENIED

@@ -150,7 +150,7 @@ class PlacementQuery:
     def released_sections(self) -> Sequence[PlacedSection]:
         """The released requests that keep the rooms of their past meetings, with only those meetings placed."""
         history = self._history
-        rows = (row for row in sorted(history.dated_releases) if history.wish_of(row).term == self._term.name)
+        rows = (row for row in sorted(history.dated_releases) if history.term_of(row) == self._term.name)
         return [self._section(row) for row in rows if history.past_placements(row, self._seq)]
 
     def section(self, request: int, /) -> PlacedSection | None:
@@ -299,7 +299,7 @@ class PlacementQuery:
     def _corrected_sections(self) -> Sequence[PlacedSection]:
         history = self._history
         return self._confirmed_sections(
-            2 * row for row in history.versions if history.wish_of(row).term == self._term.name
+            2 * row for row in history.versions if history.term_of(row) == self._term.name
         )
 
     def _confirmed_sections(self, marks: Iterable[int]) -> list[PlacedSection]:

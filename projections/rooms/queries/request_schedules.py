@@ -101,7 +101,7 @@ def schedule_of(history: RequestHistory, request: int, seq: int | None = None, t
 def past_placements_of(history: RequestHistory, request: int) -> list[RoomPlacement]:
     """Return the rooms that a released request keeps for the meetings before its release."""
     row = _row(history, request)
-    term, hours = history.terms[history.wish_of(row).term], history.hours(row)
+    term, hours = history.terms[history.term_of(row)], history.hours(row)
     return [
         RoomPlacement(term.catalog.ids[room], DatedTimes(times, hours, term.calendar_at(history.seq)))
         for room, times, _ in history.past_placements(row, history.seq)
@@ -187,7 +187,7 @@ def _row(history: RequestHistory, request: int) -> int:
 def _revision(history: RequestHistory, row: int, seq: int) -> Revision:
     note, request = history.note(seq), history.decided[row]
     assert note is not None, "a correction is stored as a note"
-    ids = history.terms[history.wish_of(row).term].catalog.ids
+    ids = history.terms[history.term_of(row)].catalog.ids
     previous_schedule, result = schedule_of(history, request, seq - 1), schedule_of(history, request, seq)
     old_times, new_times = (
         {room: dated_times.stored for room, dated_times in schedule.placements}

@@ -205,14 +205,12 @@ class RequestQuery:
                     is_wanted[row] = history.result_of(row) in results
         row = rows
         while (row := is_wanted.rfind(1, 0, row)) >= 0:
-            requester, parameters = history.asker[row], history.wish_of(row)
-            requirements = parameters.fit or ANY
+            requester = history.asker[row]
             is_wanted_faculty = faculty_ids is None or history.askers.values[requester].faculty_id in faculty_ids
-            if (
-                is_wanted_faculty
-                and term in (None, parameters.term)
-                and (not search_text or is_named(requester, requirements.group, requirements.also))
-            ):
+            if not is_wanted_faculty or term not in (None, history.term_of(row)):
+                continue
+            requirements = history.wish_of(row).fit or ANY
+            if not search_text or is_named(requester, requirements.group, requirements.also):
                 yield row
 
     def _lifecycle(self, row: int, today: date | None) -> RequestLifecycle:
@@ -258,7 +256,7 @@ class RequestQuery:
 
     def _corrections(self, row: int) -> Iterator[CorrectionEvent]:
         history = self._history
-        ids = history.terms[history.wish_of(row).term].catalog.ids
+        ids = history.terms[history.term_of(row)].catalog.ids
         for seq, _, room, destination in (move for move in history.moves if move.row == row):
             note = history.note(seq)
             assert note is not None, "a correction is stored as a note"

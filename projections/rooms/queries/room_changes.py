@@ -46,7 +46,7 @@ class RoomChanges:
             self._changed_seq.clear()
             return
         for row, seq in rows.items():
-            term = history.terms[history.wish_of(row).term]
+            term = history.terms[history.term_of(row)]
             room_mask = term.catalog.mask(placement.room for placement in history.placements(row, seq))
             for affected in (term, *overlapping_terms(history, term, history.seq)):
                 changed_seq, ids = self._changed_seq.setdefault(affected.name, {}), affected.catalog.ids

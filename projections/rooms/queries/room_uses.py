@@ -68,7 +68,7 @@ def past_occupants(
     """Yield the rooms that released requests keep for the meetings before their release, with those meetings."""
     calendar = term.calendar_at(seq)
     for row in history.dated_releases:
-        if history.wish_of(row).term == term.name:
+        if history.term_of(row) == term.name:
             for position, times, as_lab in history.past_placements(row, seq):
                 is_mobile = as_lab and not term.catalog.bits[position] & term.catalog.labs
                 yield OccupiedRoom(position, row, False, is_mobile), DatedTimes(times, history.hours(row), calendar)

@@ -208,7 +208,7 @@ class _Remedies:
             row for row in range(self._row + 1, len(history.asker)) if history.asker[row] in requester_indexes
         )
         return any(
-            history.wish_of(row).term == self._parameters.term
+            history.term_of(row) == self._parameters.term
             and (history.wish_of(row).fit or ANY).group == self._requirements.group
             for row in later_rows
             if not history.ended[row] and history.placements(row, history.seq)

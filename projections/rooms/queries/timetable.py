@@ -106,15 +106,16 @@ def program_requests(history: RequestHistory, term: str, program: str) -> set[in
     """Return the numbers of a term's requests that belong to a program or are cross-listed under it."""
     ids = {key for key, name in history.programs.items() if name == program}
     requester_indexes = {number for number, requester in enumerate(history.askers.values) if requester[:2] in ids}
+    term_parameters = dict(history.wishes.of_term(term))
     cross_listed_indexes = {
-        number for number, parameters in enumerate(history.wishes.values)
+        number for number, parameters in term_parameters.items()
         if parameters.fit and parameters.fit.also and is_listed_under(program, parameters.fit.also)
     }  # fmt: skip
     return {
         number
         for number, requester_index, parameters_index in zip(history.decided, history.asker, history.wish, strict=True)
         if (requester_index in requester_indexes or parameters_index in cross_listed_indexes)
-        and history.wishes.values[parameters_index].term == term
+        and parameters_index in term_parameters
     }
 
 
@@ -171,12 +172,11 @@ class TimetableExtent(NamedTuple):
 
 def opening_of(chronicle: RequestHistory, term: str) -> TimetableExtent | None:
     """Return the grid extent that fits all of a term's meetings, or None if no request has meeting times."""
-    all_parameters = chronicle.wishes.values
     active = set(compress(chronicle.wish, chronicle.result.translate(_IS_ACTIVE)))
     distinct_hours = {
         parameters.fit.times
-        for parameters in map(all_parameters.__getitem__, active)
-        if parameters.term == term and parameters.fit and parameters.fit.hours
+        for index, parameters in chronicle.wishes.of_term(term)
+        if index in active and parameters.fit and parameters.fit.hours
     }
     spans = [(*divmod(start, SLOTS_A_DAY), end - start) for hours in distinct_hours for start, end in meetings(hours)]
     if not spans:
@@ -208,9 +208,10 @@ def course_titles(history: RequestHistory, term: str, *, with_held: bool = True)
 def instructor_requests(history: RequestHistory, term: str) -> dict[str, list[int]]:
     """Return the numbers of a term's requests by instructor. The detail `instructor` separates names with `;`."""
     requests: dict[str, list[int]] = {}
+    term_parameters = dict(history.wishes.of_term(term))
     for number, index in zip(history.decided, history.wish, strict=True):
-        parameters = history.wishes.values[index]
-        if parameters.term == term and parameters.fit and parameters.fit.details:
+        parameters = term_parameters.get(index)
+        if parameters is not None and parameters.fit and parameters.fit.details:
             for name in dict(parameters.fit.details).get("instructor", "").split(";"):
                 if name.strip():
                     requests.setdefault(name.strip(), []).append(number)
@@ -240,8 +241,7 @@ def _course_names(sections: Sequence[str]) -> set[str]:
 
 def _active_rows(history: RequestHistory, term: str) -> Iterator[int]:
     """Return the row indexes of the requests that have rooms in a term, or had them when it was closed."""
-    active_rows = compress(range(len(history.result)), history.result.translate(_IS_ACTIVE))
-    return (row for row in active_rows if history.wish_of(row).term == term)
+    return (row for row in history.rows_of_term(term) if _IS_ACTIVE[history.result[row]])
 
 
 def _meetings(

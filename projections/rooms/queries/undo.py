@@ -93,7 +93,7 @@ def reversal_to(
     placements = rescheduled(history.placements(row, history.seq), requirements.times, old_requirements.times)
     moves = list(_paired(_difference(placements, old_placements), _difference(old_placements, placements)))
     amendment = _amendment(history, row, requirements, old_requirements)
-    catalog = history.terms[history.wish_of(row).term].catalog
+    catalog = history.terms[history.term_of(row)].catalog
     reversal = _Reversal(amendment, moves, old_requirements.times, old_placements)
     return amendment, tuple(_changes(history, catalog, row, reversal))
 
@@ -174,7 +174,7 @@ def _reversal(history: RequestHistory, seq: int, row: int) -> _Reversal:
 def _check_capacity(history: RequestHistory, seq: int, row: int, moves: Iterable[Move]) -> None:
     """Raise UndoRefused if a section has outgrown a room that it would return to since event `seq`."""
     old_requirements, now = (history.wish_at(row, moment).fit or ANY for moment in (seq, history.seq))
-    term = history.terms[history.wish_of(row).term]
+    term = history.terms[history.term_of(row)]
     calendar = term.calendar_at(history.seq)
     for _, destination, times, _ in moves:
         needed_seats = seats_during(now, times, calendar)

@@ -294,7 +294,7 @@ class LogFollower:
     def _change_after(self, seq: int) -> HistoryUpdate:
         history = self.history
         rows = history.rows_after(seq)
-        terms = {history.wish_of(row).term for row in rows}
+        terms = {history.term_of(row) for row in rows}
         requests = {history.decided[row] for row in rows}
         has_term_event = False
         for event_seq in range(seq + 1, history.seq + 1):

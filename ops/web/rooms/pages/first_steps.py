@@ -44,11 +44,10 @@ def first_steps(
 def has_courses(history: RequestHistory, term: str) -> bool:
     """Return whether a term has an imported section, or more requests than someone would make as a trial."""
     indexes = set()
-    for index, parameters in enumerate(history.wishes.values):
-        if parameters.term == term:
-            if parameters.fit is not None and parameters.fit.origin:
-                return True
-            indexes.add(index)
+    for index, parameters in history.wishes.of_term(term):
+        if parameters.fit is not None and parameters.fit.origin:
+            return True
+        indexes.add(index)
     # Requests with equal parameters share an index. The term's are usually the newest.
     requests = filter(indexes.__contains__, reversed(history.wish))
     return len(list(islice(requests, TRIAL_REQUESTS_MAX + 1))) > TRIAL_REQUESTS_MAX

@@ -199,8 +199,8 @@ class RoomMapBuilder:
         """Return whether a term has requests for the whole week, and no meeting times that a calendar could show."""
         if self.extent(term) is not None:
             return False
-        all_parameters = self._follower.history.wishes.values
-        return any(request.term == term and not (request.fit and request.fit.hours) for request in all_parameters)
+        requests = self._follower.history.wishes.of_term(term)
+        return any(not (request.fit and request.fit.hours) for _, request in requests)
 
     def availability(self, term: str) -> Availability:
         """Return when a term's rooms are free. Those of a term that has not been opened always are."""
