@@ -215,6 +215,17 @@ class LmdbLog(EventLog):
                 batch = next_batch
                 yield batch
 
+    def find_batches(self, text: bytes, last_seq: int) -> list[Batch]:
+        """Return the batches that begin by `last_seq` and whose encoding contains `text`. No other batch is decoded."""
+        found = []
+        with self._read_transaction() as txn, txn.cursor(self._batches) as cursor:
+            for key, value in cursor:
+                if _first_seq(key) > last_seq:
+                    break
+                if text in value:
+                    found.append((key, value))
+        return [self._decode(key, value) for key, value in found]
+
     def bytes_used(self) -> int:
         with self._read_transaction() as txn:
             stat = txn.stat(self._batches)

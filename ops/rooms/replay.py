@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import gc
 import sys
-from collections.abc import Generator, Iterable, Iterator, Sequence
+import time
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from functools import partial
 from pathlib import Path
@@ -16,6 +17,7 @@ from es.codec import Batch
 from es.errors import LogDamaged
 from es.log.snapshot import state_digest
 from es.replication.events import APPLICATION as KERNEL
+from es.replication.log_invariants import BrokenRule
 from ops.log.backup_directory import check_marker
 from ops.log.log_point import LOG_POINT, LogPoint, at_option
 from ops.log.most_recent_log import LogSource, log_options, longest_log, position_text
@@ -26,21 +28,26 @@ from ops.rooms.options.allocation_filter import AllocationFilter, filter_options
 from ops.terminal.abbreviations import short_hash
 from ops.terminal.exit_codes import INTEGRITY, USAGE, CommandExit
 from ops.terminal.options import ClusterOptions
-from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option
+from ops.terminal.output import CSV, JSON, TABLE, XLSX, count, output_option, printable
 from ops.terminal.progress import progress
 from ops.terminal.wrapping import echo
+from projections.rooms.audit.term_filter import TERM_EVENT_PREFIX, outline_terms
 from projections.rooms.events import NAME as ROOMS
 from projections.rooms.history.store import RequestHistory
-from projections.rooms.replay import BatchVerifier, Verdict, VerifiedReplay
+from projections.rooms.replay import BatchVerifier, PartialReplay, Verdict, VerifiedReplay
 
 CHUNK_EVENTS: Final = 1_000
+
+SLOW_S: Final = 3.0
+"""A full replay that takes longer than this mentions --quick."""
 
 
 class RebuiltState(NamedTuple):
     """The outcome of a replay. `uncommitted` counts stored events after the commit point, if it ran to the end."""
 
     history: RequestHistory
-    digest: bytes
+    verified: str
+    """A sentence that says what was verified."""
     since_seq: int | None
     uncommitted: int
 
@@ -50,10 +57,16 @@ class RebuiltState(NamedTuple):
 @at_option
 @click.option("--since", type=LOG_POINT,
               help="Show what changed after this event, or from the start of this day, minute or second.")  # fmt: skip
+@click.option("--quick", is_flag=True, help="Check the rules only in the terms shown and those that overlap them.")
 @filter_options
 @output_option(TABLE, JSON, CSV, XLSX)
 def replay(
-    cluster: ClusterOptions, at: LogPoint | None, since: LogPoint | None, selected: AllocationFilter, output: str
+    cluster: ClusterOptions,
+    at: LogPoint | None,
+    since: LogPoint | None,
+    quick: bool,
+    selected: AllocationFilter,
+    output: str,
 ) -> None:
     """Rebuild the state from the first event, verifying the hash chain and the allocation rules, and show the
     allocations as `aulario allocations` does.
@@ -63,6 +76,8 @@ def replay(
 
     With --since, show the allocations that were added, moved, amended, renamed, released or closed between the two
     points, with their rooms and dates before and after. With --all, show every step instead of the net change.
+
+    With --quick, verify the whole hash chain, but skip the requests of other terms. That gives no state digest.
 
     Times are in the configured time zone, or this machine's, unless they end in Z or a UTC offset. A time after the end
     of a backup or a copy gets a warning.
@@ -78,8 +93,9 @@ def replay(
 
     def run() -> Iterator[int]:
         """Replay and print in the child process, which saves sending the whole history to its parent."""
-        history, digest, since_seq, uncommitted = yield from _replay(source, at, since)
-        selected.check(history)
+        started_s = time.monotonic()
+        history, verified, since_seq, uncommitted = yield from _replay(source, at, since, selected if quick else None)
+        selected.check(history, "in the terms that --quick checks" if quick else "up to this point")
         echo(source.describe(history.seq, history.ts_us(history.seq) if history.seq else None), err=True)
         if at is not None:
             source.warn_if_beyond_end(at)
@@ -87,7 +103,10 @@ def replay(
             source.warn_if_beyond_end(since, start=True)
         if uncommitted:
             click.echo(f"{count(uncommitted, 'later event')} left out: stored, but not known to be committed", err=True)
-        click.echo(f"hash chain and rules verified; state digest {short_hash(digest.hex(), err=True)}", err=True)
+        click.echo(verified, err=True)
+        has_closed_terms = any(term.closed_seq is not None for term in history.terms.values())
+        if not quick and has_closed_terms and time.monotonic() - started_s > SLOW_S:
+            echo("note: --quick is faster, because it checks only the terms that it shows", err=True)
         first_day = selected.first_day(history, at)
         if since_seq is None:
             print_allocations(history, selected, output, first_day)
@@ -113,12 +132,12 @@ def replay(
 
 
 def _replay(
-    source: LogSource, log_point: LogPoint | None, since_point: LogPoint | None
+    source: LogSource, log_point: LogPoint | None, since_point: LogPoint | None, quick_filter: AllocationFilter | None
 ) -> Generator[int, None, RebuiltState]:
     """Replay and verify the log, regularly yielding the sequence number of the last verified event.
 
-    A child process verifies the same chunks ahead of this one, which applies each chunk once it has the verdict. A
-    damaged file can kill either process, and the parent then reports how far the log is intact.
+    With `quick_filter`, check only the terms that it shows. A damaged file can kill this process, and the parent then
+    reports how far the log is intact.
     """
     gc.disable()  # the state only grows, so collections would rescan it for nothing
     with opened(source.data_dir) as log:
@@ -127,20 +146,61 @@ def _replay(
         since_seq = None if since_point is None else since_point.resolve(log, commit_seq, start=True)
         if since_seq is not None and since_seq > end_seq:
             raise CommandExit(f"--since (seq {since_seq}) is later than --at (seq {end_seq})", USAGE)
+        uncommitted = log.head().seq - commit_seq if end_seq == commit_seq else 0
+    if quick_filter is None:
+        history, verified = yield from _replay_all_terms(source, end_seq)
+    else:
+        history, verified = yield from _replay_shown_terms(source, end_seq, since_seq, quick_filter)
+    return RebuiltState(history, verified, since_seq, uncommitted)
+
+
+def _replay_all_terms(source: LogSource, end_seq: int) -> Generator[int, None, tuple[RequestHistory, str]]:
+    """Apply each chunk of the log once a child process, which runs ahead, has verified it."""
     # An open LMDB environment must not cross a fork. Committed events never change, so both processes read the same.
-    verdicts = SubprocessIterator(source.data_dir, partial(_verify, source.data_dir, end_seq))
-    with closing(verdicts), opened(source.data_dir) as log, progress("replaying events") as report:
+    with closing(SubprocessIterator(source.data_dir, partial(_verify, source.data_dir, end_seq))) as verdicts:
         replayed = VerifiedReplay()
+        yield from _apply_chunks(
+            source, end_seq, replayed.history, lambda batches: replayed.apply_verified(batches, next(verdicts))
+        )
+    digest = short_hash(state_digest(replayed.state).hex(), err=True)
+    return replayed.history, f"hash chain and rules verified; state digest {digest}"
+
+
+def _replay_shown_terms(
+    source: LogSource, end_seq: int, since_seq: int | None, selected: AllocationFilter
+) -> Generator[int, None, tuple[RequestHistory, str]]:
+    """Find the terms concerned, and replay the log without the requests of the others."""
+    with opened(source.data_dir) as log:
+        terms = outline_terms(log.find_batches(TERM_EVENT_PREFIX, end_seq), end_seq)
+    if selected.term is not None:
+        shown = [term for term in terms if term.name == selected.term]
+    elif selected.include_ended and since_seq is None:
+        shown = terms
+    else:
+        start_seq = end_seq if since_seq is None else since_seq
+        shown = [term for term in terms if term.closed_seq is None or term.closed_seq > start_seq]
+    # Terms with overlapping dates share their rooms, so a listing may mention the other term.
+    checked = [term for term in terms if term in shown or any(map(term.overlaps, shown))]
+    replayed = PartialReplay({term.number for term in terms if term not in checked})
+    yield from _apply_chunks(source, end_seq, replayed.history, replayed.apply)
+    names = ", ".join(printable(term.name) for term in checked) or "none"
+    scope = f"{len(checked)} of {count(len(terms), 'term')} ({names})"
+    return replayed.history, f"hash chain verified; rules verified in {scope}; no state digest"
+
+
+def _apply_chunks(
+    source: LogSource, end_seq: int, history: RequestHistory, apply: Callable[[Sequence[Batch]], BrokenRule | None]
+) -> Iterator[int]:
+    """Pass the log to `apply`, which updates `history`, and yield the last event of each chunk."""
+    with opened(source.data_dir) as log, progress("replaying events") as report:
         for batches in _in_chunks(batches_until(log, 1, end_seq)):
-            if not replayed.history.terms:
+            if not history.terms:
                 _refuse_other_application(source, batches)
-            if violation := replayed.apply_verified(batches, next(verdicts)):
+            if violation := apply(batches):
                 location = f"the log in {source.data_dir} breaks a rule at seq {violation.seq}"
                 raise CommandExit(f"{location}: {violation.rule}: {violation.sentence}", INTEGRITY)
-            report(replayed.history.seq, end_seq)
-            yield replayed.history.seq
-        uncommitted = log.head().seq - commit_seq if end_seq == commit_seq else 0
-    return RebuiltState(replayed.history, state_digest(replayed.state), since_seq, uncommitted)
+            report(history.seq, end_seq)
+            yield history.seq
 
 
 def _verify(data_dir: Path, end_seq: int) -> Iterator[Verdict]:

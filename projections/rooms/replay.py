@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import NamedTuple
 
 from es.codec import Batch, decode_batch, is_canonical
@@ -10,6 +10,7 @@ from es.machine import EventNotApplicable, UnknownEvent
 from es.replication.fold import Fold
 from es.replication.log_invariants import BrokenRule, LogInvariantChecker
 from projections.rooms.audit.checker import RoomsChecker
+from projections.rooms.audit.term_filter import TermFilter
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.machine import RoomsMachine
@@ -55,6 +56,28 @@ class VerifiedReplay:
         """Like `apply`, for a caller that passes all batches through its own `BatchVerifier`."""
         stages = self.state.apply, self.history.apply
         return _run_stages(stages, batches, verdict, lambda: [self.history.seq, self.state.seq]).violation
+
+
+class PartialReplay:
+    """The request history without the requests of the terms with the `skipped` numbers, which are not checked either.
+
+    It has no state machine, because the state and its digest depend on every term.
+    """
+
+    def __init__(self, skipped: Collection[int]) -> None:
+        self.history = RequestHistory()
+        self._filter = TermFilter(skipped)
+        self._log_checker = LogInvariantChecker()
+        self._rooms_checker = RoomsChecker()
+
+    def apply(self, batches: Sequence[Batch]) -> BrokenRule | None:
+        """Apply the next batches, or return the first rule that they break. Raise UnknownEvent."""
+        filtered = [self._filter.apply(batch) for batch in batches]
+        stages = self._log_checker.broken_by, self._rooms_checker.broken_by, self.history.apply
+        verdict = _run_stages(
+            stages, filtered, Verdict(len(filtered)), lambda: [self.history.seq, self._rooms_checker.seq]
+        )
+        return verdict.violation
 
 
 def _run_stages(

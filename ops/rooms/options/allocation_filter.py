@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import date
 from functools import update_wrapper
+from itertools import chain
 from typing import Any, NamedTuple
 
 import click
@@ -48,18 +49,22 @@ class AllocationFilter(NamedTuple):
         """Return the day from which to describe running terms, or None for the whole term."""
         return None if self.whole_term else viewed_day(history, log_point)
 
-    def check(self, history: RequestHistory) -> None:
-        """Raise CommandExit if the log does not know the term, room, program or person; it may be mistyped."""
+    def check(self, history: RequestHistory, scope: str = "up to this point") -> None:
+        """Raise CommandExit if the log does not know the term, room, program or person; it may be mistyped.
+
+        `scope` tells the user which requests the history has.
+        """
         if self.term is not None:
             require_term(self.term, history.terms)
         terms = history.terms.values()
         if self.room is not None and terms and all(term.position_of(self.room) is None for term in terms):
             raise CommandExit(f"there is no room {self.room} in any term up to this point", USAGE)
         is_name = self.program is not None and not self.program.isdecimal()
-        if is_name and not any(map(self._has_program, AllocationHistory(history).all())):
-            raise CommandExit(f"no program {self.program} has had rooms up to this point", USAGE)
+        newest_first = chain.from_iterable(map(AllocationHistory(history).of, reversed(history.terms)))
+        if is_name and not any(map(self._has_program, newest_first)):
+            raise CommandExit(f"no program {self.program} has had rooms {scope}", USAGE)
         if self.person is not None and not events_of_person(history, self.person):
-            raise CommandExit(f"the log names no person or token {self.person} up to this point", USAGE)
+            raise CommandExit(f"the log names no person or token {self.person} {scope}", USAGE)
 
     def allocations(self, history: RequestHistory, today: date | None = None) -> Iterator[Allocation]:
         allocations = self._allocations_of_anyone(history, today)

@@ -30,6 +30,7 @@ from projections.rooms.audit.client_observations import Transaction as Transacti
 from projections.rooms.audit.client_observations import sentence_of as sentence_of
 from projections.rooms.audit.dated_occupancy import CheckedBooking, DatedOccupancy
 from projections.rooms.audit.term_collisions import collisions_between
+from projections.rooms.audit.term_filter import SKIPPED
 from projections.rooms.domain.name_matching import spelling
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import transaction_id_of
@@ -48,6 +49,9 @@ _FACULTY_EVENTS = frozenset({
     events.ProgramRegistered,
 })  # fmt: skip
 """Events whose actor must be the faculty that they name."""
+
+_DATE_KEEPING_VERSIONS = {"Reserved": 6, "Denied": 6, "Released": 2, "Corrected": 3}
+"""See `RoomsChecker._keeps_dates`."""
 
 _REQUEST_START = events.Reserved._fields.index("seats")
 
@@ -261,6 +265,9 @@ class RoomsChecker:
                     self._report("reference", f"{entry.type} refers to {error}, which no earlier event defines")
                 if len(self.violations) >= VIOLATIONS_MAX:
                     break
+            elif entry.application == SKIPPED:
+                first_version = _DATE_KEEPING_VERSIONS.get(entry.type)
+                self._keeps_dates |= first_version is not None and entry.version % events.ATTRIBUTED >= first_version
             elif entry.application == kernel.APPLICATION and entry.type == "OutageExtended":
                 self._extend_deadlines(entry.body[0])
         return self.violations[first_new:]

@@ -31,19 +31,30 @@ class DatedOccupancy:
         self._closed = dict.fromkeys(closed, EVERYTHING)
         self._users: defaultdict[str, set[Transaction]] = defaultdict(set)
         """The transactions that may use each single room; entries are not removed."""
+        self._occupied: dict[str, int] = {}
+        """For each single room, at least the times at which it is in use. Releases do not reduce them."""
         self._report = report
         self.calendar: CheckedCalendar | None = None
         self._term_days = self._class_days = EVERYTHING
 
     def add(self, transaction: Transaction, booking: CheckedBooking) -> None:
         self.bookings[transaction] = booking
-        self._check_rooms(self._index(transaction))
+        self._index(transaction)
+        for room, times in booking.rooms.items():
+            used_times = self._in_use(booking, times)
+            for single_room in self._singles(room):
+                occupied_times = self._occupied.get(single_room, EVERYTHING)
+                if used_times & occupied_times or used_times & self._closed.get(single_room, 0):
+                    self._check_rooms([single_room])
+                else:
+                    self._occupied[single_room] = occupied_times | used_times
 
     def relist(self, names: Mapping[str, str], parts: Mapping[str, Sequence[str]], singles: Iterable[str]) -> None:
         """Apply a new catalog with these renames, joined rooms and single rooms."""
         closed_times = {names.get(room, room): times for room, times in self._closed.items()}
         self._closed, self.parts = {room: closed_times[room] for room in singles if room in closed_times}, parts
         self._users.clear()
+        self._occupied.clear()
         for transaction, booking in self.bookings.items():
             booking.rooms = {names.get(room, room): times for room, times in booking.rooms.items()}
             booking.as_labs = {names.get(room, room) for room in booking.as_labs}
@@ -212,6 +223,7 @@ class DatedOccupancy:
                             "double-grant", f"room {single_room} is granted to {name_of(transaction)} but not free"
                         )
                     occupied_times |= times
+            self._occupied[single_room] = occupied_times
 
 
 def _levels(sets: Iterable[int]) -> list[int]:

@@ -256,7 +256,7 @@ class RequestHistory:
         return summary
 
     def _add_note(self, entry: LogEntry, body: dict[str, Any]) -> _Subject:
-        return NOTE, self.notes.number(NonRequestEvent(entry.type, entry.actor, tuple(body.items())))
+        return NOTE, self.notes.number_of(NonRequestEvent, (entry.type, entry.actor, tuple(body.items())))
 
     def _add_request(self, entry: LogEntry, record: Any) -> int:
         """Add a request to the history for a Reserved or Denied event, and return its row index."""

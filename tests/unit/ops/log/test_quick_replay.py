@@ -1,0 +1,109 @@
+"""`aulario replay --quick` lists what a full replay lists, and says which terms it has checked."""
+
+from __future__ import annotations
+
+import pytest
+
+from es.codec import decode_batch, encode_batch
+from es.log.lmdb_log import DATA_FILE
+from projections.rooms import events
+from projections.rooms.commands import Change, CloseTerm, Correct, Release, SetTermDates
+from projections.rooms.domain.catalog import default_catalog
+from projections.rooms.machine import RoomsMachine
+from tests.unit.ops.command import aulario
+from tests.unit.ops.log.test_replay_command import store
+from tests.unit.rooms.driver import Driver
+
+OPERATOR = "operator:ana"
+DATES = {
+    "old": ("2030-01-14", "2030-05-10"),
+    "summer": ("2030-06-03", "2030-08-30"),
+    "fall": ("2030-08-19", "2030-12-13"),
+}
+
+
+def three_terms():
+    """Build a log in which only the fall is open. It overlaps the summer, and repeats an id of the old term."""
+    driver = Driver(RoomsMachine(default_catalog()))
+    driver.begin_epoch()
+    seqs = {}
+    for number, (term, dates) in enumerate(DATES.items(), 1):
+        driver.do(SetTermDates(f"dates-{term}", term, OPERATOR, *dates))
+        moved_id = "moved-summer" if term == "summer" else "moved"
+        result = driver.allocate(moved_id, 1, 0, term=term, program_id=number, program=f"Algebra {term}")
+        driver.allocate(f"released-{term}", 1, 0, term=term, program_id=9, program="Biology")
+        move = Change(1, moved_id, result.classrooms[0], f"B09-C0{number}")
+        driver.do(Correct(f"move-{term}", term, OPERATOR, "repair", (), (), (move,)))
+        driver.do(Release(f"released-{term}", 1, OPERATOR, "cancelled"))
+        seqs[term] = driver.batches[-1].last_seq
+        if term == "old":
+            driver.do(CloseTerm(term, OPERATOR))
+    driver.do(CloseTerm("summer", OPERATOR))
+    types = [entry.type for batch in driver.batches for entry in batch.entries]
+    assert [types.count(name) for name in ("Confirmed", "Corrected", "Released", "TermClosed")] == [6, 3, 3, 2]
+    return driver, seqs
+
+
+@pytest.fixture(scope="module")
+def log(tmp_path_factory):
+    return store(tmp_path_factory.mktemp("quick") / "log", three_terms()[0].batches)
+
+
+@pytest.mark.parametrize(
+    ("options", "checked"),
+    [
+        ((), "2 of 3 terms (summer, fall)"),
+        (("--at", "old"), "1 of 1 term (old)"),
+        (("--term", "old", "--all"), "1 of 3 terms (old)"),
+        (("--since", "summer", "--all"), "2 of 3 terms (summer, fall)"),
+        (("--all", "--room", "B09-C01"), "3 of 3 terms (old, summer, fall)"),
+    ],
+)
+def test_quick_replay_lists_the_same_allocations(log, options, checked):
+    if options and options[0] in ("--at", "--since"):
+        options = (options[0], three_terms()[1][options[1]], *options[2:])
+    full, quick = (aulario("replay", log, "-o", "json", *options, *flag) for flag in ((), ("--quick",)))
+    assert (quick.returncode, full.returncode) == (0, 0), quick.stderr
+    assert "Algebra" in quick.stdout
+    assert quick.stdout == full.stdout
+    assert f"hash chain verified; rules verified in {checked}; no state digest" in quick.stderr
+
+
+def with_forged_actor(batches, term_number):
+    """Return a valid hash chain in which a term's correction was made by another faculty."""
+    forged, previous_hash = [], batches[0].prev_hash
+    for batch in batches:
+        entries = [
+            entry._replace(actor=events.faculty_actor(7))
+            if entry.type == "Corrected" and entry.body[0] == term_number
+            else entry
+            for entry in batch.entries
+        ]
+        forged.append(
+            decode_batch(encode_batch(batch.epoch, batch.first_seq, previous_hash, batch.ts_us, entries).data)
+        )
+        previous_hash = forged[-1].hash
+    return forged
+
+
+@pytest.mark.parametrize(("term_number", "quick_status"), [(1, 0), (2, 4), (3, 4)])
+def test_quick_replay_checks_the_rules_of_exactly_the_terms_that_it_names(tmp_path, term_number, quick_status):
+    log = store(tmp_path / "log", with_forged_actor(three_terms()[0].batches, term_number))
+    assert aulario("replay", log).returncode == 4
+    assert aulario("replay", log, "--quick").returncode == quick_status
+
+
+def test_quick_replay_finds_damage_in_a_term_that_it_skips(tmp_path):
+    data_file = store(tmp_path / "log", three_terms()[0].batches) / DATA_FILE
+    with data_file.open("r+b") as file:
+        file.seek(file.read(1 << 20).index(b"released-old"))
+        file.write(b"R")
+    result = aulario("replay", data_file.parent, "--quick")
+    assert (result.returncode, result.stdout) == (4, "")
+    assert "does not match its hash" in result.stderr
+
+
+def test_quick_replay_does_not_claim_that_a_program_never_had_rooms(log):
+    result = aulario("replay", log, "--quick", "--program", "Algebra old")
+    assert result.returncode == 2
+    assert "in the terms that --quick checks" in result.stderr
