@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date, timedelta
-from itertools import groupby
+from itertools import chain, groupby
 
 from ops.text.dates import date_in_words, range_in_words
 from ops.text.meeting_times import hours_in_words, listed, times_in_words
@@ -49,7 +49,13 @@ def enrollment_in_words(
 def details_in_words(
     old_requirements: Requirements, new_requirements: Requirements, translate: Translations
 ) -> Iterator[str]:
-    """Yield a phrase for each detail that was set or removed."""
+    """Yield a phrase for a new name, for new features, and for each detail that was set or removed."""
+    if new_requirements.name != old_requirements.name:
+        name = new_requirements.name
+        yield translate("effects.renamed", name=name) if name else translate("effects.name_removed")
+    if new_requirements.needs != old_requirements.needs:
+        needs = listed(new_requirements.needs, translate)
+        yield translate("effects.needs", needs=needs) if needs else translate("effects.needs_removed")
     old_details, details = dict(old_requirements.details), dict(new_requirements.details)
     for name in sorted(old_details.keys() | details.keys()):
         if name not in details:
@@ -66,7 +72,38 @@ def times_by_pattern(dated_times: DatedTimes, translate: Translations) -> list[s
     by_time = defaultdict[tuple[int, int], list[date]](list)
     for day, start, end in dated_times.occurrences():
         by_time[start, end].append(day)
-    return [_pattern_in_words(days, *times, all_meetings, translate) for times, days in by_time.items()]
+    return [
+        _pattern_in_words(group, *times, all_meetings, translate)
+        for times, days in by_time.items()
+        for group in _concurrent_weekdays(days, dated_times.calendar)
+    ]
+
+
+def _concurrent_weekdays(days: Sequence[date], calendar: TermCalendar) -> list[list[date]]:
+    """Group sorted dates by weekday, and join the weekdays that begin and end together."""
+
+    def covers(own_days: Sequence[date], first: date, last: date) -> bool:
+        before, after = own_days[0] - timedelta(weeks=1), own_days[-1] + timedelta(weeks=1)
+        while before >= first and calendar.break_on(before):
+            before -= timedelta(weeks=1)
+        while after <= last and calendar.break_on(after):
+            after += timedelta(weeks=1)
+        return before < first and last < after
+
+    by_weekday = defaultdict[int, list[date]](list)
+    for day in days:
+        by_weekday[day.weekday()].append(day)
+    groups: list[list[list[date]]] = []
+    for own_days in by_weekday.values():
+        for group in groups:
+            joined = [*group, own_days]
+            first, last = min(member[0] for member in joined), max(member[-1] for member in joined)
+            if all(covers(member, first, last) for member in joined):
+                group.append(own_days)
+                break
+        else:
+            groups.append([own_days])
+    return [sorted(chain.from_iterable(group)) for group in groups]
 
 
 def _pattern_in_words(

@@ -9,6 +9,7 @@ from ops.text.amendments import details_in_words, enrollment_in_words, times_by_
 from ops.text.dates import dates_in_words
 from ops.text.placements import with_dates
 from ops.text.room_ranges import shortened
+from ops.text.series_exceptions import exceptions_in_words
 from ops.text.translations import Translations
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.effects import BookingEffect, Meetings, RoomChange
@@ -43,6 +44,7 @@ def schedule_changes_in_words(effect: BookingEffect, translate: Translations) ->
     yield from details_in_words(effect.old_requirements, effect.requirements, translate)
     yield from _meetings_in_words("removed", effect.removed, translate)
     yield from _meetings_in_words("added", effect.added, translate)
+    yield from exceptions_in_words(effect, translate)
 
 
 def move_in_words(move: RoomChange, translate: Translations) -> str:

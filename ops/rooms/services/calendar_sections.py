@@ -10,7 +10,7 @@ from projections.rooms.domain.effects import Booking
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.name_matching import spelling
 from projections.rooms.domain.periods import Times
-from projections.rooms.domain.requirements import ANY, section_name
+from projections.rooms.domain.requirements import ANY, display_name
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.history.store import RequestHistory, TermRoomHistory
 from projections.rooms.queries.effects import booking_at
@@ -138,9 +138,9 @@ def _confirmed_rows(history: RequestHistory, term: TermRoomHistory, positions: I
 
 
 def _programs(history: RequestHistory, row: int) -> tuple[str, ...]:
-    """Return a request's program, and the names of its cross-listed sections with and without their last word."""
-    cross_listed = (history.wish_of(row).fit or ANY).also
-    return history.program_of(row), *cross_listed, *(name.rpartition(" ")[0] or name for name in cross_listed)
+    """Return a request's program, and its further names with and without their last word."""
+    names = (history.wish_of(row).fit or ANY).further_names
+    return history.program_of(row), *names, *(name.rpartition(" ")[0] or name for name in names)
 
 
 def _section(history: RequestHistory, term: TermRoomHistory, row: int) -> CalendarSection:
@@ -169,7 +169,7 @@ def _version(booking: Booking, catalog: Catalog, change_stamp: ChangeStamp) -> S
     for placement in booking.placements:
         room = catalog.rooms[placement.room]
         placements += [(part, placement.times) for part in room.parts or (room.id,)]
-    names = " / ".join((section_name(booking.program, requirements.group), *requirements.also))
+    names = " / ".join((display_name(booking.program, requirements), *requirements.also))
     return SectionVersion(
         hours=requirements.times,
         meetings=Times.of(requirements.times) - booking.released,

@@ -10,6 +10,7 @@ from msgspec import Meta
 
 from ops.text.dates import dates_in_words
 from ops.text.effects import summary_of
+from ops.text.series_exceptions import exceptions_in_words
 from ops.text.translations import texts_of
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.effects import BookingEffect, Meetings
@@ -48,6 +49,9 @@ class SectionEffect(msgspec.Struct):
     over_capacity: Annotated[list[str], Meta(description="The rooms that are too small afterwards.")]
     added: tuple[ChangedMeetings, ...]
     removed: tuple[ChangedMeetings, ...]
+    exceptions: Annotated[
+        tuple[str, ...], Meta(description="In words, what new hours did to cancelled and moved meetings.")
+    ] = ()
 
 
 def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
@@ -72,13 +76,14 @@ def effect_records(effects: Iterable[BookingEffect]) -> list[SectionEffect]:
             over_capacity=list(effect.over_capacity),
             added=changed(effect.added),
             removed=changed(effect.removed),
+            exceptions=tuple(exceptions_in_words(effect, translate)),
         )
         for effect in effects
     ]
 
 
 def effect_fields(effects: Iterable[BookingEffect]) -> list[dict[str, Any]]:
-    """Return the records as commands print them, without `added`, `removed` and `meetings` where these are empty."""
+    """Return the records as commands print them, without the tuples that are empty, such as `added`."""
 
     def fields(record: msgspec.Struct) -> dict[str, Any]:
         return {name: value for name, value in msgspec.structs.asdict(record).items() if value != ()}

@@ -68,7 +68,7 @@ class TermRequests:
                 )
                 programs = requester.program, history.program_of(row)
                 names = (section_name(program, requirements.group) for program in programs)
-                for name in {*map(name_key, (*names, *requirements.also))}:
+                for name in {*map(name_key, (*names, *requirements.further_names))}:
                     self._by_name[name].append(request)
 
     @property

@@ -128,5 +128,6 @@ def unplaced_notes(
     return [
         f"{section.name}: {with_dates(translate('placements.no_room'), section.unplaced, translate)}"
         for section in sections
-        if section.unplaced is not None and (section.program == program or is_listed_under(program, section.fit.also))
+        if section.unplaced is not None
+        and (section.program == program or is_listed_under(program, section.fit.further_names))
     ]

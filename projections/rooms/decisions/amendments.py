@@ -18,6 +18,7 @@ from projections.rooms.domain.requested_dates import (
     counting_calendar,
     day_in_term,
     outside,
+    regular_meetings,
     resolve_dates,
     series_days,
     skips_breaks,
@@ -25,7 +26,6 @@ from projections.rooms.domain.requested_dates import (
     weekly_summary,
     whole_days,
     with_schedule,
-    within,
     without_meetings,
 )
 from projections.rooms.domain.requirements import DatedSpan, Requirements
@@ -265,7 +265,7 @@ def _with_range(
 def _with_rule_for_breaks(series: Series, stated: Requirements, scope: DateScope) -> Series:
     """Decide again whether a series skips breaks. Meetings outside `scope` must not start or stop meeting in them."""
     calendar = series.calendar
-    is_series = bool(series.pattern) and skips_breaks(stated, within(series.pattern, series.days), calendar)
+    is_series = bool(series.pattern) and skips_breaks(stated, regular_meetings(stated, calendar), calendar)
     if is_series == series.skips_breaks:
         return series
     breaks = occupied(calendar, ALWAYS) - occupied(calendar, ALWAYS, class_days_only=True)

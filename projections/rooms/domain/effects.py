@@ -15,7 +15,7 @@ from projections.rooms.domain.meeting_times import weeks_in
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times, union
 from projections.rooms.domain.placements import Placements, unchanged_meetings, unplaced_times
 from projections.rooms.domain.requested_dates import seats_during
-from projections.rooms.domain.requirements import Requirements, section_name
+from projections.rooms.domain.requirements import Requirements, display_name
 from projections.rooms.domain.term_calendar import TermCalendar
 
 
@@ -120,7 +120,7 @@ def effect_between(before: Booking, after: Booking, today: date | None = None) -
     return BookingEffect(
         faculty_id=after.faculty_id,
         transaction_id=after.transaction_id,
-        names=(section_name(after.program, requirements.group), *requirements.also),
+        names=(display_name(after.program, requirements), *requirements.also),
         old_requirements=before.requirements,
         requirements=requirements,
         calendar=after.calendar,

@@ -182,6 +182,11 @@ class Requirements(NamedTuple):
         """The only detail that feeds, announcements and door signs show; empty if there is none."""
         return dict(self.details).get("title", "")
 
+    @property
+    def further_names(self) -> tuple[str, ...]:
+        """The names that also find the booking: a new displayed name, and those of cross-listed sections."""
+        return (self.name, *self.also) if self.name else self.also
+
     def seats_on(self, day: date) -> int:
         """Return the enrollment on a date."""
         return next((seats for end_date, seats in self.earlier_seats if str(day) < end_date), self.seats)

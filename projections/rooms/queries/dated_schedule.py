@@ -13,7 +13,7 @@ from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, is_weekly, spans_of, week_set
 from projections.rooms.domain.periods import ALL_WEEKS, WHOLE_DAYS, Times
 from projections.rooms.domain.placements import Placements, unplaced_times
-from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.shared_rooms import same_rooms
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, occupied
 from projections.rooms.history.store import RequestHistory
@@ -58,7 +58,7 @@ class ScheduledMeeting(NamedTuple):
 
     @property
     def name(self) -> str:
-        return section_name(self.program, self.requirements.group)
+        return display_name(self.program, self.requirements)
 
     @property
     def is_single(self) -> bool:

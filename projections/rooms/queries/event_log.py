@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Any, NamedTuple
 
-from projections.rooms.domain.requirements import section_name
+from projections.rooms.domain.requirements import display_name
 from projections.rooms.events import SYSTEM_ACTOR, faculty_actor
 from projections.rooms.history.store import KINDS, NOTE, RequestHistory
 
@@ -81,9 +81,9 @@ class EventLogReader:
         history = self._history
         for _, row, room, destination in (move for move in history.moves if move.seq == seq):
             parameters, program = history.wish_of(row), history.program_of(row)
-            ids, group = history.terms[parameters.term].catalog.ids, parameters.fit.group if parameters.fit else ""
+            ids = history.terms[parameters.term].catalog.ids
             yield (
-                section_name(program, group),
+                display_name(program, parameters.fit),
                 "" if room is None else ids[room],
                 None if destination is None else ids[destination],
             )

@@ -14,7 +14,7 @@ from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, sp
 from projections.rooms.domain.periods import ALWAYS, NEVER, WHOLE_DAYS, Period, Times, union
 from projections.rooms.domain.placements import coverage, unplaced_times, whole_meetings
 from projections.rooms.domain.requested_dates import seats_during
-from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.store import RequestHistory
@@ -48,7 +48,7 @@ class PlacedSection(NamedTuple):
 
     @property
     def name(self) -> str:
-        return section_name(self.program, self.fit.group)
+        return display_name(self.program, self.fit)
 
     @property
     def names(self) -> tuple[str, ...]:

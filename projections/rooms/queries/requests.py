@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from es.name_validation import plain
 from projections.rooms.domain.meeting_times import Hours
-from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.requirements import ANY, Requirements, display_name, section_name
 from projections.rooms.history.store import CLOSED, DENIED, RELEASED, RESULTS, RequestHistory
 from projections.rooms.queries.request_schedules import schedule_of
 
@@ -96,7 +96,7 @@ class RequestLifecycle(NamedTuple):
     @property
     def called(self) -> str:
         """The display name: the program, followed by its section if it has one (`Física 02`)."""
-        return section_name(self.program, self.group)
+        return display_name(self.program, self.fit)
 
     @property
     def group(self) -> str:
@@ -116,7 +116,7 @@ class RequestLifecycle(NamedTuple):
 def contains_text(search_text: str, programs: Iterable[str], requirements: Requirements) -> bool:
     """Return whether a `plain` text occurs in a section's names or details. `programs` are its program's spellings."""
     names = (section_name(program, requirements.group) for program in programs)
-    texts = *names, *requirements.also, *dict(requirements.details).values()
+    texts = *names, requirements.name, *requirements.also, *dict(requirements.details).values()
     return any(search_text in plain(text) for text in texts)
 
 

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from projections.rooms.domain.catalog import LAB, positions_in
 from projections.rooms.domain.meeting_times import Hours, without_weeks
 from projections.rooms.domain.requested_dates import resolve_dates
-from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.history.store import OccupiedRoom, RequestHistory
 from projections.rooms.policies.base import RoomSelection
@@ -245,8 +245,7 @@ class _Remedies:
                 continue
             rooms = self._choose_rooms(self._requirements, self._free | vacated_rooms)
             if rooms and (destination := self._other_room(holder, catalog.bits[catalog.ids.index(rooms[0])])):
-                group = (history.wish_of(holder.row).fit or ANY).group
-                name = section_name(history.program_of(holder.row), group)
+                name = display_name(history.program_of(holder.row), history.wish_of(holder.row).fit)
                 yield Remedy(RemedyKind.MOVE_OTHER, rooms, other=name, to=destination[0])
                 if not (moves_left := moves_left - 1):
                     return

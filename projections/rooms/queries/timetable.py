@@ -26,6 +26,7 @@ from projections.rooms.domain.requested_dates import seats_during, within
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.term_calendar import is_weekly
 from projections.rooms.history.records import OccupiedRoom, RequestParameters, TermRoomHistory
+from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RESULTS, RequestHistory
 from projections.rooms.queries.room_uses import occupants
 from projections.rooms.queries.upcoming import running_day
@@ -35,6 +36,7 @@ _IS_ACTIVE: Final = bytes(result in (HELD, CONFIRMED, CLOSED) for result in RESU
 """A table for `bytes.translate` that marks the results with which a request has rooms, or had them at the end."""
 
 
+@added_fields("new_name")
 class Meeting(NamedTuple):
     """A program's weekly meeting in a room.
 
@@ -44,6 +46,7 @@ class Meeting(NamedTuple):
     request      the request's number (see `RequestQuery.story`)
     waits        true for a pending proposal
     weeks        the bit set of term weeks; 0 for all
+    new_name     the displayed name, if it was changed
     """
 
     day: int | None
@@ -57,6 +60,7 @@ class Meeting(NamedTuple):
     request: int
     waits: bool = False
     weeks: Weeks = 0
+    new_name: str = ""
 
     @property
     def minutes(self) -> int:
@@ -66,7 +70,7 @@ class Meeting(NamedTuple):
     @property
     def name(self) -> str:
         """The display name of its section."""
-        return section_name(self.program, self.group)
+        return self.new_name or section_name(self.program, self.group)
 
 
 def week_of(
@@ -109,7 +113,7 @@ def program_requests(history: RequestHistory, term: str, program: str) -> set[in
     term_parameters = dict(history.wishes.of_term(term))
     cross_listed_indexes = {
         number for number, parameters in term_parameters.items()
-        if parameters.fit and parameters.fit.also and is_listed_under(program, parameters.fit.also)
+        if parameters.fit and (names := parameters.fit.further_names) and is_listed_under(program, names)
     }  # fmt: skip
     return {
         number
@@ -224,7 +228,7 @@ def section_requests(history: RequestHistory, term: str) -> dict[str, list[int]]
     for row in _active_rows(history, term):
         requirements = history.wish_of(row).fit or ANY
         if history.answered[row]:
-            for name in (section_name(history.program_of(row), requirements.group), *requirements.also):
+            for name in (section_name(history.program_of(row), requirements.group), *requirements.further_names):
                 requests.setdefault(name, []).append(history.decided[row])
     return requests
 
@@ -251,7 +255,7 @@ def _meetings(
     section = room, history.program_of(row), requirements.group
     request = history.faculties[history.asker_of(row).faculty_id], history.decided[row], holder.waits
     if not dated_times.hours and dated_times.stored == ALWAYS:
-        yield Meeting(None, 0, DAY_MINUTES, *section, requirements.seats, *request)
+        yield Meeting(None, 0, DAY_MINUTES, *section, requirements.seats, *request, new_name=requirements.name)
         return
     for start, end, weeks in _weekly_spans(dated_times):
         seats = requirements.seats
@@ -259,7 +263,8 @@ def _meetings(
             times = Times(((start, end, weeks or ALL_WEEKS),)) & dated_times.calendar.days(today)
             seats = seats_during(requirements, times, dated_times.calendar)
         day, first = divmod(start, SLOTS_A_DAY)
-        yield Meeting(day, SLOT_MINUTES * first, SLOT_MINUTES * (first + end - start), *section, seats, *request, weeks)
+        minutes = SLOT_MINUTES * first, SLOT_MINUTES * (first + end - start)
+        yield Meeting(day, *minutes, *section, seats, *request, weeks, requirements.name)
 
 
 def _weekly_spans(dated_times: DatedTimes) -> list[Span]:

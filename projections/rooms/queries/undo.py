@@ -11,7 +11,7 @@ from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.periods import ALWAYS, NEVER, Times
 from projections.rooms.domain.placements import Move, Placement, Placements, meeting_periods, moved, rescheduled
 from projections.rooms.domain.requested_dates import seats_during
-from projections.rooms.domain.requirements import ANY, Requirements, section_name
+from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.term_calendar import is_weekly, occupied
 from projections.rooms.domain.tuple_compatibility import all_fields
 from projections.rooms.events import Amended, Corrected
@@ -119,7 +119,7 @@ def _conflict(seq: int, conflict_seq: int, description: str) -> UndoRefused:
 
 
 def _name(history: RequestHistory, row: int) -> str:
-    return section_name(history.program_of(row), (history.wish_of(row).fit or ANY).group)
+    return display_name(history.program_of(row), history.wish_of(row).fit)
 
 
 def _times(placements: Placements, room: int) -> Times:

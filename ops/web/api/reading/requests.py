@@ -54,6 +54,7 @@ class RequestRow(Struct, omit_defaults=True):
     dates: Annotated[list[str] | None, Meta(description="Meetings given by date, or moved to another time.")] = None
     cancelled: Annotated[Sequence[str] | None, Meta(description="The days on which a series does not meet.")] = None
     details: Details = None
+    name: Annotated[str | None, Meta(description="The displayed name, if it was changed.")] = None
     person: Annotated[str | None, Meta(description="The person or token that made the request.")] = None
 
 
@@ -90,7 +91,7 @@ def _row(history: RequestHistory, request: RequestLifecycle) -> RequestRow:
         decided=utc(request.decided.ts_us), first=requirements.first or requirements.since or None,
         until=requirements.last or None, dates=list(map(dated_span_text, requirements.dates)) or None,
         cancelled=requirements.cancelled or None, details=dict(requirements.details) or None,
-        person=person_of_event(history, request.number),
+        name=requirements.name or None, person=person_of_event(history, request.number),
     )  # fmt: skip
 
 

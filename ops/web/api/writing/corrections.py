@@ -17,7 +17,7 @@ from nodes.imports.time_parser import MeetingTimeParser, TimeParseError
 from nodes.rooms import wire
 from nodes.rooms.clients.operator_client import correction_request, payload_of
 from nodes.rooms.wire.schema import DroppedMessage, InvalidMessage, Res, TermChangeReply
-from ops.rooms.services.amendments import mark_series
+from ops.rooms.services.booking_editor import BookingEditor
 from ops.rooms.services.correction_effects import applied_effects
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.corrections import CorrectionBuilder
@@ -33,6 +33,7 @@ from ops.web.api.writing.fields import (
     Details,
     FacultyId,
     HourList,
+    Labels,
     Seats,
     WeekList,
     parse_dates,
@@ -60,8 +61,9 @@ from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.limits import ROOMS_MAX
 from projections.rooms.domain.meeting_times import Hours, hour_texts, week_texts
 from projections.rooms.history.store import RequestHistory
+from projections.rooms.queries.effects import current_booking
 
-_Room = Annotated[str, Meta(max_length=TEXT_CHARS_MAX)]
+_Text = Annotated[str, Meta(max_length=TEXT_CHARS_MAX)]
 _Rooms = Annotated[tuple[Name, ...], Meta(max_length=ROOMS_MAX)]
 
 
@@ -72,8 +74,8 @@ class CorrectionPath(Input):
 class RoomChange(Input):
     faculty_id: FacultyId
     transaction_id: Name
-    room: Annotated[_Room, Meta(description="The room to leave; empty for meetings that have none.")]
-    to: Annotated[_Room | None, Meta(description="Empty to release the room; omit it to let the server choose.")] = None
+    room: Annotated[_Text, Meta(description="The room to leave; empty for meetings that have none.")]
+    to: Annotated[_Text | None, Meta(description="Empty to release the room; omit it to let the server choose.")] = None
 
 
 class Amendment(Input):
@@ -89,6 +91,9 @@ class Amendment(Input):
     dates: Annotated[DateList | None, Meta(description="Replace the meetings on the correction's dates.")] = None
     cancel: Annotated[bool, Meta(description="Cancel the meetings on the correction's dates.")] = False
     details: Annotated[Details | None, Meta(description="The details to set; an empty text removes one.")] = None
+    restore: Annotated[bool, Meta(description="Restore the cancelled or moved meeting of the date `on`.")] = False
+    needs: Annotated[Labels | None, Meta(description="All required features; an unsuitable room is left.")] = None
+    name: Annotated[_Text | None, Meta(description="The name to display; empty for the program's again.")] = None
 
 
 class Correction(Input):
@@ -140,8 +145,17 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
         command = _command(api.history, CorrectPlacements(*name), body, scope)
     except InvalidCorrection as error:
         raise scope_error(error, scope, is_one_day=body.on is not None) from None
+    problem = None
+    try:
+        command = sent_command = _checked(api.history, command, body, scope)
+    except InvalidCorrection as error:
+        problem = scope_error(error, scope, is_one_day=body.on is not None)
+        if body.dry_run:
+            raise problem from None
+        # The first attempt of a retry may have caused the problem. An empty correction gets that attempt's reply.
+        sent_command = CorrectPlacements(*name)
     digest = request_digest(body)
-    request = correction_request(command._replace(attribution=Attribution(request_digest=digest)))
+    request = correction_request(sent_command._replace(attribution=Attribution(request_digest=digest)))
     if isinstance(
         decoded_message := wire.decode_requests(payload_of(request)).messages[0], InvalidMessage | DroppedMessage
     ):
@@ -159,6 +173,8 @@ async def correct_term(call: Call, parameters: CorrectionPath, body: Correction)
         reply = definite(answer)
         assert isinstance(reply, TermChangeReply), "a correction is either applied or refused"
         seq = reply.receipt.seq if reply.receipt else 0
+        if problem is not None and not seq:
+            raise problem
         await wait_until_readable(api, seq)
         if seq and not calls.matches(seq, digest, command):
             raise ApiError(409, f"this id was already used for another correction, event {seq}", code=CONFLICT)
@@ -180,8 +196,8 @@ def _command(
     """Return the correction with the changes that `move` adds. Raises InvalidCorrection."""
     if body.move and not body.closes:
         raise bad_field("move", "move needs closes")
-    if body.during and not all(amendment.cancel or amendment.dates for amendment in body.amendments):
-        raise bad_field("amendments", "only amendments with cancel or dates can be combined with during")
+    if body.during and not all(item.cancel or item.dates or item.restore for item in body.amendments):
+        raise bad_field("amendments", "only amendments with cancel, dates or restore can be combined with during")
     builder = CorrectionBuilder(history, base, scope)
     changes: list[Change | PlacementChange] = []
     for change in body.changes:
@@ -190,13 +206,11 @@ def _command(
             PlacementChange(change.faculty_id, composed(change.transaction_id), room, destination).simplified()
         )
     closing = builder.close(valid_names("closes", body.closes), move=body.move)
-    hours = {(section.faculty_id, section.transaction_id): section.fit.hours for section in builder.sections}
-    amendments = [mark_series(amendment, hours.get(amendment[:2], ())) for amendment in _amendments(body)]
     listed = scope.limit(base, builder.calendar, amends=bool(body.amendments))._replace(
         closes=closing.closes,
         reopens=builder.reopen(valid_names("reopens", body.reopens)).reopens,
         changes=tuple(changes),
-        amendments=tuple(amendments),
+        amendments=tuple(_amendments(body)),
         allow_unplaced=body.allow_unplaced,
     )
     named_rooms = {change[:3] for change in changes}
@@ -204,6 +218,25 @@ def _command(
     if len(changes) > PLACEMENT_CHANGES_MAX:
         raise bad_field("closes", f"a correction may move at most {PLACEMENT_CHANGES_MAX} sections")
     return listed._replace(changes=tuple(changes))
+
+
+def _checked(
+    history: RequestHistory, command: CorrectPlacements, body: Correction, scope: CorrectionScope
+) -> CorrectPlacements:
+    """Return the correction with its amendments as the editor sends them. Raises InvalidCorrection."""
+    amendments = []
+    for amendment, listed in zip(command.amendments, body.amendments, strict=True):
+        term, booking = current_booking(history, amendment.faculty_id, amendment.transaction_id) or ("", None)
+        if booking is None or term != command.term:
+            if listed.restore:
+                raise InvalidCorrection("not_cancelled", {"section": amendment.transaction_id})
+            amendments.append(amendment)  # the servers refuse it
+        elif listed.restore:
+            assert body.on is not None, "`_amendments` requires it"
+            return BookingEditor(booking, command._replace(at=None)).restore(body.on, during=scope.hours)
+        else:
+            amendments.append(BookingEditor(booking, command).checked(amendment, scope))
+    return command._replace(amendments=tuple(amendments))
 
 
 def _during(times_text: str | list[str] | None) -> Hours:
@@ -229,7 +262,12 @@ def _amendments(body: Correction) -> Iterator[commands.Amendment]:
             dates=None if amendment.dates is None else parse_dates(f"{field}.dates", amendment.dates),
             cancels=amendment.cancel,
             details=None if amendment.details is None else parse_details(f"{field}.details", amendment.details),
+            needs=None if amendment.needs is None else valid_names(f"{field}.needs", amendment.needs),
+            name=amendment.name and valid_name(f"{field}.name", amendment.name),
         )
-        if not (command.values or command.cancels):
-            raise bad_field(field, "give seats, hours, weeks, from, until, dates, cancel or details")
+        has_other_changes = body.amendments[1:] or body.changes or body.closes or body.reopens
+        if amendment.restore and (body.on is None or command.values or command.cancels or has_other_changes):
+            raise bad_field(f"{field}.restore", "restore needs on, and cannot be combined with other changes")
+        if not (command.values or command.cancels or amendment.restore):
+            raise bad_field(field, "give a value to change, such as seats, hours, dates or details, or cancel")
         yield command

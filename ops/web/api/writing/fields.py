@@ -9,9 +9,10 @@ from msgspec import Meta
 
 from es.name_validation import ID_MAX, clean_text, composed, name_fault
 from ops.rooms.services.new_requests import valid_details
+from ops.web.api.endpoints import Name
 from ops.web.api.problems import bad_field
 from projections.rooms.domain.catalog import SEATS_MAX
-from projections.rooms.domain.limits import DATES_MAX, DETAILS_MAX, MEETINGS_MAX, WEEKS_MAX
+from projections.rooms.domain.limits import DATES_MAX, DETAILS_MAX, LABELS_ASKED_MAX, MEETINGS_MAX, WEEKS_MAX
 from projections.rooms.domain.meeting_times import DAYS, Hours, Weeks, hours_of, weeks_of
 from projections.rooms.domain.requirements import DatedSpan, NamedTexts, parse_dated_span
 from projections.rooms.domain.term_calendar import InvalidDates
@@ -20,6 +21,7 @@ _TIME = "[0-2][0-9]:[0-5][05]"
 
 FacultyId = Annotated[int, Meta(ge=0, le=ID_MAX)]
 Seats = Annotated[int, Meta(ge=0, le=SEATS_MAX, description="The enrollment; 0 for a room of any size.")]
+Labels = Annotated[tuple[Name, ...], Meta(max_length=LABELS_ASKED_MAX)]
 HourList = Annotated[
     list[Annotated[str, Meta(pattern=f"^({'|'.join(DAYS)}) {_TIME}-{_TIME}$")]],
     Meta(min_length=1, max_length=MEETINGS_MAX, description="Weekly meetings, such as `MO 08:00-09:50`."),

@@ -29,6 +29,7 @@ from ops.web.api.writing.fields import (
     Details,
     FacultyId,
     HourList,
+    Labels,
     Seats,
     WeekList,
     parse_dates,
@@ -42,13 +43,12 @@ from ops.web.api.writing.replies import Receipt, definite, not_readable, reason_
 from ops.web.rooms.actions.commands import wait_for_number
 from projections.rooms.commands import ACCEPTED, CONFLICT, RELEASED, Answer, Proposal
 from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.limits import HOLD_MS_MAX, LABELS_ASKED_MAX, ROOMS_PER_REQUEST_MAX
+from projections.rooms.domain.limits import HOLD_MS_MAX, ROOMS_PER_REQUEST_MAX
 from projections.rooms.domain.requirements import Requirements, dated_span_text
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar
 from projections.rooms.history import store
 
 _Count = Annotated[int, Meta(ge=0, le=ROOMS_PER_REQUEST_MAX)]
-_Labels = Annotated[tuple[Name, ...], Meta(max_length=LABELS_ASKED_MAX)]
 _Status = Literal["ACCEPTED", "DENIED", "CANCELED", "HELD"]
 
 
@@ -64,8 +64,8 @@ class RoomRequest(Input):
     term: Name | None = None
     partial: Annotated[bool, Meta(description="Accept fewer rooms if not all are free.")] = False
     seats: Seats = 0
-    needs: Annotated[_Labels, Meta(description="Required features.")] = ()
-    wishes: Annotated[_Labels, Meta(description="Preferred features, buildings or rooms.")] = ()
+    needs: Annotated[Labels, Meta(description="Required features.")] = ()
+    wishes: Annotated[Labels, Meta(description="Preferred features, buildings or rooms.")] = ()
     hours: HourList | None = None
     weeks: WeekList | None = None
     first: Annotated[date | None, Meta(description="The series' first day; by default, today.")] = msgspec.field(

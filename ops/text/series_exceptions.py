@@ -1,0 +1,50 @@
+"""Describe what new weekly hours did to a booking's cancelled and moved meetings."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from ops.text.dates import dates_in_words, meeting_in_words
+from ops.text.translations import Translations
+from projections.rooms.domain.effects import BookingEffect
+from projections.rooms.domain.series import Series
+from projections.rooms.domain.term_calendar import Occurrence
+
+
+def exceptions_in_words(effect: BookingEffect, translate: Translations) -> Iterator[str]:
+    """Yield a phrase for each exception that was carried over or dropped, and for each dropped change of room."""
+    before, after, calendar = effect.old_requirements, effect.requirements, effect.calendar
+    if calendar is None or not (before.hours and after.hours and effect.removed) or before.times == after.times:
+        return
+    old, new = Series.of(before, calendar), Series.of(after, calendar)
+    if not new.pattern or old.pattern == new.pattern or (before.hours == after.hours and not after.series):
+        return
+
+    def phrase(key: str, **meetings: Occurrence) -> str:
+        texts = {name: meeting_in_words(meeting, translate) for name, meeting in meetings.items()}
+        return translate(f"effects.{key}", **texts)
+
+    meetings = set(new.meetings)
+    for original, successor in old.successors(new).items():
+        actual = old.exceptions[original]
+        if successor == original or not old.meets_on((actual or original).day):
+            continue
+        if actual is None and successor is not None and successor not in meetings:
+            yield phrase("stays_cancelled", meeting=successor)
+        elif actual is None:
+            yield phrase("cancellation_dropped", meeting=original)
+        elif actual not in meetings:
+            yield phrase("move_dropped", meeting=actual)
+        elif successor is None:
+            yield phrase("stays_added", meeting=actual)
+        elif successor != actual:
+            yield phrase("stays_moved", meeting=actual, regular=successor)
+    changed_days = [meeting.day for _, times in (*effect.removed, *effect.added) for meeting in times.occurrences()]
+    for meeting in sorted(old.added & new.added):
+        if min(changed_days) <= meeting.day <= max(changed_days):
+            yield phrase("stays_added", meeting=meeting)
+    usual_count = max(len(times.occurrences()) for _, times in effect.removed)
+    new_rooms = {room for room, _ in effect.added}
+    for room, times in effect.removed if effect.added else ():
+        if room and room not in new_rooms and len(times.occurrences()) < usual_count:
+            yield translate("effects.room_move_dropped", room=room, dates=dates_in_words(times, translate))
