@@ -27,7 +27,7 @@ from es.log.snapshot import Projection, catch_up
 from es.machine import Machine
 from es.replication import events as kernel
 from es.replication.fold import Fold
-from ops.rooms.services.meeting_changes import MeetingSelection
+from ops.rooms.services.booking_editor import BookingEditor
 from projections.rooms.commands import (
     Amendment,
     Answer,
@@ -265,7 +265,7 @@ def cancel_bookings(driver: Driver) -> None:
         booking = booking_at(history, *history.rows_with(name), history.seq)
         [meeting] = booking.dated(booking.meetings).occurrences()
         base = CorrectPlacements(f"cancel {name}", term, "operator:ana", "speaker is ill")
-        driver.do(MeetingSelection(booking, booking.calendar, meeting, "A2").cancel(base))
+        driver.do(BookingEditor(booking, base).meeting(meeting.day).cancel())
     history = RequestHistory.of(driver.batches)
     driver.do(inverse_of(history, history.seq, "restore", "operator:ana", "recovered"))
 

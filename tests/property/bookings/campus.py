@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import replace
 from datetime import date
 from functools import lru_cache
 from itertools import pairwise
@@ -19,7 +20,7 @@ from projections.rooms.machine import RoomsMachine
 from projections.rooms.queries.effects import current_booking
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.replay import VerifiedReplay
-from tests.property.bookings.model import LABS, MINUTES, SEATS, Meeting
+from tests.property.bookings.model import DAYS, LABS, MINUTES, SEATS, Meeting, weekly
 from tests.unit.rooms.driver import Driver
 
 OPERATOR = "operator:ana"
@@ -142,6 +143,33 @@ def to_dates(meetings):
 
 def to_scope(scope):
     return CorrectionScope(scope.first, scope.last, to_hours(scope.hours), scope.today)
+
+
+def stored_section(section, term, requirements):
+    """Return the model's section for stored requirements that have no series, by reading their fields."""
+
+    def day_of(text):
+        return date.fromisoformat(text) if text else None
+
+    def weekly_time(start, end):
+        return start // 288, start % 288 * 5, (start % 288 + end - start) * 5
+
+    hours = tuple(map(weekly_time, requirements.hours[::2], requirements.hours[1::2]))
+    weeks = frozenset(week for week in range(1, 54) if requirements.weeks >> week - 1 & 1)
+    meetings = weekly(hours, [day for day in DAYS if not weeks or term.week_of(day) in weeks])
+    if requirements.schedule:
+        meetings = set()
+        for start, end, mask in requirements.schedule:
+            days = [day for day in DAYS if term.week_of(day) > 0 and mask >> term.week_of(day) - 1 & 1]
+            meetings |= weekly([weekly_time(start, end)], days)
+    if not hours or section.is_all_week:
+        return section
+    stated = replace(
+        section, hours=hours, weeks=weeks, first=day_of(requirements.first), last=day_of(requirements.last),
+        since=day_of(requirements.since), skips_breaks=requirements.skips_breaks or not (weeks or requirements.schedule),
+    )  # fmt: skip
+    listed = {Meeting(day_of(day), start, end) for day, start, end in requirements.dates}
+    return stated.as_stored_without_series(term, meetings, listed, map(day_of, requirements.cancelled))
 
 
 def split(day, start, end):

@@ -26,11 +26,13 @@ from ops.rooms.services.correction_effects import DryRun, applied_effects, as_pr
 from ops.rooms.services.correction_scope import InvalidCorrection
 from ops.rooms.services.new_requests import booked_times
 from projections.rooms.commands import ACCEPTED, DENIED, NOT_FREE, CorrectPlacements, Reserve, SetTermDates
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import DirectoryActivated
 from projections.rooms.domain.term_calendar import InvalidDates
 from projections.rooms.planning.correction_preview import preview_change
 from projections.rooms.queries.undo import UndoRefused
 from tests.property.bookings import checks, lifecycles
-from tests.property.bookings.campus import OPERATOR, Campus, meetings_of
+from tests.property.bookings.campus import OPERATOR, Campus, meetings_of, stored_section
 from tests.property.bookings.model import Model, Term
 from tests.property.bookings.operations import NotApplicable, Operation, Operations
 from tests.prove.command import command, replay, start
@@ -48,6 +50,7 @@ WEIGHTS = {
     "move": 7, "swap": 3, "close": 5, "reopen": 4, "release_room": 1.5, "find_room": 2,
     "amend_seats": 5, "amend_details": 1.5, "amend_hours": 7, "amend_weeks": 3, "amend_first_or_last": 4,
     "move_meeting": 5, "cancel_meetings": 3, "end_series": 1.5, "release": 1.5, "release_without_day": 0.5,
+    "reschedule_one_meeting": 3, "cancel_one_meeting": 3, "restore_meeting": 4,
     "undo": 6, "change_term_dates": 5, "advance_clock": 5,
 }  # fmt: skip
 
@@ -68,12 +71,16 @@ class History:
     `log` describes the steps so far, for failure reports.
     """
 
+    UPGRADE_STEPS = (1, 1, 25)
+    """The choices for the step before which the cluster is activated."""
+
     def __init__(self, seed, new_campus=Campus):
         self.seed, self.random, self.log = seed, Random(seed), []
         today = date(2027, 2, 19) + timedelta(self.random.randrange(25))
         self.campus = new_campus(today)
         self.model = Model(today, dict(TERMS), closed=dict.fromkeys(TERMS, frozenset()))
         self._corrections, self._weights = [], WEIGHTS
+        self._steps_until_upgrade = self.random.choice(self.UPGRADE_STEPS)
         for name, term in TERMS.items():
             breaks = tuple((str(first), str(last), "Holiday") for first, last in term.breaks)
             self.campus.send(SetTermDates(name, name, OPERATOR, str(term.first), str(term.last), breaks))
@@ -81,6 +88,9 @@ class History:
     def step(self):
         """Try one random operation. Return its kind, and whether it changed anything."""
         os.environ[NOW_VARIABLE] = str(self.model.today)
+        self._steps_until_upgrade -= 1
+        if self._steps_until_upgrade == 0:
+            self.campus.send(ChangeDirectory("upgrade", DirectoryActivated(), OPERATOR))
         while True:
             [kind] = self.random.choices(list(self._weights), list(self._weights.values()))
             if kind == "advance_clock":
@@ -157,6 +167,11 @@ class History:
     def _adopt(self, operation):
         before, self.model = self.model, operation.expected
         checks.read_rooms(self.campus, before, self.model)
+        if not self.campus.history.directory.is_active:  # the log then stores no series
+            for amendment in getattr(operation.command, "amendments", ()):
+                name = amendment.transaction_id
+                section, requirements = self.model.sections[name], self.campus.booking(name).requirements
+                self.model.sections[name] = stored_section(section, self.model.terms[section.term], requirements)
         operation.check_rooms(before, self.model)
         self.model.owners()
         checks.check_past(before, self.model, operation.stated_days)

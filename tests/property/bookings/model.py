@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from datetime import date, timedelta
-from functools import cache
+from functools import cache, cached_property
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -102,17 +102,28 @@ class Scope:
         return {meeting for meeting in selected if any(overlap(meeting, limit) for limit in limits)}
 
 
+def pair(old, new):
+    """Pair meetings one to one: on the same day by the nearest start, then the rest in order."""
+    old, new, pairs = sorted(old), sorted(new), {}
+    while same_day := [(one, other) for one in old for other in new if one.day == other.day]:
+        one, other = min(same_day, key=lambda both: (abs(both[0].start - both[1].start), both))
+        pairs[one] = other
+        old.remove(one)
+        new.remove(other)
+    return pairs | dict(zip(old, new, strict=False))
+
+
+def on_days(meetings, days):
+    return frozenset(meeting for meeting in meetings if meeting.day in days)
+
+
 @dataclass(frozen=True)
 class Section:
-    """A course section as the user requested it.
-
-    `planned` also includes meetings that do not take place because they fall in a break or outside the term.
-    """
+    """A course section as the user requested and edited it, by the rules in docs/use/rules.md."""
 
     term: str
     room_count: int
     seats: dict[date, int]
-    planned: frozenset[Meeting] = frozenset()
     skips_breaks: bool = True
     hours: tuple = ()
     """The latest weekly pattern; empty for a list of dates."""
@@ -121,8 +132,13 @@ class Section:
     last: date | None = None
     since: date | None = None
     """The day of the request, if the section began then. Unlike `first`, it has no bearing on breaks."""
-    cancelled: frozenset[date] = frozenset()
-    moved: frozenset[Meeting] = frozenset()
+    pattern: frozenset[Meeting] = frozenset()
+    """What the weekly hours mean on every date, even outside `running`."""
+    running: frozenset[date] = frozenset()
+    paused: frozenset[date] = frozenset()
+    exceptions: dict[Meeting, Meeting | None] = field(default_factory=dict)
+    added: frozenset[Meeting] = frozenset()
+    cancelled_dates: frozenset[Meeting] = frozenset()
     details: dict[str, str] = field(default_factory=dict)
     is_released: bool = False
 
@@ -130,90 +146,194 @@ class Section:
     def is_all_week(self):
         return self.hours == ALL_WEEK
 
+    @property
+    def regular(self):
+        return on_days(self.pattern, self.running - self.paused) - self.exceptions.keys()
+
+    @property
+    def irregular(self):
+        return self.added | {meeting for meeting in self.exceptions.values() if meeting}
+
+    @cached_property
+    def planned(self):
+        """The meetings, including those that do not take place because they fall in a break or outside the term."""
+        return frozenset(self.regular | self.irregular)
+
     def meetings(self, term):
-        days = term.days(skips_breaks=self.skips_breaks)
-        return {meeting for meeting in self.planned if meeting.day in days}
+        return set(on_days(self.planned, term.days(skips_breaks=self.skips_breaks)))
+
+    def cancelled_meetings(self, term):
+        regular = on_days(self.pattern, self.running)
+        cancelled = {meeting for meeting in regular if not self.exceptions.get(meeting)} | self.cancelled_dates
+        return on_days(cancelled - self.planned, term.days(skips_breaks=self.skips_breaks))
 
     def has_met(self, term, today):
         return term.is_running(today) and any(meeting.day < today for meeting in self.meetings(term))
 
-    def series_days(self, term):
-        days = days_between(self.first or self.since, self.last) - self.cancelled
-        return {day for day in days if not self.weeks or term.week_of(day) in self.weeks}
+    def stated_days(self, term):
+        days = days_between(self.first or self.since, self.last)
+        return frozenset(day for day in days if not self.weeks or term.week_of(day) in self.weeks)
 
     def as_series(self, term):
         """Return a copy whose meetings are generated from its weekly pattern.
 
         Breaks are skipped, unless there is only one meeting or all meetings fall in a break.
         """
-        planned = weekly(self.hours, self.series_days(term))
-        skips_breaks = not self.is_all_week
+        section = replace(self, pattern=frozenset(weekly(self.hours, DAYS)), running=self.stated_days(term))
+        planned, skips_breaks = on_days(section.pattern, section.running), not self.is_all_week
         if self.weeks or (self.first and self.last):
             skips_breaks = len(planned) > 1 and any(day in term.days(skips_breaks=True) for day, _, _ in planned)
-        return replace(self, planned=frozenset(planned), skips_breaks=skips_breaks)
+        return replace(section, skips_breaks=skips_breaks)
 
-    def as_dates(self, meetings):
+    def as_dates(self, meetings, cancelled=()):
+        return Section(
+            self.term, self.room_count, self.seats, skips_breaks=False, details=self.details,
+            added=frozenset(meetings), cancelled_dates=frozenset(cancelled),
+        )  # fmt: skip
+
+    def as_stored_without_series(self, term, meetings, listed, cancelled_days):
+        """Return what a booking means of which only its meetings, its listed dates and its cancelled days are known."""
+        regular = frozenset(meetings) - listed
+        if not regular and not self.skips_breaks:
+            return self.as_dates(meetings)
+        regular_days = {meeting.day for meeting in regular}
+        running, paused = self.stated_days(term) | regular_days, frozenset(cancelled_days) - regular_days
         return replace(
-            self, planned=frozenset(meetings), skips_breaks=False, hours=(), weeks=frozenset(), first=None, last=None,
-            since=None, cancelled=frozenset(), moved=frozenset(),
+            self, pattern=regular | weekly(self.hours, set(DAYS) - (running - paused)), running=running, paused=paused,
+            exceptions={}, added=frozenset(meetings) & listed, cancelled_dates=frozenset(),
         )  # fmt: skip
 
     def without(self, days):
-        return replace(self, planned=frozenset(meeting for meeting in self.planned if meeting.day not in days))
+        """Return a copy whose range lacks these days. Meetings are selected by their actual date."""
+        exceptions = {key: None if actual and actual.day in days else actual for key, actual in self.exceptions.items()}
+        kept_days = set(DAYS) - days
+        return replace(
+            self, running=self.running - days, exceptions=exceptions, added=on_days(self.added, kept_days),
+            cancelled_dates=on_days(self.cancelled_dates, kept_days),
+        )  # fmt: skip
 
-    def with_meetings(self, term, days, meetings=frozenset()):
-        """Return a copy in which `meetings` replace the meetings on `days`.
+    def cancelling(self, meetings):
+        exceptions = {key: None if actual in meetings else actual for key, actual in self.exceptions.items()}
+        return replace(
+            self, exceptions=exceptions | dict.fromkeys(self.regular & meetings), added=self.added - meetings,
+            cancelled_dates=self.cancelled_dates | (self.added & meetings),
+        )  # fmt: skip
 
-        If `days` extend to the end of the term, the weekly series ends before the first of them.
+    def restoring(self, term, meeting):
+        if meeting in self.cancelled_dates and not self.exceptions.get(meeting):
+            restored = replace(self, added=self.added | {meeting}, cancelled_dates=self.cancelled_dates - {meeting})
+        else:
+            exceptions = dict.fromkeys(on_days(self.pattern, self.paused & {meeting.day})) | self.exceptions
+            del exceptions[meeting]
+            restored = replace(self, paused=self.paused - {meeting.day}, exceptions=exceptions)
+        return restored._listed_unless_series(term)
+
+    def with_meetings(self, term, days, meetings=frozenset(), only=None):
+        """Return a copy in which `meetings` replace the meetings on `days`, or `only` one of those.
+
+        One date makes exceptions, and a range a pause. If `days` extend to the end of the term, the series ends.
         """
-        remaining = self.without(days)
-        if not self.skips_breaks or not remaining.meetings(term):
-            return self.as_dates(remaining.meetings(term) | meetings)
-        removed = self.meetings(term) - remaining.planned
-        changed = replace(self, planned=remaining.planned | meetings, moved=(self.moved - removed) | meetings)
-        if DAYS[-1] in days:
+        removed = {only} if only else on_days(self.meetings(term), days)
+        if removed == self.meetings(term):
+            return self.as_dates(meetings)
+        section = self if self.skips_breaks else self.as_dates(self.meetings(term), self.cancelled_meetings(term))
+        originals = {actual: key for key, actual in section.exceptions.items()}
+        if len(days) == 1 or not section.pattern:
+            section = section.cancelling({only} if only else on_days(section.planned, days))
+        elif DAYS[-1] not in days:
+            section = replace(section, paused=section.paused | days)
+            section = section.cancelling(on_days(section.planned, days))
+        else:
             last = min(days) - timedelta(1)
-            return replace(changed, last=min(self.last or last, last))
-        return replace(changed, cancelled=self.cancelled | {meeting.day for meeting in removed})
+            section = replace(section._without_spanning_weeks(term).without(days), last=min(self.last or last, last))
+        exceptions, added, cancelled = dict(section.exceptions), set(meetings), set(section.cancelled_dates)
+        for old, new in pair(removed, meetings).items():
+            if old in cancelled:
+                cancelled.remove(old)
+            elif (original := originals.get(old, old)) in section.pattern and not exceptions.get(original):
+                exceptions[original] = new
+                added.remove(new)
+        section = replace(
+            section, exceptions=exceptions, added=section.added | added, cancelled_dates=frozenset(cancelled - added)
+        )
+        return section._without_idle_moves()
 
     def with_hours(self, term, days, hours):
-        """Return a copy that meets at `hours` on `days`. Cancelled and moved meetings remain cancelled and moved."""
-        if not self.hours:
-            return self.with_meetings(term, days, weekly(hours, days & {meeting.day for meeting in self.planned}))
-        if DAYS[-1] not in days:  # other hours for a range of dates are exceptions
-            days_in_series = replace(self, cancelled=frozenset()).series_days(term)
-            new_days = days & days_in_series & term.days(skips_breaks=self.skips_breaks)
-            return self.with_meetings(term, days, weekly(hours, new_days))
-        target = replace(self, hours=hours)
-        return self._rescheduled(term, days, target, weekly(hours, days & self.series_days(term)))
+        """Return a copy that meets at `hours` on `days`. Exceptions follow their meetings, and pauses hold."""
+        meeting_days = term.days(skips_breaks=self.skips_breaks)
+        if not self.hours or len(days) == 1:
+            listed_days = days & {meeting.day for meeting in self.planned}
+            return self.with_meetings(term, days, weekly(hours, meeting_days & listed_days))
+        pattern = on_days(self.pattern, set(DAYS) - days) | weekly(hours, days)
+        exceptions, added = {}, set(self.added)
+        for key, actual in self.exceptions.items():
+            week = {day for day in DAYS if term.week_of(day) == term.week_of(key.day)}
+            old, new = (
+                {one for one in on_days(meetings, week) if one.day in self.running or one in self.exceptions}
+                for meetings in (self.pattern, pattern)
+            )
+            if partner := pair(old, new).get(key):
+                exceptions[partner] = actual
+            elif actual:
+                added.add(actual)
+        section = replace(self, pattern=pattern, exceptions=exceptions, added=frozenset(added))._without_overlaps()
+        if DAYS[-1] not in days:
+            return section._listed_unless_series(term)
+        return replace(section, hours=hours)._with_rule_for_breaks(term, days, self)
 
-    def with_series_days(self, term, days, stated_days, target):
-        """Return a copy that follows the weeks and the first and last day of `target` on `days`.
+    def with_range(self, term, days, stated_days, **bounds):
+        """Return a copy that has new weeks, or a new first or last day, on `days`.
 
         Meetings are also added on any `stated_days` that are new to the series.
         """
-        new_days = target.series_days(term)
-        added = weekly(self.hours, (new_days - self.series_days(term)) & (days | stated_days))
-        kept = {meeting for meeting in self.planned - self.moved if meeting.day in days & new_days}
-        return self._rescheduled(term, days, target, kept | added)
+        if "weeks" in bounds:
+            target = replace(self, first=None, last=None, since=None, **bounds)
+            kept_days = target.stated_days(term)
+            new_days = kept_days - self.running
+        elif all(getattr(self, name) == day for name, day in bounds.items()):
+            return self._with_rule_for_breaks(term, days, self)
+        else:
+            old = self._without_spanning_weeks(term)
+            target = replace(old, since=None if "first" in bounds else old.since, **bounds)
+            kept_days = days_between(bounds.get("first"), bounds.get("last"))
+            new_days = target.stated_days(term) - old.stated_days(term)
+        section = target.without(days - kept_days)
+        section = replace(section, running=section.running | (new_days & (days | stated_days)))
+        return section._without_overlaps()._with_rule_for_breaks(term, days, self)
 
-    def _rescheduled(self, term, days, target, regular):
-        skips_breaks = target.as_series(term).skips_breaks
-        if not self.skips_breaks and target.weeks == self.weeks and self.weeks:
+    def _without_spanning_weeks(self, term):
+        spanned = {term.week_of(day) for day in days_between(self.first, self.last) & term.days()}
+        is_implied = (self.first or self.last) and self.skips_breaks and spanned <= self.weeks
+        return replace(self, weeks=frozenset()) if is_implied else self
+
+    def _with_rule_for_breaks(self, term, days, old):
+        """Decide again whether breaks are skipped, without changing the meetings outside `days`."""
+        section, skips_breaks = self, self.as_series(term).skips_breaks
+        if not old.skips_breaks and self.weeks and self.weeks == old.weeks:
             skips_breaks = False
-        unchanged = self.without(days).planned
-        in_breaks = {meeting for meeting in unchanged | regular if term.is_break(meeting.day)}
-        moved = {meeting for meeting in self.moved if not any(overlap(meeting, other) for other in regular)}
+        breaks = set(filter(term.is_break, DAYS))
         if self.skips_breaks and not skips_breaks:
-            unchanged -= in_breaks
-            booked_days = days & replace(target, cancelled=frozenset()).series_days(term)
-            moved = {meeting for meeting in moved if meeting.day in booked_days or not term.is_break(meeting.day)}
-        elif skips_breaks and not self.skips_breaks and unchanged & in_breaks:
-            regular, skips_breaks = regular - in_breaks, False
-        planned = unchanged | regular | moved
-        if moved and not skips_breaks:
-            return self.as_dates(planned)
-        return replace(target, planned=planned, moved=frozenset(moved), skips_breaks=skips_breaks)
+            section = self.without(breaks - (days & self.running))
+        elif skips_breaks and not self.skips_breaks and on_days(self.planned, breaks - days):
+            section, skips_breaks = self.without(breaks & days), False
+        return replace(section, skips_breaks=skips_breaks)._listed_unless_series(term)
+
+    def _listed_unless_series(self, term):
+        if self.skips_breaks or not self.irregular or not self.pattern:
+            return self
+        return self.as_dates(self.meetings(term), self.cancelled_meetings(term))
+
+    def _without_idle_moves(self):
+        days = self.running - self.paused
+        exceptions = {key: actual for key, actual in self.exceptions.items() if key != actual or key.day not in days}
+        return replace(self, exceptions=exceptions)
+
+    def _without_overlaps(self):
+        section = self._without_idle_moves()
+        regular = section.regular
+        lost = {meeting for meeting in section.irregular if any(overlap(meeting, other) for other in regular)}
+        exceptions = {key: None if actual in lost else actual for key, actual in section.exceptions.items()}
+        return replace(section, exceptions=exceptions, added=section.added - lost)
 
 
 @dataclass

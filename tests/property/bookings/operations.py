@@ -7,12 +7,13 @@ from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from typing import Any
 
-from ops.rooms.services.amendments import amendment_command, move_to_dates, release_command, series_bounds_command
+from ops.rooms.services.booking_editor import BookingEditor, release_command
 from ops.rooms.services.corrections import CorrectionBuilder, room_search
 from ops.rooms.services.displaced_sections import return_changes
 from ops.rooms.services.new_requests import with_days
-from projections.rooms.commands import Amendment, Release, Reserve, SetTermDates
+from projections.rooms.commands import Release, Reserve, SetTermDates
 from projections.rooms.domain.requirements import Requirements
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.queries.undo import inverse_of
 from tests.property.bookings import room_rules
 from tests.property.bookings.campus import FACULTY, OPERATOR, to_dates, to_hours, to_scope, to_weeks
@@ -185,8 +186,8 @@ class Operations:
         section, scope = self._model.sections[name], replace(self._scope_of(name), last=None)
         if weeks == section.weeks:
             raise NotApplicable
-        target = replace(section, weeks=weeks, first=None, last=None, since=None)
-        return self._other_series_days(name, scope, target, set() if scope.first else set(DAYS), weeks=to_weeks(weeks))
+        stated_days = set() if scope.first else set(DAYS)
+        return self._other_series_days(name, scope, {"weeks": weeks}, stated_days, weeks=to_weeks(weeks))
 
     def amend_first_or_last(self):
         name = self._series()
@@ -194,9 +195,9 @@ class Operations:
         bound, day = self._choice(["first", "last"]), self._day(section.term)
         scope = Scope(self._today if day >= self._today else None)
         stated_days = set(DAYS) if bound == "first" else set()
-        operation = self._other_series_days(name, scope, replace(section, **{bound: day}), stated_days, seats=0)
+        operation = self._other_series_days(name, scope, {bound: day}, stated_days, seats=0)
         stated = to_scope(Scope(self._today, **{bound: day}))
-        command = series_bounds_command(self._campus.correction(section.term), self._campus.booking(name), stated)
+        command = BookingEditor(self._campus.booking(name), self._campus.correction(section.term)).change_range(stated)
         return replace(operation, command=command)
 
     def move_meeting(self):
@@ -204,13 +205,49 @@ class Operations:
         section, day = self._model.sections[name], self._meeting_day(name)
         scope = Scope(self._today, day, day) if section.hours or self._choice([True, False]) else Scope(self._today)
         meetings = {Meeting(self._choice([day, self._day(section.term)]), *self._choice(TIMES))}
-        amendment = move_to_dates(
-            self._campus.booking(name), Amendment(FACULTY, name), to_dates(meetings), to_scope(scope)
-        )
         amended = section.with_meetings(self._model.terms[section.term], self._days(name, scope), meetings)
-        operation = self._amendment(name, scope, amended, **amendment.values)
+        operation = self._amendment(name, scope, amended, dates=to_dates(meetings))
         operation.stated_days |= {meeting.day for meeting in meetings}
         return operation
+
+    def reschedule_one_meeting(self):
+        name, section, term, meeting = self._one_meeting()
+        new = Meeting(self._choice([meeting.day, self._day(section.term)]), *self._choice(TIMES))
+        command = self._editor(name).meeting(meeting.day, meeting.start).reschedule(Occurrence(*new))
+        amended = section.with_meetings(term, {meeting.day}, {new}, only=meeting)
+        return self._edit(name, command, amended, {meeting.day, new.day})
+
+    def cancel_one_meeting(self):
+        name, section, term, meeting = self._one_meeting()
+        if len(section.meetings(term)) == 1:
+            raise NotApplicable
+        during = to_hours([(meeting.day.weekday(), meeting.start, meeting.end)])
+        command = self._editor(name).meeting(meeting.day, during=during).cancel()
+        return self._edit(name, command, section.with_meetings(term, {meeting.day}, only=meeting), {meeting.day})
+
+    def restore_meeting(self):
+        name = self._section(lambda _, section: section.exceptions or section.paused or section.cancelled_dates)
+        section, editor = self._model.sections[name], self._editor(name)
+        term = self._model.terms[section.term]
+        cancelled = section.cancelled_meetings(term)
+        assert set(editor.cancelled_meetings) == cancelled, f"{name} lists other cancelled meetings"
+        meeting = self._pick(sorted(cancelled | {key for key, actual in section.exceptions.items() if actual}))
+        command = editor.restore(meeting.day, meeting.start)
+        days = sorted((meeting.day, (section.exceptions.get(meeting) or meeting).day))
+        return self._edit(name, command, section.restoring(term, meeting), days_between(*days))
+
+    def _one_meeting(self):
+        name = self._section(lambda _, section: not section.is_all_week)
+        section = self._model.sections[name]
+        return name, section, self._model.terms[section.term], self._pick(sorted(self._model.rooms[name]))
+
+    def _editor(self, name):
+        return BookingEditor(self._campus.booking(name), self._campus.correction(self._model.sections[name].term))
+
+    def _edit(self, name, command, amended, days):
+        expected = self._model.copy()
+        expected.sections[name] = amended
+        return Operation(command, expected, room_rules.amended(name, days), days)
 
     def cancel_meetings(self):
         name = self._section(lambda _, section: not section.is_all_week)
@@ -311,20 +348,19 @@ class Operations:
         return Operation(command, self._model.copy(), rule, _stated_days(scope), is_free, scope)
 
     def _amendment(self, name, scope, amended, **values):
-        base, booking = self._campus.correction(amended.term), self._campus.booking(name)
-        command = amendment_command(base, booking, Amendment(FACULTY, name, **values), to_scope(scope))
+        command = self._editor(name).change(to_scope(scope), **values)
         expected = self._model.copy()
         expected.sections[name] = amended
         return Operation(command, expected, room_rules.amended(name, self._days(name, scope)), _stated_days(scope))
 
-    def _other_series_days(self, name, scope, target, stated_days, **values):
+    def _other_series_days(self, name, scope, bounds, stated_days, **values):
         section = self._model.sections[name]
         term = self._model.terms[section.term]
-        amended = section.with_series_days(term, self._days(name, scope), stated_days, target)
+        amended = section.with_range(term, self._days(name, scope), stated_days, **bounds)
         if not stated_days and amended.has_met(term, self._today):
-            amended = section.with_series_days(term, scope.days(term), stated_days, target)
+            amended = section.with_range(term, scope.days(term), stated_days, **bounds)
         operation = self._amendment(name, scope, amended, **values)
-        old_days = section.series_days(term) & term.days(skips_breaks=section.skips_breaks)
+        old_days = section.running & term.days(skips_breaks=section.skips_breaks)
         operation.stated_days |= stated_days - old_days
         return operation
 
@@ -332,7 +368,7 @@ class Operations:
         section, days = self._model.sections[name], self._days(name, scope)
         term, expected = self._model.terms[section.term], self._model.copy()
         if not section.without(days).meetings(term):
-            expected.sections[name] = replace(section, planned=frozenset(), is_released=True)
+            expected.sections[name] = replace(section.without(set(DAYS)), is_released=True)
         elif scope.last or (scope.first and scope.first > self._today):
             expected.sections[name] = section.with_meetings(term, days)
         else:

@@ -6,7 +6,7 @@ from datetime import date
 
 import pytest
 
-from ops.rooms.services.amendments import amendment_command, move_to_dates, release_command, series_bounds_command
+from ops.rooms.services.booking_editor import BookingEditor, release_command
 from ops.rooms.services.correction_effects import applied_effects, as_previewed
 from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
 from ops.rooms.services.corrections import CorrectionBuilder
@@ -15,7 +15,7 @@ from ops.rooms.services.effect_records import effect_records
 from ops.text.effects import effects_in_words
 from ops.text.placements import amendments_in_words
 from ops.web.api.writing.correction_id_reuse import is_same_correction
-from projections.rooms.commands import Amendment, Change, CorrectPlacements, Release, SetTermDates
+from projections.rooms.commands import Change, CorrectPlacements, Release, SetTermDates
 from projections.rooms.domain.meeting_times import hours_of, weeks_of
 from projections.rooms.queries.effects import current_booking
 from tests.unit.ops.rooms.test_corrections import EN, ES, tried
@@ -43,7 +43,7 @@ def booking(campus, name="Algebra"):
 
 
 def amend(campus, scope=FROM_TODAY, **values):
-    return amendment_command(campus.command(), booking(campus), Amendment(*ALGEBRA, **values), scope)
+    return BookingEditor(booking(campus), campus.command()).change(scope, **values)
 
 
 def release(campus, scope, name="Algebra"):
@@ -114,8 +114,7 @@ def test_cancelling_the_only_meeting_releases_the_booking(campus):
 
 def test_moved_meeting_is_listed_as_removed_and_added(campus):
     scope = on(october(14))
-    amendment = move_to_dates(booking(campus), Amendment(*ALGEBRA), (("2026-10-16", 600, 720),), scope)
-    command = amendment_command(campus.command(), booking(campus), amendment, scope)
+    command = BookingEditor(booking(campus), campus.command()).change(scope, dates=(("2026-10-16", 600, 720),))
     [record] = effect_records(tried(campus, command).effects)
     assert [(group.room, group.meetings) for group in (*record.removed, *record.added)] == [
         ("A-1", ("2026-10-14 08:00-10:00",)), ("A-1", ("2026-10-16 10:00-12:00",)),
@@ -132,7 +131,7 @@ def test_changing_hours_keeps_the_room_of_a_previously_moved_meeting(campus):
 
 def test_changing_only_the_end_date_shortens_or_extends_a_recurring_booking(campus):
     def end_on(day):
-        return series_bounds_command(campus.command(), booking(campus), CorrectionScope(last=day, today=TODAY))
+        return BookingEditor(booking(campus), campus.command()).change_range(CorrectionScope(last=day, today=TODAY))
 
     assert apply(campus, end_on(october(13))) == [f"no longer meets {REST_OF_TERM}"]
     assert apply(campus, end_on(october(14))) == ["now meets October 14, 8:00–10:00, in A-1"]

@@ -7,8 +7,8 @@ from datetime import date
 import pytest
 
 from es.replication.fold import Fold
+from ops.rooms.services.booking_editor import BookingEditor
 from ops.rooms.services.correction_effects import as_previewed, dry_run
-from ops.rooms.services.meeting_changes import MeetingSelection
 from projections.rooms.commands import CorrectPlacements, TermChangeResult
 from projections.rooms.domain.meeting_times import hours_of, weeks_of
 from projections.rooms.domain.term_calendar import Occurrence
@@ -33,10 +33,9 @@ def course(campus):
 
 
 def select(campus, start, *, later=False):
-    booking = course(campus)
-    [meeting] = [other for other in booking.dated(booking.meetings).occurrences() if other[:2] == at(start)[:2]]
     rooms = [text.split()[-1] for text in campus.meetings("course") if text.startswith(start)]
-    return MeetingSelection(booking, booking.calendar, meeting, "".join(rooms), later)
+    editor = BookingEditor(course(campus), base(campus))
+    return editor.meeting(*at(start)[:2], room="".join(rooms), includes_later=later)
 
 
 def base(campus):
@@ -80,7 +79,7 @@ def booked(fields):
 )
 def test_cancel_removes_the_selected_meetings(fields, start, later, remaining):
     campus = booked(fields)
-    command = select(campus, start, later=later).cancel(base(campus))
+    command = select(campus, start, later=later).cancel()
     assert apply_and_undo(campus, command) == [f"{meeting} A1" for meeting in remaining]
 
 
@@ -88,8 +87,8 @@ def test_cancelling_every_meeting_frees_the_room_and_undo_restores_exceptions():
     campus = booked(SERIES)
     campus.move("course", "A1", "A3", on("2027-03-17"))
     campus.amend("course", on("2027-03-29"), dates=(("2027-03-30", 600, 660),))
-    assert apply_and_undo(campus, select(campus, "03-15 08", later=True).cancel(base(campus))) == []
-    campus.do(select(campus, "03-15 08", later=True).cancel(base(campus)))
+    assert apply_and_undo(campus, select(campus, "03-15 08", later=True).cancel()) == []
+    campus.do(select(campus, "03-15 08", later=True).cancel())
     campus.book("other", seats=15, **ONCE)
     assert campus.meetings("other") == ["03-15 08:00 A1"]
 
@@ -106,14 +105,14 @@ def test_cancelling_every_meeting_frees_the_room_and_undo_restores_exceptions():
 )
 def test_move_changes_the_room_of_the_selected_meetings(fields, start, later, rooms):
     campus = booked(fields)
-    meetings = apply_and_undo(campus, select(campus, start, later=later).move(base(campus), "A2"))
+    meetings = apply_and_undo(campus, select(campus, start, later=later).move("A2"))
     assert [meeting.split()[-1] for meeting in meetings] == rooms.split()
 
 
 def test_move_gives_a_room_to_a_meeting_without_one():
     campus = booked(SERIES)
     campus.move("course", "A1", "", on("2027-03-17"))
-    assert "03-17 08 A2" in apply_and_undo(campus, select(campus, "03-17 08").move(base(campus), "A2"))
+    assert "03-17 08 A2" in apply_and_undo(campus, select(campus, "03-17 08").move("A2"))
 
 
 NEW_TIMES = [
@@ -134,10 +133,8 @@ def test_new_time_applies_to_the_selected_meetings_in_the_chosen_room(
 ):
     campus = booked(fields)
     selection = select(campus, start, later=later)
-    amendment = selection.new_time(at(new), weekdays)
-    if room == "A1":
-        command = selection.amend(base(campus), amendment)
-    else:
-        command = selection.reschedule_into(base(campus), selection.result_of(amendment), room)
+    command = selection.reschedule(at(new), weekdays)
+    if room != "A1":
+        command = selection.editor.into_room(command, room)
     rooms = [room if meeting.endswith(" 11") else "A1" for meeting in expected]
     assert apply_and_undo(campus, command) == [" ".join(pair) for pair in zip(expected, rooms, strict=True)]

@@ -147,8 +147,9 @@ def test_request_does_not_carry_the_fields_that_the_primary_sets():
         *(
             (amending(**{name: getattr(CLEARING_AMENDMENT, name)}), "COR2")
             for name in Amendment._fields[5:]
-            if name != "cancels"
+            if name in Requirements._fields
         ),
+        (amending(restores=(EXAM,)), "COR2"),
     ],
 )
 def test_requests_with_mandatory_new_fields_use_the_version_2_type_tag(request_, type_tag):

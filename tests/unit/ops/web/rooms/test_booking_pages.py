@@ -16,7 +16,7 @@ from projections.rooms.domain.catalog import OwningFaculty, Room
 from projections.rooms.domain.meeting_times import hours_of
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.availability import Availability
-from tests.unit.ops.rooms.test_meeting_changes import base, select
+from tests.unit.ops.rooms.test_meeting_changes import select
 from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401 - an automatic fixture
 from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, TERM, TODAY, Campus, on
 
@@ -208,7 +208,7 @@ def test_invalid_new_time_is_explained(campus, site, query, message):
 
 def test_booking_without_meetings_is_shown_as_cancelled_and_needs_no_decision(campus, site):
     url = panel(campus)
-    campus.do(select(campus, "02-22 08", later=True).cancel(base(campus)))
+    campus.do(select(campus, "02-22 08", later=True).cancel())
     assert "This booking was cancelled." in site.text(url)
     assert "To decide" not in site.text("/hoy")
     assert site.classes("A1", "2027-03-15") == []

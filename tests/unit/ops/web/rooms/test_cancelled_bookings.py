@@ -10,7 +10,7 @@ from projections.rooms.history.export import EventExporter
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.allocations_from_export import AllocationsFromExport
-from tests.unit.ops.rooms.test_meeting_changes import base, select
+from tests.unit.ops.rooms.test_meeting_changes import select
 from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401 - an automatic fixture
 from tests.unit.rooms.decisions.test_dated_bookings import OPERATOR, TERM, Campus
 
@@ -26,7 +26,7 @@ SEQUELS = {
 def campus():
     campus = Campus()
     campus.book("course", seats=15)
-    campus.do(select(campus, "02-22 08", later=True).cancel(base(campus)))
+    campus.do(select(campus, "02-22 08", later=True).cancel())
     return campus
 
 
