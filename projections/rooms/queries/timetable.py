@@ -25,8 +25,8 @@ from projections.rooms.domain.periods import ALL_WEEKS, ALWAYS, WHOLE_DAYS, Time
 from projections.rooms.domain.requested_dates import seats_during, within
 from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.domain.term_calendar import is_weekly
-from projections.rooms.history.records import OccupiedRoom, RequestParameters, TermRoomHistory
 from projections.rooms.domain.tuple_compatibility import added_fields
+from projections.rooms.history.records import OccupiedRoom, RequestParameters, TermRoomHistory
 from projections.rooms.history.store import CLOSED, CONFIRMED, HELD, RESULTS, RequestHistory
 from projections.rooms.queries.room_uses import occupants
 from projections.rooms.queries.upcoming import running_day

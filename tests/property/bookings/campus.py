@@ -164,9 +164,10 @@ def stored_section(section, term, requirements):
             meetings |= weekly([weekly_time(start, end)], days)
     if not hours or section.is_all_week:
         return section
+    skips_breaks = requirements.skips_breaks or not (weeks or requirements.schedule)
     stated = replace(
         section, hours=hours, weeks=weeks, first=day_of(requirements.first), last=day_of(requirements.last),
-        since=day_of(requirements.since), skips_breaks=requirements.skips_breaks or not (weeks or requirements.schedule),
+        since=day_of(requirements.since), skips_breaks=skips_breaks,
     )  # fmt: skip
     listed = {Meeting(day_of(day), start, end) for day, start, end in requirements.dates}
     return stated.as_stored_without_series(term, meetings, listed, map(day_of, requirements.cancelled))
