@@ -7,6 +7,7 @@ from datetime import date
 from ops.text.dates import date_in_words, dates_in_words, meetings_in_words
 from ops.text.meeting_times import hours_in_words
 from ops.text.reasons import translated_reason
+from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.meeting_times import is_scheduled
@@ -44,10 +45,12 @@ def section_in_words(section: PendingSection, translate: Translations) -> str:
         return f"{problem}: {meetings_in_words(section.when, translate) or translate('reason.all_week')}"
     if section.room is not None:
         return _capacity_in_words(section, section.room, translate)
-    if section.kind != NO_ROOM:
-        shortage = translate("today.lacks_some", count=section.granted) if section.granted else ""
+    if section.granted:
+        shortage = translate("today.lacks_some", count=section.granted)
         return ", ".join(filter(None, (shortage, dates_in_words(section.when, translate))))
-    times = _times_in_words(section, translate)
+    times = _times_in_words(section, translate) if section.kind == NO_ROOM else dates_in_words(section.when, translate)
+    if rooms := section.free_rooms:
+        return f"{times}: {translate('today.free_now', count=len(rooms), rooms=shortened(rooms))}"
     return f"{times}: {translate('today.unsatisfiable')}" if section.is_unsatisfiable else times
 
 

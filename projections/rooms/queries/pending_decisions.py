@@ -6,10 +6,11 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import date
+from functools import cache
 from typing import Final, NamedTuple
 
 from es.name_validation import plain
-from projections.rooms.domain.catalog import LAB, Room, positions_in
+from projections.rooms.domain.catalog import LAB, Catalog, Room, positions_in
 from projections.rooms.domain.dated_times import DatedTimes
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.periods import ALWAYS, Times, union
@@ -41,7 +42,7 @@ _IMPORT_US: Final = 10_000_000
 """Longer than an import takes between two meetings of a section, and shorter than it takes to edit a file."""
 
 
-@added_fields("granted", "is_unsatisfiable", "other_term", "other_name")
+@added_fields("granted", "is_unsatisfiable", "other_term", "other_name", later=[("free_rooms",)])
 class PendingSection(NamedTuple):
     """A section that needs a room, a larger one, or one that no other term uses.
 
@@ -53,6 +54,7 @@ class PendingSection(NamedTuple):
     is_unsatisfiable   whether no room of the term meets its requirements
     other_term         for a collision, the other term
     other_name         for a collision, the other section; empty if the other term has closed the room
+    free_rooms         if it lacks rooms, suitable ones that are free for all its remaining meetings
     """
 
     kind: str
@@ -69,6 +71,7 @@ class PendingSection(NamedTuple):
     is_unsatisfiable: bool = False
     other_term: str = ""
     other_name: str = ""
+    free_rooms: tuple[str, ...] = ()
 
 
 class PendingClosure(NamedTuple):
@@ -104,19 +107,30 @@ def pending_decisions(history: RequestHistory, term: str, availability: Availabi
     upcoming_sections = (
         pending_section for pending_section in candidates if pending_section.when.times.overlaps(remaining_times)
     )
-    sections = [
-        pending_section._replace(when=_without_past_dates(pending_section.when, remaining_times))
-        for pending_section in upcoming_sections
-    ]
+    free_during = cache(availability.free_during)  # many sections have the same times
+    sections = []
+    for section in upcoming_sections:
+        if section.kind in (NO_ROOM, SOME_DATES) and not section.granted:
+            free_mask = free_during(section.when.times & remaining_times)
+            section = section._replace(free_rooms=_rooms_for(history, section, availability.catalog, free_mask))
+        sections.append(section._replace(when=_without_past_dates(section.when, remaining_times)))
     sections.sort(
         key=lambda pending_section: (
             KINDS.index(pending_section.kind),
-            pending_section.larger is None,
+            pending_section.larger is None and not pending_section.free_rooms,
             -pending_section.fit.seats,
             pending_section.request,
         )
     )
     return PendingDecisions(tuple(sections), tuple(_closures(query, today, remaining_times)))
+
+
+def _rooms_for(history: RequestHistory, section: PendingSection, catalog: Catalog, free_mask: int) -> tuple[str, ...]:
+    """Return the rooms that a section would get among the free ones, or none."""
+    parameters = history.wish_of(history.rows_until(section.request) - 1)
+    free_mask &= catalog.open_to(section.faculty_id)
+    selection = best_fit(catalog, free_mask, parameters.classrooms, parameters.labs, False, section.fit)
+    return tuple(catalog.ids[position] for positions in selection or () for position in positions)
 
 
 def _without_past_dates(dated_times: DatedTimes, remaining_times: Times) -> DatedTimes:
@@ -139,10 +153,11 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
         requirements, faculty_id = parameters.fit or ANY, history.asker_of(row).faculty_id
         if origin := Origin.from_stored(requirements.origin):
             replaced_seqs.update(origin.replaces)
-        keys = [
-            (faculty_id, plain(name), requirements.weeks, parameters.classrooms > 0)
-            for name in names_of_row(history, row)
-        ]
+        # A later request for a list of dates leaves out those that are over, so only the last week counts.
+        weeks = requirements.weeks
+        if weeks and requirements.dates and not requirements.origin:
+            weeks = 1 << (weeks.bit_length() - 1)
+        keys = [(faculty_id, plain(name), weeks, parameters.classrooms > 0) for name in names_of_row(history, row)]
         for key in denials.keys() & keys:
             replaced_denials = _replaced_denials(history, denials[key], row)
             denials[key] = [denial for denial in denials[key] if denial not in replaced_denials]

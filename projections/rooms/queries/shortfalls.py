@@ -18,7 +18,8 @@ from projections.rooms.policies.best_fit import available, best_fit, index_of, s
 from projections.rooms.policies.other_times import TeachingHours
 from projections.rooms.queries.explanations import NOT_ENOUGH, BlockingRequest, ResultExplanation, taken_for
 from projections.rooms.queries.occupancy import Occupancy
-from projections.rooms.queries.upcoming import searched_hours
+from projections.rooms.queries.pending_decisions import open_denials
+from projections.rooms.queries.upcoming import remaining_request, searched_hours
 
 ROWS_MAX: Final = 10
 MOVES_MAX: Final = 2
@@ -58,6 +59,14 @@ class Remedy(NamedTuple):
     other: str = ""
     to: str = ""
 
+    def applied_to(self, requirements: Requirements) -> Requirements:
+        """Return the requirements with this remedy's change."""
+        return requirements._replace(
+            hours=without_weeks(self.hours) or requirements.hours,
+            seats=self.seats or requirements.seats,
+            needs=tuple(need for need in requirements.needs if need != self.feature),
+        )
+
 
 class Shortfall(NamedTuple):
     """The details behind a `ResultExplanation`.
@@ -80,7 +89,7 @@ def shortfall_of(
 ) -> Shortfall:
     """Return the details for the request with this number, given its explanation. Raises KeyError if it is unknown.
 
-    With `today`, the remedies assume that a series is requested from that day on.
+    With `today`, the remedies are for the meetings from that day on (see `remaining_request`).
     """
     row = history.row_of(number)
     if row is None:
@@ -127,6 +136,12 @@ def shortfall_of(
     )
 
 
+def other_times_for(history: RequestHistory, number: int, today: date) -> list[Remedy]:
+    """Return other weekly hours at which a booking that has lost its room would find one."""
+    remedies = _Remedies(history, history.rows_until(number) - 1, today).find_all()
+    return [remedy for remedy in remedies if remedy.kind == RemedyKind.OTHER_TIME]
+
+
 class _Occupancy(Occupancy):
     """A term's occupants after event `seq`, in the catalog that is in force at event `catalog_seq`."""
 
@@ -149,16 +164,17 @@ class _Remedies:
         self._occupancy = _Occupancy(history, self._parameters.term, history.seq, history.seq)
         self._catalog = self._occupancy.catalog
         self._calendar, self._today = history.terms[self._parameters.term].calendar_at(history.seq), today
+        if today is not None:
+            self._requirements = remaining_request(self._requirements, self._calendar, today)
         self._times = self._times_at(self._requirements.hours)
         self._free = self._occupancy.free(self._faculty_id, self._times)
 
     def _times_at(self, hours: Hours) -> Hours:
         """Return the meetings that the request would have if it were sent again now with these weekly hours."""
         requirements = self._requirements._replace(hours=hours)
-        if requirements.schedule and not requirements.dates:
-            since_date = requirements.since if self._today is None else str(self._today)
+        if requirements.schedule or requirements.since:
             try:
-                requirements = resolve_dates(requirements._replace(since=since_date), self._calendar)
+                requirements = resolve_dates(requirements, self._calendar)
             except InvalidDates:  # no meeting falls within its dates, so test the hours in all of its weeks
                 requirements = requirements._replace(schedule=())
         return searched_hours(requirements.times, self._calendar, self._today)
@@ -166,7 +182,7 @@ class _Remedies:
     def find_all(self) -> Iterator[Remedy]:
         """Yield the remedies, starting with those that leave the request as it is."""
         requirements = self._requirements
-        if self._was_served_later():
+        if self._was_served_later() and self._row not in open_denials(self._history, self._parameters.term):
             return
         if rooms := self._choose_rooms(requirements, self._free):
             yield Remedy(RemedyKind.ASK_AGAIN, rooms)

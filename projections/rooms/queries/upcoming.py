@@ -32,6 +32,24 @@ def searched_hours(hours: Hours, calendar: TermCalendar | None, today: date | No
     return scheduled(spans, bool(hours)) if spans else hours
 
 
+def remaining_request(requirements: Requirements, calendar: TermCalendar | None, today: date) -> Requirements:
+    """Return the requirements that request a denied section's meetings from `today` on, or all if none remains.
+
+    Stated weeks, days and dates are booked even if they are over, so they have to be cut short.
+    """
+    if not requirements.hours:
+        return requirements
+    requirements = requirements._replace(since=str(today))
+    if calendar is None or not (requirements.weeks or requirements.first or requirements.dates):
+        return requirements
+    meetings = calendar.occurrences(requested_times(calendar, requirements.times))
+    if not meetings or not meetings[0].day < today <= meetings[-1].day:
+        return requirements
+    if requirements.dates:
+        return requirements._replace(dates=tuple(span for span in requirements.dates if span[0] >= str(today)))
+    return requirements._replace(first=str(today))
+
+
 def upcoming_times(when: DatedTimes, requirements: Requirements, today: date | None) -> DatedTimes | None:
     """Describe some of a request's times from `today` on, or return None if they are over. A closure passes ANY."""
     if running_day(when.calendar, today) is None:

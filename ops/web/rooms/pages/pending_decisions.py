@@ -32,12 +32,16 @@ class DecisionRow(NamedTuple):
 
 
 class DecisionGroup(NamedTuple):
-    """The decisions of one kind. `size` counts sections or rooms, and `total` rows. `rows` are those shown."""
+    """The decisions of one kind. `size` counts sections or rooms, and `total` rows. `rows` are those shown.
+
+    `placeable` counts the sections whose own times have become free.
+    """
 
     kind: str
     size: int
     total: int
     rows: Sequence[DecisionRow]
+    placeable: int = 0
 
 
 def own_faculties(person: SignedInUser | None) -> set[int]:
@@ -74,9 +78,8 @@ def decision_groups(
             rows = [_closure_row(overview.term, closure, person, translate) for closure in closures[visible]]
             yield DecisionGroup(kind, sum(len(closure.rooms) for closure in closures), total, rows)
         else:
-            yield DecisionGroup(
-                kind, total, total, [_section_row(section, person, translate) for section in sections[visible]]
-            )
+            rows = [_section_row(section, person, translate) for section in sections[visible]]
+            yield DecisionGroup(kind, total, total, rows, sum(bool(section.free_rooms) for section in sections))
 
 
 def _section_row(section: PendingSection, person: SignedInUser | None, translate: Translations) -> DecisionRow:

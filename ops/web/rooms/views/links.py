@@ -1,4 +1,4 @@
-"""Build the URLs of the booking form and of a meeting's panel. Times are minutes since midnight."""
+"""Build the URLs of the booking form and of a booking's page. Times are minutes since midnight."""
 
 from __future__ import annotations
 
@@ -34,8 +34,12 @@ def booking_url(
     return url_with(BOOKING_PATH, fields)
 
 
+def request_url(request_number: int) -> str:
+    return f"/solicitudes/{request_number}"
+
+
 def meeting_url(request_number: int, day: date, start: int, room: str = "") -> str:
-    """Return the URL of the panel of a request's meeting that starts on `day` at `start`."""
+    """Return the URL of a booking's page, showing the meeting that starts on `day` at `start`."""
     fields = {"solicitud": str(request_number), "fecha": day.isoformat(), "hora": clock_time(start), "aula": room}
     return url_with(MEETING_PATH, fields)
 
@@ -51,7 +55,7 @@ def day_url(term: str, day: date | None) -> str:
 
 
 def undo_url(seq: int, panel_url: str = "") -> str:
-    """Return the URL that previews the undo of a correction, and leads back to a meeting's panel if one is given."""
+    """Return the URL that previews the undo of a correction, and leads back to a booking's page if one is given."""
     return url_with(f"/registro/{seq}/deshacer", {"volver": panel_url})
 
 

@@ -1,0 +1,89 @@
+"""/solicitudes/N/oferta: book one of the rooms and times that a denied request's page offers."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from nodes.rooms import principals
+from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest
+from ops.rooms.services.term_dates import calendar_of
+from ops.terminal.time_zone import today
+from ops.web.forms import form_of
+from ops.web.rooms.actions.commands import CommandSender, wait_for_number
+from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.views.booking_advice import offer_key
+from ops.web.rooms.views.links import request_url
+from ops.web.rooms.views.localization import refused_at
+from ops.web.rooms.views.selected_meeting import requested_lifecycle
+from ops.web.server import page, site_of, texts_in
+from ops.web.sessions import person_of
+from projections.rooms.commands import ACCEPTED, DENIED
+from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.domain.term_calendar import TermCalendar
+from projections.rooms.queries.explanations import reason_of
+from projections.rooms.queries.requests import RequestLifecycle
+from projections.rooms.queries.shortfalls import Remedy, RemedyKind, shortfall_of
+from projections.rooms.queries.upcoming import remaining_request
+
+
+def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
+    """Return the route that takes an offer."""
+    history = follower.history
+
+    async def take(request: Request) -> Response:
+        form, person = await form_of(request), person_of(request)
+        denied = requested_lifecycle(request, follower)
+        if person is None or not person.may_be(principals.program(denied.faculty_id)):
+            raise HTTPException(403)
+        values = {name: str(form.get(name, ""))[:200] for name in ("id", "oferta")}
+        url, transaction_id = request_url(denied.number), values["id"]
+        if not transaction_id:
+            raise HTTPException(400)
+        # A form that is sent again finds its offer gone, because its own request took the room.
+        if not follower.requests.with_id(transaction_id):
+            remedies = shortfall_of(history, denied.number, reason_of(history, denied.number), today()).remedies
+            remedy = next((remedy for remedy in remedies if offer_key(remedy) == values["oferta"]), None)
+            if remedy is None:
+                return RedirectResponse(f"{url}?rechazo=OFFER_GONE", 303)
+            new_request = _request(denied, remedy, calendar_of(history, denied.term, {}), transaction_id)
+            people = site_of(request).people
+            note = partial(people.note, person, "asked for rooms", faculty=denied.faculty_id, transaction=transaction_id)
+            response = await sender.ask(denied.faculty_id, new_request, note, person)
+            if response is not None and response.status not in (ACCEPTED, DENIED, UNKNOWN):
+                return refused_at(url, response, texts_in(request))
+        number = await wait_for_number(follower, denied.faculty_id, transaction_id)
+        if number is None:
+            return page(request, "rooms/waiting.html", values=values, action=request.url.path)
+        return RedirectResponse(f"{request_url(number)}?reservada=1", 303)
+
+    return [Route("/solicitudes/{number:int}/oferta", take, methods=["POST"])]
+
+
+def _request(
+    denied: RequestLifecycle, remedy: Remedy, calendar: TermCalendar | None, transaction_id: str
+) -> ProgramRequest:
+    """Return the request for a denied section's remaining meetings, changed as the remedy says."""
+    requirements = remedy.applied_to(remaining_request(denied.fit or ANY, calendar, today()))._replace(schedule=())
+    if requirements.dates:  # the servers derive the hours and weeks of a list of dates
+        requirements = requirements._replace(hours=(), weeks=0)
+    if origin := Origin.from_stored(requirements.origin):
+        # The next import then finds the row's booking, and treats the remedy as a change made by hand.
+        requirements = requirements._replace(origin=origin._replace(replaces=(denied.number,)).stored())
+    request = ProgramRequest(
+        denied.program,
+        denied.asked_classrooms,
+        denied.asked_labs,
+        denied.term,
+        transaction_id,
+        partial=denied.partial or remedy.kind == RemedyKind.FEWER_ROOMS,
+        fit=requirements,
+    )
+    is_one_room = denied.asked_classrooms + denied.asked_labs == 1
+    return request._replace(planned=remedy.rooms[0], planned_only=True) if is_one_room else request

@@ -1,0 +1,96 @@
+"""What a booking's page says about a missing room: why it is missing, and the offers that would provide one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+from urllib.parse import urlencode
+
+from nodes.rooms import principals
+from ops.terminal.time_zone import today
+from ops.text.dates import dates_in_words
+from ops.text.meeting_times import hours_in_words
+from ops.text.shortfalls import remedy_in_words
+from ops.text.translations import Translations
+from ops.web.authentication import SignedInUser
+from ops.web.rooms.actions.commands import MOVE, operator_of
+from ops.web.rooms.views.links import request_url, url_with
+from projections.rooms.domain.catalog import Catalog
+from projections.rooms.domain.meeting_times import hour_texts, week_texts, without_weeks
+from projections.rooms.domain.origin import digest
+from projections.rooms.domain.requested_dates import seats_during
+from projections.rooms.domain.requirements import ANY, dated_span_text
+from projections.rooms.history.store import CONFIRMED
+from projections.rooms.queries.request_schedules import Schedule
+from projections.rooms.queries.requests import RequestLifecycle
+from projections.rooms.queries.shortfalls import Remedy, RemedyKind
+
+
+class Offer(NamedTuple):
+    """A remedy in words. The user takes it by posting `key` or by following `url`; both are empty if they may not."""
+
+    text: str
+    action: str = ""
+    key: str = ""
+    url: str = ""
+
+
+def offer_key(remedy: Remedy) -> str:
+    """Identify a remedy in a form, so that exactly the rooms and times that the page showed are booked."""
+    return digest(repr(remedy))
+
+
+def offers(
+    lifecycle: RequestLifecycle, remedies: Sequence[Remedy], person: SignedInUser | None, translate: Translations
+) -> Iterator[Offer]:
+    may_book = person is not None and person.may_be(principals.program(lifecycle.faculty_id))
+    for remedy in remedies:
+        text = remedy_in_words(remedy, translate)
+        if remedy.kind == RemedyKind.MOVE_OTHER:
+            when = hours_in_words((lifecycle.fit or ANY).hours, translate)
+            fields = {"accion": MOVE, "aula": remedy.rooms[0], "destino": remedy.to, "cuando": when}
+            url = url_with("/aulas/corregir", {"periodo": lifecycle.term} | fields)
+            yield Offer(text, translate("correct.mover"), url=url if operator_of(person) else "")
+        elif lifecycle.result == CONFIRMED:
+            when = hours_in_words(without_weeks(remedy.hours), translate)
+            url = url_with(f"{request_url(lifecycle.number)}/cambiar", {"cuando": when})
+            yield Offer(text, translate("meeting.reschedule"), url=url)
+        else:
+            action = translate("shortfall.book", count=len(remedy.rooms), room=remedy.rooms[0])
+            yield Offer(text, action, key=offer_key(remedy) if may_book else "")
+
+
+def problems(
+    lifecycle: RequestLifecycle, schedule: Schedule, catalog: Catalog, translate: Translations
+) -> Iterator[str]:
+    """Yield a sentence for the remaining meetings that have no room, and for each room that is too small for them."""
+    if lifecycle.result != CONFIRMED:
+        return
+    if schedule.unplaced is not None:
+        dates = dates_in_words(schedule.unplaced, translate) or translate("placements.whole_term")
+        yield translate("request.unplaced", dates=dates)
+    for room_id, dated_times in schedule.placements:
+        times, calendar = dated_times.times, dated_times.calendar
+        if calendar is not None:
+            times = times & calendar.days(today()) or times
+        seats = catalog.rooms[catalog.ids.index(room_id)].seats
+        students = seats_during(lifecycle.fit or ANY, times, calendar)
+        if times and 0 < seats < students:
+            yield translate("placements.over_capacity", room=room_id, seats=seats, students=students)
+
+
+def prefilled_form_url(lifecycle: RequestLifecycle) -> str:
+    """Return the URL of the request form (`ops.web.rooms.pages.new_request`), prefilled from this request."""
+    params = {
+        "facultad": lifecycle.faculty_id, "programa": lifecycle.program, "salones": lifecycle.asked_classrooms,
+        "laboratorios": lifecycle.asked_labs, "periodo": lifecycle.term, "menos": "1" if lifecycle.partial else "",
+    }  # fmt: skip
+    requirements = lifecycle.fit or ANY
+    seats, needs, wishes, hours, group, weeks, *_ = requirements
+    params |= {"puestos": seats or "", "necesita": ", ".join(needs), "prefiere": ", ".join(wishes)}
+    params |= {"cuando": ", ".join(hour_texts(hours)), "semanas": ", ".join(week_texts(weeks)), "grupo": group}
+    params |= {"tambien": "\t".join(requirements.also), "desde": requirements.first, "hasta": requirements.last}
+    params |= {"detalles": "\t".join(part for detail in requirements.details for part in detail)}
+    if requirements.dates:
+        params |= {"cuando": ", ".join(map(dated_span_text, requirements.dates)), "semanas": ""}
+    return f"/pedir?{urlencode({name: value for name, value in params.items() if value != ''})}"
