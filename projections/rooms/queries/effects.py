@@ -40,6 +40,12 @@ def booking_at(history: RequestHistory, row: int, seq: int) -> Booking:
     )
 
 
+def booking_of(history: RequestHistory, number: int, seq: int | None = None) -> Booking:
+    """Return the request with this number after event `seq`: by default now or, if its term is closed, at its end."""
+    row = history.rows_until(number) - 1
+    return booking_at(history, row, seq or history.terms[history.wish_of(row).term].last_seq or history.seq)
+
+
 def current_booking(history: RequestHistory, faculty_id: int, transaction_id: str) -> tuple[str, Booking] | None:
     """Return the term and the state of a transaction, or None unless it is confirmed and has not been released."""
     for row in history.rows_with(transaction_id):

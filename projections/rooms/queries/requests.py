@@ -99,6 +99,11 @@ class RequestLifecycle(NamedTuple):
         return display_name(self.program, self.fit)
 
     @property
+    def names(self) -> tuple[str, ...]:
+        """The display name, followed by the names of cross-listed sections."""
+        return self.called, *(self.fit or ANY).also
+
+    @property
     def group(self) -> str:
         """The section, or an empty string if the request named none."""
         return self.fit.group if self.fit else ""

@@ -35,7 +35,8 @@ AMEND, FIND_ROOM, UNDO = "modificar", "buscar", "deshacer"
 """Further kinds of correction, which do not start from the room map."""
 
 CANCEL_MEETING, MOVE_MEETING, RESCHEDULE_MEETING, UNDO_MEETING = "cancelar", "trasladar", "reprogramar", "revertir"
-"""The kinds of correction that start from a meeting's panel."""
+RESTORE_MEETING: Final = "restaurar"
+"""The kinds of correction that start from a meeting on a booking's page."""
 
 NO_PREVIEW: Final = "NO_PREVIEW"
 """A code used only by the pages, for a preview that failed because no local log is readable."""
@@ -44,7 +45,7 @@ NO_PREVIEW: Final = "NO_PREVIEW"
 class CorrectionOrigin(NamedTuple):
     """Where a correction was entered: its kind, the rooms, section or event for its title, and the page's URL.
 
-    `panel_url` is set if it started from a meeting's panel, and leads to that meeting after the change.
+    `panel_url` is set if it started from a booking's page, and leads to that page after the change.
     `previous_panel_url` leads to it before the change, and so after an undo.
     """
 

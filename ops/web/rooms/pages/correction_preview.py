@@ -32,7 +32,6 @@ from ops.text.dates import date_in_words, dates_in_words
 from ops.text.effects import schedule_changes_in_words, sentences_of
 from ops.text.meeting_times import hours_in_words
 from ops.text.placements import with_dates
-from ops.text.refusals import in_words
 from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from ops.web.authentication import UserSessions
@@ -40,7 +39,6 @@ from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import REOPEN, CommandSender, speaker_for
 from ops.web.rooms.actions.permissions import undo_actor
 from ops.web.rooms.actions.unconfirmed_corrections import (
-    AMEND,
     FIND_ROOM,
     PATH,
     UNDO,
@@ -52,7 +50,8 @@ from ops.web.rooms.actions.unconfirmed_corrections import (
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import date_or_none
 from ops.web.rooms.views.links import MEETING_PATH, day_url, undo_url
-from ops.web.rooms.views.localization import event_in_words, refused_at
+from ops.web.rooms.views.localization import event_in_words, refusal_in_words, refused_at
+from ops.web.rooms.views.selected_meeting import requested_lifecycle
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import OVERTAKEN, CorrectPlacements
@@ -167,10 +166,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
         result, translate = await previews.preview(origin, command), texts_in(request)
         if not isinstance(result, Res):
             return result
-        problem = translate.table("refused").get(result.code or "") or translate(
-            "refused.other", code=result.code or result.status
-        )
-        return _impossible(request, origin, f"{problem} {in_words(result.reason, translate)}")
+        return _impossible(request, origin, refusal_in_words(result, translate))
 
     async def undo(request: Request) -> Response:
         seq, translate, person = request.path_params["seq"], texts_in(request), person_of(request)
@@ -181,7 +177,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
             raise HTTPException(403)
         origin = CorrectionOrigin(UNDO, f"{seq} ({event.body['reason']})", f"/registro?evento={seq}")
         reason = translate("preview.reasons.undo", seq=str(seq))
-        if (panel_url := request.query_params.get("volver", "")).startswith(f"{MEETING_PATH}?"):
+        if (panel_url := request.query_params.get("volver", "")).startswith((f"{MEETING_PATH}?", "/solicitudes/")):
             names = ", ".join(effect.name for effect in effects_of_event(follower.history, seq))
             origin = CorrectionOrigin(UNDO_MEETING, names or origin.subject, panel_url, panel_url, panel_url)
             reason = translate(f"preview.reasons.{UNDO_MEETING}")
@@ -199,17 +195,16 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
         return await preview(request, origin, command)
 
     async def find_room(request: Request) -> Response:
-        number, translate = request.path_params["number"], texts_in(request)
-        if (lifecycle := follower.requests.story(number)) is None:
-            raise HTTPException(404, translate("request.none_such", number=number))
+        lifecycle, translate = requested_lifecycle(request, follower), texts_in(request)
+        number = lifecycle.number
         if (actor := speaker_for(person_of(request), lifecycle)) is None:
             raise HTTPException(403)
-        origin = CorrectionOrigin(FIND_ROOM, lifecycle.called, f"/solicitudes/{number}")
+        origin = CorrectionOrigin(FIND_ROOM, " / ".join(lifecycle.names), f"/solicitudes/{number}")
         section = PlacementQuery(follower.history, lifecycle.term).section(number)
         if section is None or section.unplaced is None:
             return _impossible(request, origin, translate("preview.lacks_none", section=lifecycle.called))
         base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor), translate("preview.reasons.find_room"))
-        base = CorrectionScope(today=today()).limit(base, section.calendar)
+        base = CorrectionScope.from_now().limit(base, section.calendar)
         return await preview(request, origin, room_search(base, (lifecycle.faculty_id, lifecycle.transaction_id)))
 
     return [
@@ -223,7 +218,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews, sender: CommandS
 def _meeting_preview(
     request: Request, pending_correction: PendingCorrection, previews: CorrectionPreviews, *, may_undo: bool
 ) -> Response:
-    """Show a correction that started from a meeting's panel. It concerns one booking, so sentences replace tables."""
+    """Show a correction that started from a booking's page. It concerns one booking, so sentences replace tables."""
     origin, effects, translate = pending_correction.origin, pending_correction.sections, texts_in(request)
     removed = {meeting for effect in effects for _, when in effect.removed for meeting in when.occurrences()}
     day = date_or_none(QueryParams(urlsplit(origin.panel_url).query).get("fecha", ""))
@@ -236,10 +231,11 @@ def _meeting_preview(
         title=translate(f"preview.titles.{origin.kind}", subject=origin.subject, count=len(removed)),
         sentences=[sentence for effect in effects for sentence in sentences_of(effect, translate)],
         is_over_capacity=any(effect.over_capacity for effect in effects),
+        names=[name for effect in effects if len(effect.names) > 1 for name in effect.names],
         removed_count=len(removed),
         conflicts=previews.conflict_rows(request),
         undo_url=undo_url(seq, origin.previous_panel_url) if seq and may_undo else "",
-        day_url=day_url(pending_correction.command.term, day),
+        day_url=day_url(pending_correction.command.term, day) if day else "",
     )
 
 
@@ -303,8 +299,6 @@ def _summary(
         yield translate.html(f"preview.{tense}.moving", count=moving)
     if unplaced_count:
         yield translate.html(f"preview.{tense}.unplaced", count=unplaced_count)
-    if kind == AMEND and any(row.warning for row in rows):
-        yield translate.html("amend.no_larger_room")
     if not (is_done or pending_correction.is_sent):
         yield translate.html("preview.not_yet")
 

@@ -22,6 +22,7 @@ from ops.web.rooms.actions.commands import CommandSender
 from ops.web.rooms.actions.permissions import actor_for, may_dismiss
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.localization import refused_at
+from ops.web.rooms.views.selected_meeting import requested_lifecycle
 from ops.web.server import page, site_of, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import CorrectPlacements
@@ -34,9 +35,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
     """Return the routes of the form. With `?volver=hoy`, it returns to the start page instead of the request's."""
 
     def authorize(request: Request) -> tuple[RequestLifecycle, Principal]:
-        number = request.path_params["number"]
-        if (lifecycle := follower.requests.story(number)) is None:
-            raise HTTPException(404, texts_in(request)("request.none_such", number=number))
+        lifecycle = requested_lifecycle(request, follower)
         if (actor := actor_for(person_of(request), lifecycle.faculty_id)) is None:
             raise HTTPException(403)
         return lifecycle, actor

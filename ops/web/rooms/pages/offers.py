@@ -54,7 +54,9 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
                 return RedirectResponse(f"{url}?rechazo=OFFER_GONE", 303)
             new_request = _request(denied, remedy, calendar_of(history, denied.term, {}), transaction_id)
             people = site_of(request).people
-            note = partial(people.note, person, "asked for rooms", faculty=denied.faculty_id, transaction=transaction_id)
+            note = partial(
+                people.note, person, "asked for rooms", faculty=denied.faculty_id, transaction=transaction_id
+            )
             response = await sender.ask(denied.faculty_id, new_request, note, person)
             if response is not None and response.status not in (ACCEPTED, DENIED, UNKNOWN):
                 return refused_at(url, response, texts_in(request))

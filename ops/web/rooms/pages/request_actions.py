@@ -15,7 +15,7 @@ from starlette.routing import BaseRoute, Route
 from es.name_validation import clean_text, name_fault
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import Res, TermChangeReply
-from ops.rooms.services.amendments import release_command
+from ops.rooms.services.booking_editor import release_command
 from ops.rooms.services.correction_scope import CorrectionScope
 from ops.rooms.services.server_requests import request_of
 from ops.text.dates import requested_in_words
@@ -29,33 +29,21 @@ from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.pages.requests import PATH
 from ops.web.rooms.views.default_scope import WHOLE_TERM_FIELD, form_scope, scope_context
 from ops.web.rooms.views.localization import refused_at
+from ops.web.rooms.views.selected_meeting import requested_lifecycle
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import RELEASED, Answer, CorrectPlacements
 from projections.rooms.domain.effects import Booking, effect_between
 from projections.rooms.history.store import CONFIRMED
-from projections.rooms.queries.effects import current_booking
-from projections.rooms.queries.requests import RequestLifecycle
+from projections.rooms.queries.effects import booking_of
 
 
 def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
     """Return the routes for answering proposals and releasing rooms."""
     selections: Uploads[Collection[str]] = Uploads()
 
-    def requested_lifecycle(request: Request) -> RequestLifecycle:
-        number = request.path_params["number"]
-        lifecycle = follower.requests.story(number)
-        if lifecycle is None:
-            raise HTTPException(404, texts_in(request)("request.none_such", number=number))
-        return lifecycle
-
-    def booking_of(lifecycle: RequestLifecycle) -> Booking:
-        current = current_booking(follower.history, lifecycle.faculty_id, lifecycle.transaction_id)
-        assert current is not None, "the request is confirmed"
-        return current[1]
-
     async def form(request: Request) -> Response:
-        lifecycle, fields = requested_lifecycle(request), request.query_params
+        lifecycle, fields = requested_lifecycle(request, follower), request.query_params
         if lifecycle.result != CONFIRMED:
             return RedirectResponse(f"{PATH}/{lifecycle.number}", 303)
         selected_rooms = (
@@ -63,7 +51,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
             if "elegidas" in fields
             else fields.getlist("aula") or lifecycle.rooms
         )
-        booking, translate = booking_of(lifecycle), texts_in(request)
+        booking, translate = booking_of(follower.history, lifecycle.number), texts_in(request)
         return page(
             request,
             "rooms/release.html",
@@ -79,7 +67,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
 
     async def release(request: Request) -> Response:
         form = await form_of(request)
-        lifecycle, person = requested_lifecycle(request), person_of(request)
+        lifecycle, person = requested_lifecycle(request, follower), person_of(request)
         principal = speaker_for(person, lifecycle)
         reason, selected_rooms = (
             clean_text(str(form.get("motivo", ""))),
@@ -100,7 +88,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
         rooms = sorted(selected_rooms) if selected_rooms != set(lifecycle.rooms) else []
         base = CorrectPlacements(str(form.get("id", "")) or str(uuid4()), lifecycle.term, str(principal), reason)
         key = lifecycle.faculty_id, lifecycle.transaction_id
-        command = release_command(base, key, booking_of(lifecycle), form_scope(form), rooms)
+        command = release_command(base, key, booking_of(follower.history, lifecycle.number), form_scope(form), rooms)
         retry_url = f"{url}&id={quote(base.transaction_id)}" if rooms else url
         answer = await sender.settle(principal, request_of(command), note, person)
         if isinstance(answer, TermChangeReply) or (isinstance(answer, Res) and answer.code == RELEASED):
@@ -110,7 +98,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
 
     async def answer(request: Request) -> Response:
         """Accept or reject a proposal, then redirect to the request's page, which also shows any earlier answer."""
-        lifecycle, person = requested_lifecycle(request), person_of(request)
+        lifecycle, person = requested_lifecycle(request, follower), person_of(request)
         accept = (await form_of(request)).get("respuesta") == "si"
         if person is None or not person.may_be(principals.faculty(lifecycle.faculty_id)):
             raise HTTPException(403)

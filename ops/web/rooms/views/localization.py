@@ -44,6 +44,12 @@ def refused_at(form_url: str, answer: Res | None, translate: Translations) -> Re
     return RedirectResponse(f"{form_url}{'&' if '?' in form_url else '?'}{urlencode(query)}", 303)
 
 
+def refusal_in_words(answer: Res, translate: Translations) -> str:
+    code = answer.code or answer.status
+    problem = translate.table("refused").get(code) or translate("refused.other", code=code)
+    return f"{problem} {in_words(answer.reason, translate)}"
+
+
 def refused(error: InvalidImportFile, translate: Translations) -> str:
     """Return the translated reason why a file could not be imported."""
     return diagnostic_in_words(error.diagnostic, translate)

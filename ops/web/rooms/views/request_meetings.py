@@ -1,29 +1,44 @@
-"""The meetings and rooms on a request's page, with links to the meeting's panel and the room's week."""
+"""The meetings and rooms that a booking's page lists."""
 
 from __future__ import annotations
 
-from collections import defaultdict
+from bisect import bisect_left
+from collections.abc import Iterator
 from datetime import date
-from typing import NamedTuple
+from itertools import groupby
+from typing import Final, NamedTuple
 
 from ops.text.dates import date_in_words, dates_in_words
 from ops.text.meeting_times import times_in_words
 from ops.text.room_ranges import shortened
 from ops.text.translations import Translations
 from ops.web.rooms.views.links import meeting_url, url_with
+from ops.web.rooms.views.selected_meeting import SelectedMeeting, rooms_at
+from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.dated_times import RoomPlacement
-from projections.rooms.domain.term_calendar import Occurrence
-from projections.rooms.queries.request_schedules import Schedule
+from projections.rooms.queries.requests import RequestLifecycle
+
+MEETINGS_SHOWN: Final = 6
 
 
 class MeetingRow(NamedTuple):
     """One meeting. `rooms` is empty if it has no room."""
 
-    day: date
     date_text: str
     hours: str
     rooms: str
     url: str
+    is_cancelled: bool
+    is_selected: bool
+
+
+class RoomsInBuilding(NamedTuple):
+    """A request's rooms in one building, abbreviated as `C01–C07 L01 L02`. Mobile labs are listed separately."""
+
+    building: str
+    rooms: str | None
+    mobile: str | None
+    number: int
 
 
 class RoomRow(NamedTuple):
@@ -34,21 +49,38 @@ class RoomRow(NamedTuple):
     url: str
 
 
-def meeting_rows(number: int, schedule: Schedule, translate: Translations) -> list[MeetingRow]:
-    """Return a request's meetings in order. There are none without term dates or without meeting times."""
-    if not schedule.when.hours:
-        return []
-    uses_by_day = defaultdict[date, list[tuple[str, Occurrence]]](list)
-    for room, dated_times in schedule.placements:
-        for use in dated_times.occurrences():
-            uses_by_day[use.day].append((room, use))
+def meeting_rows(selected: SelectedMeeting, translate: Translations, *, shows_all: bool) -> list[MeetingRow]:
+    """Return a booking's meetings in order, with the cancelled ones: all, or a few around the selected one."""
+    editor, cancelled = selected.editor, set(selected.editor.cancelled_meetings)
+    meetings = sorted((*editor.meetings, *cancelled))
+    if not shows_all:
+        position = bisect_left(meetings, (selected.day, selected.start))
+        first = max(min(position - 1, len(meetings) - MEETINGS_SHOWN), 0)
+        meetings = meetings[first : first + MEETINGS_SHOWN]
     rows = []
-    for day, start, end in schedule.when.occurrences():
-        rooms = list(dict.fromkeys(room for room, use in uses_by_day[day] if use.start < end and start < use.end))
-        date_text = date_in_words(day, translate, weekday=True)
-        url = meeting_url(number, day, start, rooms[0] if rooms else "")
-        rows.append(MeetingRow(day, date_text, times_in_words(start, end), shortened(rooms) or "", url))
+    for meeting in meetings:
+        rooms = [room.id for room in rooms_at(editor.booking, meeting) if meeting not in cancelled]
+        rows.append(
+            MeetingRow(
+                date_text=date_in_words(meeting.day, translate, weekday=True),
+                hours=times_in_words(meeting.start, meeting.end),
+                rooms=shortened(rooms) or "",
+                url=meeting_url(selected.lifecycle.number, meeting.day, meeting.start, rooms[0] if rooms else ""),
+                is_cancelled=meeting in cancelled,
+                is_selected=selected.matches(meeting),
+            )
+        )
     return rows
+
+
+def rooms_by_building(catalog: Catalog, lifecycle: RequestLifecycle) -> Iterator[RoomsInBuilding]:
+    """Yield a request's current or final rooms, grouped by building."""
+    mobile_labs, rooms = set(lifecycle.mobile), [room for room in catalog.rooms if room.id in lifecycle.rooms]
+    for building, group in groupby(rooms, key=lambda room: room.building):
+        room_ids = [room.id for room in group]
+        names = [room.removeprefix(f"{building}-") for room in room_ids if room not in mobile_labs]
+        mobiles = [room.removeprefix(f"{building}-") for room in room_ids if room in mobile_labs]
+        yield RoomsInBuilding(building, shortened(names), shortened(mobiles), len(room_ids))
 
 
 def room_rows(placements: list[RoomPlacement], term: str, today: date, translate: Translations) -> list[RoomRow]:

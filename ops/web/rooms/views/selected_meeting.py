@@ -1,34 +1,31 @@
-"""Find the meeting that a URL names, and describe the history of its booking."""
+"""Find the booking and the meeting that a URL names."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from datetime import date
 from typing import Final, NamedTuple
+from uuid import uuid4
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
-from ops.rooms.services.meeting_changes import MeetingSelection
-from ops.terminal.time_zone import local
-from ops.text.actors import who_in_words
-from ops.text.dates import date_in_words
-from ops.text.effects import sentences_of
-from ops.text.reasons import translated_reason
-from ops.text.requests import reason_in_words
-from ops.text.room_ranges import shortened
-from ops.text.translations import Translations
+from ops.rooms.services.booking_editor import BookingEditor
+from ops.terminal.time_zone import today
+from ops.web.rooms.actions.permissions import actor_for
 from ops.web.rooms.live.log_follower import LogFollower
 from ops.web.rooms.views.date_fields import date_or_none, minutes_or_none
-from ops.web.rooms.views.links import clock_time, meeting_url
+from ops.web.rooms.views.links import MEETING_PATH, clock_time, meeting_url
 from ops.web.server import texts_in
+from ops.web.sessions import person_of
+from projections.rooms.commands import CorrectPlacements
 from projections.rooms.domain.catalog import Room
-from projections.rooms.domain.effects import Booking, effect_between
+from projections.rooms.domain.effects import Booking
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import span_on
-from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
+from projections.rooms.domain.term_calendar import Occurrence
 from projections.rooms.history.store import CLOSED, CONFIRMED, RELEASED
-from projections.rooms.queries.effects import booking_at
+from projections.rooms.queries.effects import booking_of
 from projections.rooms.queries.requests import RequestLifecycle
 
 SCOPE_FIELD, LATER = "alcance", "siguientes"
@@ -38,14 +35,13 @@ _NUMBER_CHARS_MAX: Final = 15
 
 
 class SelectedMeeting(NamedTuple):
-    """A booking, and the date and start that the URL names. `meeting` is None if it does not meet then (any more).
+    """A booking, and a date and start. `meeting` is None if the booking does not meet then (any more).
 
     `rooms` are the meeting's rooms, starting with the one that the URL names.
     """
 
     lifecycle: RequestLifecycle
-    booking: Booking
-    calendar: TermCalendar
+    editor: BookingEditor
     day: date
     start: int
     meeting: Occurrence | None
@@ -65,67 +61,51 @@ class SelectedMeeting(NamedTuple):
         number, start = str(self.lifecycle.number), clock_time(self.start)
         return {"solicitud": number, "fecha": str(self.day), "hora": start, "aula": self.room_id}
 
-    def selection(self, *, includes_later: bool) -> MeetingSelection:
-        assert self.meeting is not None
-        return MeetingSelection(self.booking, self.calendar, self.meeting, self.room_id, includes_later)
+    def matches(self, meeting: Occurrence) -> bool:
+        return (meeting.day, meeting.start) == (self.day, self.start)
 
 
-class HistoryEntry(NamedTuple):
-    """What one event did to a booking. `seq` is None unless the event is a correction."""
-
-    day: str
-    sentences: Sequence[str]
-    actor: str
-    reason: str = ""
-    seq: int | None = None
-
-
-def selected_meeting(request: Request, follower: LogFollower) -> SelectedMeeting | None:
-    """Return the meeting in the query string, or None if the request never had dated meetings. Raises HTTPException."""
-    params, history, translate = request.query_params, follower.history, texts_in(request)
-    number = params.get("solicitud", "")[:_NUMBER_CHARS_MAX]
-    lifecycle = follower.requests.story(int(number)) if number.isascii() and number.isdecimal() else None
+def requested_lifecycle(request: Request, follower: LogFollower) -> RequestLifecycle:
+    """Return the request whose number is in the path or in the parameter `solicitud`. Raises HTTPException."""
+    number = str(request.path_params.get("number", request.query_params.get("solicitud", "")))[:_NUMBER_CHARS_MAX]
+    lifecycle = follower.requests.story(int(number), today()) if number.isascii() and number.isdecimal() else None
     if lifecycle is None:
-        raise HTTPException(404, translate("request.none_such", number=number))
+        raise HTTPException(404, texts_in(request)("request.none_such", number=number))
+    return lifecycle
+
+
+def editor_for(request: Request, follower: LogFollower, lifecycle: RequestLifecycle) -> BookingEditor:
+    """Return a booking's editor. Its actor is empty if the user may not change the faculty's bookings."""
+    actor = actor_for(person_of(request), lifecycle.faculty_id)
+    base = CorrectPlacements(str(uuid4()), lifecycle.term, str(actor or ""), "")
+    return BookingEditor(booking_of(follower.history, lifecycle.number), base)
+
+
+def selected_meeting(request: Request, follower: LogFollower, lifecycle: RequestLifecycle) -> SelectedMeeting | None:
+    """Return the meeting that the URL names, or else the next or last one. None if the request has no dated meetings.
+
+    Raises HTTPException.
+    """
+    params, is_named = request.query_params, request.url.path.startswith(MEETING_PATH)
     day, start = date_or_none(params.get("fecha", "")), minutes_or_none(params.get("hora", ""))
-    if day is None or start is None:
-        raise HTTPException(400, translate("meeting.bad_link"))
-    row = history.row_of(lifecycle.number)
-    assert row is not None
+    if is_named and (day is None or start is None):
+        raise HTTPException(400, texts_in(request)("meeting.bad_link"))
     if lifecycle.result not in (CONFIRMED, RELEASED, CLOSED) or lifecycle.answered is None:
         return None
-    # Closing a term ends its bookings, but their meetings took place.
-    booking = booking_at(history, row, history.terms[lifecycle.term].last_seq or history.seq)
-    if (calendar := booking.calendar) is None:
+    editor = editor_for(request, follower, lifecycle)
+    if editor.booking.calendar is None:
         return None
-    meetings = booking.dated(booking.meetings).occurrences()
-    meeting = next((other for other in meetings if other.day == day and other.start == start), None)
-    rooms = list(booking.rooms_during(Times((span_on(*meeting, calendar),)))) if meeting else []
-    named = params.get("aula", "")
-    rooms.sort(key=lambda room: named not in (room.id, *room.parts))
-    return SelectedMeeting(lifecycle, booking, calendar, day, start, meeting, rooms)
+    if day is None or start is None:
+        candidates = editor.meetings or editor.cancelled_meetings
+        if lifecycle.ended or not lifecycle.hours or not candidates:
+            return None
+        day, start, _ = next((meeting for meeting in candidates if meeting.day >= today()), candidates[-1])
+    meeting = next((other for other in editor.meetings if (other.day, other.start) == (day, start)), None)
+    rooms = rooms_at(editor.booking, meeting) if meeting else []
+    rooms.sort(key=lambda room: params.get("aula", "") not in (room.id, *room.parts))
+    return SelectedMeeting(lifecycle, editor, day, start, meeting, rooms)
 
 
-def history_of(lifecycle: RequestLifecycle, follower: LogFollower, translate: Translations) -> Iterator[HistoryEntry]:
-    """Yield what happened to a booking, newest first."""
-    history = follower.history
-    row = history.row_of(lifecycle.number)
-    assert row is not None
-
-    def day_of(seq: int) -> str:
-        return date_in_words(local(history.ts_us(seq)).date(), translate)
-
-    if (ended := lifecycle.ended) is not None and ended.seq != history.terms[lifecycle.term].closed_seq:
-        effect = effect_between(booking_at(history, row, ended.seq - 1), booking_at(history, row, ended.seq))
-        actor = who_in_words(history, ended.seq, ended.actor, translate)
-        yield HistoryEntry(day_of(ended.seq), sentences_of(effect, translate), actor, reason_in_words(ended, translate))
-    for version in reversed(history.versions.get(row, ())[1:]):
-        seq, note = version.seq, history.note(version.seq)
-        assert note is not None, "a correction is stored as a note"
-        effect = effect_between(booking_at(history, row, seq - 1), booking_at(history, row, seq))
-        reason = translated_reason(dict(note.body)["reason"], translate)
-        actor = who_in_words(history, seq, note.actor, translate)
-        yield HistoryEntry(day_of(seq), sentences_of(effect, translate), actor, reason, seq)
-    key = "meeting.imported" if lifecycle.fit and lifecycle.fit.origin else "meeting.booked_in"
-    rooms = shortened((*lifecycle.classrooms, *lifecycle.mobile, *lifecycle.labs))
-    yield HistoryEntry(day_of(lifecycle.number), [translate(key, rooms=rooms)], lifecycle.faculty)
+def rooms_at(booking: Booking, meeting: Occurrence) -> list[Room]:
+    assert booking.calendar is not None, "only a term with dates has meetings"
+    return list(booking.rooms_during(Times((span_on(*meeting, booking.calendar),))))

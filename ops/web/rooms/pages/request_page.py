@@ -1,0 +1,205 @@
+"""/solicitudes/N and /reunion: a booking's page, with its next meeting or the one that the URL names."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Sequence
+from typing import Any, Final, NamedTuple
+from uuid import uuid4
+
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import BaseRoute, Route
+
+from nodes.rooms import principals
+from ops.terminal.time_zone import today
+from ops.text.dates import date_in_words, meeting_in_words, meetings_in_words
+from ops.text.meeting_times import hours_in_words, unbroken
+from ops.text.requests import in_words, named_rooms, reason_in_words
+from ops.text.room_ranges import shortened
+from ops.text.shortfalls import blocked_rows
+from ops.text.translations import Translations
+from ops.web.rooms.actions.commands import may_change
+from ops.web.rooms.actions.permissions import may_dismiss, undo_actor
+from ops.web.rooms.live.log_follower import LogFollower
+from ops.web.rooms.pages.requests import PATH, list_row
+from ops.web.rooms.views.booking_advice import offers, prefilled_form_url, problems
+from ops.web.rooms.views.booking_history import history_of
+from ops.web.rooms.views.links import MEETING_PATH, day_url, meeting_url, request_url, undo_url, url_with
+from ops.web.rooms.views.request_meetings import meeting_rows, room_rows, rooms_by_building
+from ops.web.rooms.views.selected_meeting import SelectedMeeting, requested_lifecycle, selected_meeting
+from ops.web.server import page, texts_in
+from ops.web.sessions import person_of
+from projections.rooms.domain.meeting_times import in_weeks
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED, RequestHistory
+from projections.rooms.queries.explanations import reason_of
+from projections.rooms.queries.request_schedules import Schedule, past_placements_of, schedule_of
+from projections.rooms.queries.requests import RequestLifecycle
+from projections.rooms.queries.shortfalls import other_times_for, shortfall_of
+
+LINKED_ROOMS_MAX: Final = 2
+"""More rooms than this, for all meetings, are summarized by building."""
+
+
+class SequenceArrow(NamedTuple):
+    """An arrow in the sequence diagram between program (1), faculty (2) and server (3).
+
+    `code` is the protocol message. `ms` is the time of the corresponding decision, relative to the first decision.
+    """
+
+    sender: int
+    receiver: int
+    text: str
+    code: str | None = None
+    ms: float | None = None
+
+
+def routes(follower: LogFollower) -> Sequence[BaseRoute]:
+    """Return the routes of a booking's page."""
+    history = follower.history
+
+    async def show(request: Request) -> Response:
+        lifecycle, person, translate = requested_lifecycle(request, follower), person_of(request), texts_in(request)
+        number, requirements = lifecycle.number, lifecycle.fit or ANY
+        selected = selected_meeting(request, follower, lifecycle)
+        named_meeting = selected if request.url.path == MEETING_PATH else None
+        schedule, upcoming_schedule = schedule_of(history, number), schedule_of(history, number, today=today())
+        entries, is_changeable = history_of(history, lifecycle, translate), may_change(person, lifecycle)
+        last = entries[0].seq
+        may_undo = (is_changeable or lifecycle.is_restorable) and undo_actor(person, history, last)
+        return page(
+            request,
+            "rooms/request.html",
+            lifecycle=lifecycle,
+            requirements=requirements,
+            headline=_headline(lifecycle, upcoming_schedule, named_meeting, translate),
+            when=hours_in_words(in_weeks(requirements.hours, requirements.weeks), translate),
+            meets=meetings_in_words(schedule.when, translate),
+            lacks_room=upcoming_schedule.unplaced is not None,
+            problems=list(problems(lifecycle, upcoming_schedule, history.terms[lifecycle.term].catalog, translate)),
+            selected=selected,
+            **(_meeting_values(selected, "sesiones" in request.query_params, translate) if selected else {}),
+            **_room_values(history, lifecycle, schedule, translate),
+            **explanation_values(request, lifecycle, upcoming_schedule),
+            entries=entries,
+            undo_url=undo_url(last, named_meeting.url if named_meeting else request_url(number)) if may_undo else "",
+            arrows=list(_arrows(lifecycle, translate)),
+            hash=await follower.hash_of(last),
+            may_change=is_changeable,
+            may_dismiss=may_dismiss(person, history, lifecycle),
+            left_s=_left_s(request, lifecycle),
+        )
+
+    def explanation_values(request: Request, lifecycle: RequestLifecycle, schedule: Schedule) -> dict[str, Any]:
+        """Return the template values that explain a request's result, and what would get it a room."""
+        person, translate, reason = person_of(request), texts_in(request), reason_of(history, lifecycle.number)
+        shortfall = shortfall_of(history, lifecycle.number, reason, today())
+        remedies = shortfall.remedies
+        if schedule.unplaced is not None and not schedule.placements and may_change(person, lifecycle):
+            remedies = other_times_for(history, lifecycle.number, today())
+        competitors = filter(None, map(follower.requests.story, shortfall.competitors))
+        original_rooms = (*lifecycle.classrooms, *lifecycle.mobile, *lifecycle.labs)
+        return {
+            "why": in_words(reason, translate.language, lists_rooms=False, calendar=schedule.when.calendar),
+            "why_ended": reason_in_words(lifecycle.ended, translate) if lifecycle.ended else "",
+            "original_rooms": shortened(original_rooms) if lifecycle.corrections or lifecycle.ended else None,
+            "competitors": [list_row(history, other, translate) for other in competitors],
+            "blocked": blocked_rows(history, lifecycle, shortfall.blocked, translate),
+            "more_blocked": shortfall.more_blocked,
+            "offers": list(offers(lifecycle, remedies, person, translate)),
+            "offer_id": uuid4(),
+            "ask_again": prefilled_form_url(lifecycle) if lifecycle.result in (DENIED, REJECTED, EXPIRED) else None,
+        }
+
+    return [Route(PATH + "/{number:int}", show), Route(MEETING_PATH, show)]
+
+
+def _left_s(request: Request, lifecycle: RequestLifecycle) -> int | None:
+    """Return the seconds left to answer a proposal, or None if it is not pending or the user may not answer it."""
+    person = person_of(request)
+    if lifecycle.result != HELD or person is None or not person.may_be(principals.faculty(lifecycle.faculty_id)):
+        return None
+    return max(0, (lifecycle.deadline_us or 0) - time.time_ns() // 1_000) // 1_000_000
+
+
+def _meeting_values(selected: SelectedMeeting, shows_all: bool, translate: Translations) -> dict[str, Any]:
+    """Return the template values for the selected meeting and the list of meetings."""
+    lifecycle, editor, day = selected.lifecycle, selected.editor, selected.day
+    moved, cancelled = editor.moved_meetings, editor.cancelled_meetings
+    moved_to = next((actual for actual, original in moved.items() if selected.matches(original)), None)
+    former_meeting = moved[moved_to] if moved_to else next(filter(selected.matches, cancelled), None)
+    shown_meeting, is_open = (
+        selected.meeting or former_meeting,
+        lifecycle.result == CONFIRMED or lifecycle.is_restorable,
+    )
+    week = {"periodo": lifecycle.term, "fecha": str(day), "aula": selected.room_id}
+    return {
+        "meeting_text": unbroken(meeting_in_words(shown_meeting, translate)) if shown_meeting else "",
+        "date": date_in_words(day, translate, weekday=True),
+        "former_meeting": former_meeting,
+        "moved_to": moved_to and (meeting_in_words(moved_to, translate), meeting_url(lifecycle.number, *moved_to[:2])),
+        "may_restore": is_open and bool(editor.base.actor),
+        "people": editor.booking.requirements.seats_on(day),
+        "is_past": day < today(),
+        "has_later": bool(editor.meetings) and editor.meetings[-1] != selected.meeting,
+        "meetings": meeting_rows(selected, translate, shows_all=shows_all) if lifecycle.hours else [],
+        "meeting_count": len(editor.meetings),
+        "listed_count": len(editor.meetings) + len(cancelled),
+        "day_url": day_url(lifecycle.term, day),
+        "week_url": url_with("/aulas/semana", week),
+    }
+
+
+def _room_values(
+    history: RequestHistory, lifecycle: RequestLifecycle, schedule: Schedule, translate: Translations
+) -> dict[str, Any]:
+    """Return the template values for a request's rooms: a row for each room, or for each building if there are many."""
+    if lifecycle.result == RELEASED:
+        placements = past_placements_of(history, lifecycle.number)
+    elif schedule.is_split or len(lifecycle.rooms) <= LINKED_ROOMS_MAX:
+        placements = list(schedule.placements)
+    else:
+        return {"rooms": (), "buildings": list(rooms_by_building(history.terms[lifecycle.term].catalog, lifecycle))}
+    return {"rooms": room_rows(placements, lifecycle.term, today(), translate), "buildings": ()}
+
+
+def _headline(
+    lifecycle: RequestLifecycle, schedule: Schedule, selected: SelectedMeeting | None, translate: Translations
+) -> str:
+    values = {"program": " / ".join(lifecycle.names), "count": len(lifecycle.rooms)}
+    if selected is not None and selected.rooms and lifecycle.result == CONFIRMED:
+        room_ids = [room.id for room in selected.rooms]
+        rooms = named_rooms(room_ids, translate)
+        return translate("request.named_headlines.confirmed", rooms=rooms or shortened(room_ids), **values)
+    if (lifecycle.fit or ANY).is_cancelled:
+        return translate("meeting.cancelled_headline", **values)
+    lost_its_rooms = lifecycle.result == CONFIRMED and schedule.unplaced is not None and not lifecycle.rooms
+    if lost_its_rooms or (lifecycle.result == DENIED and lifecycle.asked_classrooms + lifecycle.asked_labs == 1):
+        return translate("placements.headline_no_room", **values)
+    rooms = named_rooms(lifecycle.rooms, translate)
+    if rooms and lifecycle.result in translate.table("request.named_headlines"):
+        return translate(f"request.named_headlines.{lifecycle.result}", rooms=rooms, **values)
+    if lifecycle.result == CONFIRMED and schedule.is_split:
+        return translate("request.named_headlines.confirmed", rooms=shortened(lifecycle.rooms), **values)
+    return translate(f"request.headlines.{lifecycle.result}", **values)
+
+
+def _arrows(lifecycle: RequestLifecycle, translate: Translations) -> Iterator[SequenceArrow]:
+    """Yield the protocol messages of a request for its sequence diagram."""
+    texts = translate.table("messages")
+    yield SequenceArrow(1, 2, texts["request"])
+    yield SequenceArrow(2, 3, texts["request"], "SOL")
+    if lifecycle.result == DENIED:
+        yield SequenceArrow(3, 2, texts["denied"], "RES", 0)
+        yield SequenceArrow(2, 1, texts["denied"])
+        return
+    yield SequenceArrow(3, 2, texts["proposal"], "PROP", 0)
+    if lifecycle.answered is None:
+        return
+    ms = (lifecycle.answered.ts_us - lifecycle.decided.ts_us) / 1_000
+    answer = lifecycle.result if lifecycle.result in (REJECTED, EXPIRED) else CONFIRMED
+    if answer != EXPIRED:
+        yield SequenceArrow(2, 3, texts[answer], "ACK")
+    yield SequenceArrow(3, 2, texts[f"result_{answer}"], "RES", ms)
+    yield SequenceArrow(2, 1, texts[f"result_{answer}"])

@@ -1,0 +1,262 @@
+"""A booking's page: editing, restoring meetings, taking offers, and what coordinators and searches see."""
+
+from __future__ import annotations
+
+import shlex
+from itertools import count
+
+import pytest
+
+from tests.process.running_cluster import aulario
+
+SETTINGS = {"AULARIO_NOW": "2026-10-14 09:00"}
+NUMBERS = count(1)
+ROOMS = "Room,Building,Seats,Equipment\nA-1,A,30,\nA-2,A,100,projector\n"
+
+
+@pytest.fixture
+def term(site, tmp_path):
+    """Open a term in its eighth week. Each has rooms of its own, named like `T3-1`, so that terms do not compete."""
+    name = f"T{next(NUMBERS)}"
+    (tmp_path / "rooms.csv").write_text(ROOMS.replace("A", name))
+    site.run("term", "open", name, "--rooms", tmp_path / "rooms.csv", "--yes")
+    site.run("term", "dates", name, "2026-08-24", "2026-11-13")
+    return name
+
+
+@pytest.fixture
+def book(site, browse, term):
+    """Return a function that books a course for the whole term and opens its page."""
+
+    def book_course(name, when="Tue 10-12", *options, code=0):
+        arguments = "--faculty", 1, "--term", term, "--when", when, "--whole-term", *options
+        site.run("request", name, 1, 0, *arguments, code=code)
+        page = browse(f"/solicitudes?periodo={term}", language="en")
+        page.click(page.find_all("#requests tbody a")[0])
+        return page
+
+    return book_course
+
+
+@pytest.fixture
+def import_list(site, term, tmp_path):
+    def send(content, *options, code=0):
+        (tmp_path / "list.csv").write_text(content)
+        return site.run("request", "--file", tmp_path / "list.csv", "--term", term, "--yes", *options, code=code)
+
+    return send
+
+
+def apply(page):
+    """Confirm a preview, and return to the booking."""
+    page.submit()
+    assert page.text("#summary") == "Done."
+    page.click("Show the booking")
+
+
+def meetings(page):
+    return [row.text().partition(", ")[2] for row in page.find_all(".meeting-list a")]
+
+
+def test_pasted_title_and_contact_are_booked_and_corrected(browse, term):
+    page = browse(f"/pedir/aula?periodo={term}&aula={term}-1&fecha=2026-10-20&desde=14:00", language="en")
+    page.fill("#titulo", "Thesis\N{NO-BREAK SPACE}def\N{SOFT HYPHEN}nse \N{HEAVY BLACK HEART}\ufe0f")
+    page.fill("#contacto", "\u202a+57 1 320\u202c")
+    page.submit()
+    assert page.text("h1") == f"Thesis defnse \N{HEAVY BLACK HEART} in {term}-1"
+    page.click("Edit the booking")
+    assert page.value("Contact") == "+57 1 320"
+    page.fill("Title", "Thesis defense")
+    page.fill("Contact", "")
+    page.submit()
+    apply(page)
+    assert page.text("h1") == f"Thesis defense in {term}-1"
+    assert page.count("#details, .subtitle") == 0
+    page.click("Undo")
+    apply(page)
+    assert "defnse" in page.text("h1") and "+57" in page.text("#details")
+
+
+def test_new_name_and_features_move_the_course_and_both_names_find_it(book, browse, term):
+    page = book("Optics", "Tue 10-12", "--group", "A")
+    page.click("Edit the booking")
+    page.fill("Name", "Light B")
+    page.fill("Features", "laser")
+    assert page.submit().status == 400
+    assert "laser" in page.text("[role=alert]") and page.value("Name") == "Light B"
+    page.fill("Features", "projector")
+    page.submit()
+    apply(page)
+    assert page.text("h1") == f"Light B in {term}-2"
+    for text, name in (("light b", "Light B"), ("Optics A", "Optics A"), ("opticsa", "Optics A"), ("optics", "Optics")):
+        week = browse(f"/aulas/semana?periodo={term}&de={text}", language="en")
+        assert week.text("h1") == name
+        assert f"{term}-1" in week.text("#schedule")
+
+
+def test_open_form_changes_only_what_was_edited_and_refuses_a_conflict(site, book, term):
+    page = book("Optics", "Mon 10-11", "--seats", 20, "--transaction-id", f"optics-{term}")
+    page.click("Edit the booking")
+    site.run("request", "--change", f"optics-{term}", "--when", "Thu 16-17", "--seats", 22)
+    page.fill("Enrollment", "25")
+    assert page.submit().status == 400
+    assert "changed this to “22”" in page.text("#inscritos-error")
+    assert page.value("Enrollment") == "25"
+    site.run("request", "--change", f"optics-{term}", "--when", "Fri 16-17")
+    page.submit()
+    apply(page)
+    assert page.text("#meeting-title") == "Friday, October 16, 16:00–17:00"
+    assert "25 people" in page.text("#meeting")
+
+
+def test_open_form_for_a_new_time_is_refused_after_a_colleagues_change(site, book, term):
+    page = book("Optics", "Tue 10-12", "--transaction-id", f"optics-{term}")
+    page.click("Change the time")
+    site.run("request", "--change", f"optics-{term}", "--when", "Tue 10-13")
+    page.fill("#dia", "2026-10-21")
+    page.submit()
+    assert page.text("[role=alert]").startswith("Nothing was changed. ")
+    assert page.text("#meeting-title") == "Tuesday, October 20, 10:00–13:00"
+
+
+def test_cancelled_and_moved_meetings_are_restored_one_by_one(book, term):
+    page, room = book("Algebra"), f"{term}-1"
+    first_meetings = meetings(page)
+    page.click("Cancel meeting")
+    apply(page)
+    page.click("October 27")
+    moved_url = page.url
+    page.click("Change the time")
+    page.fill("#dia", "2026-10-29")
+    page.submit()
+    apply(page)
+    assert meetings(page)[-4:-2] == ["October 20 10:00–12:00 cancelled", f"October 29 10:00–12:00 {room}"]
+
+    page.click(page.find(".cancelled"))
+    page.click("Restore the meeting")
+    apply(page)
+    assert meetings(page)[-4:-2] == [f"October 20 10:00–12:00 {room}", f"October 29 10:00–12:00 {room}"]
+    page.goto(moved_url)
+    assert "was moved to Thursday, October 29" in page.text("#meeting")
+    page.click("Restore the original time")
+    apply(page)
+    assert meetings(page) == first_meetings
+    assert page.count(".story .button") == 1
+
+
+def test_only_meeting_of_an_event_is_restored_in_another_room_if_its_own_is_taken(book, term):
+    page = book("Talk", "Oct 20 10-12")
+    page.click("Cancel meeting")
+    apply(page)
+    book("Rival", "Oct 20 10-12")
+    page.click("Restore the meeting")
+    apply(page)
+    assert page.text("h1") == f"Talk in {term}-2"
+
+
+@pytest.mark.parametrize("days", ["", "2026-09-01,2026-11-03"], ids=["whole term", "stated days"])
+def test_freed_room_is_offered_and_the_row_keeps_its_booking(site, browse, term, import_list, days):
+    rows = "".join(f"1,{name},A,90,Tu 10-12,{days or ','}\n" for name in ("Algebra", "Biology"))
+    content = f"Faculty,Course,Section,Students,Hours,Start date,End date\n{rows}"
+    import_list(content, "--whole-term", code=1)
+    page = browse(f"/hoy?periodo={term}", language="en")
+    assert "free now" not in page.text("#decide")
+    [algebra] = site.rows("allocations", "--term", term)
+    site.run("release", algebra["transaction_id"], "--faculty", 1, "--reason", "ended")
+    page.reload()
+    assert f"{term}-2 is free now" in page.text("#decide")
+
+    page.click("Find a room")
+    second_tab = browse(page.url, language="en")
+    page.click(f"Book {term}-2")
+    assert page.text("h1") == f"Biology A in {term}-2"
+    assert meetings(page)[0] == f"October 20 10:00–12:00 {term}-2"
+    assert "from an imported file" in page.text(".story")
+    second_tab.click(f"Book {term}-2")
+    assert "no longer available" in second_tab.text("[role=alert]")
+    assert "Biology" not in browse(f"/hoy?periodo={term}").text("#decide")
+    before = site.rows("allocations", "--term", term)
+    import_list(content.replace(rows.splitlines()[0], ""))
+    assert site.rows("allocations", "--term", term) == before
+
+
+def test_other_time_is_booked_and_stays_when_the_list_is_imported_again(site, browse, term, import_list):
+    content = "Faculty,Course,Section,Students,Hours\n1,Algebra,A,90,Tu 10-12\n1,Biology,A,90,Tu 10-12\n"
+    import_list(content, code=1)
+    page = browse(f"/hoy?periodo={term}", language="en")
+    page.click("Find a room")
+    page.click(page.find("#remedies li", "Monday 10:00").find("button"))
+    assert page.text("#meeting-title") == "Monday, October 19, 10:00–12:00"
+    before = site.rows("allocations", "--term", term)
+    import_list(content)
+    assert site.rows("allocations", "--term", term) == before
+
+
+def test_remaining_dates_of_a_denied_event_are_booked_once(site, book, browse, term):
+    book("Rival", "Oct 6 10-12", "--seats", 90)
+    page = book("Workshop", "Oct 6 10-12, Oct 20 10-12, Oct 28 10-12", "--seats", 90, code=1)
+    page.click(f"Book {term}-2")
+    assert [text[:10] for text in meetings(page)] == ["October 20", "October 28"]
+    assert "Workshop" not in browse(f"/hoy?periodo={term}").text("#decide")
+
+
+def test_section_that_lost_its_room_is_offered_other_times(site, book, term):
+    page = book("Algebra", "Tue 10-12")
+    book("Biology", "Tue 10-12")
+    site.run("room", "close", f"{term}-1", "--move", "--allow-unplaced", "--term", term, "--reason", "flood")
+    page.reload()
+    page.click(page.find("#remedies li", "Monday 10:00").find("a"))
+    apply(page)
+    assert page.text("h1") == f"Algebra in {term}-2"
+    assert page.count(".note.warning") == 0
+
+
+def test_every_change_to_a_cross_listed_class_names_its_sections(browse, term, import_list):
+    import_list("Faculty,Course,Students,Hours,Cross list\n1,ENG101,10,Fr 8-10,G17\n2,SCI101,10,Fr 8-10,G17\n")
+    page = browse(f"/solicitudes?periodo={term}", "faculty:1", language="en")
+    page.click("ENG101")
+    url = page.url
+    for action in ("Cancel the booking", "Cancel meeting", "Edit the booking", "Change the time", "Move to another"):
+        page.goto(url)
+        page.click(action)
+        assert "SCI101" in " ".join(page.texts("h1, #cross-listed")), action
+
+
+def test_room_of_two_terms_is_closed_after_the_move_that_the_refusal_names(site, book, browse, term, tmp_path):
+    other = f"{term}-summer"
+    site.run("term", "open", other, "--rooms", tmp_path / "rooms.csv", "--yes")
+    site.run("term", "dates", other, "2026-10-19", "2026-12-18")
+    book("Algebra")
+    site.run("request", "Law", 1, 0, "--faculty", 1, "--term", other, "--when", "Wed 10-12")
+
+    close = "room", "close", f"{term}-1", "--move", "--term", term, "--reason", "a flood"
+    close += "--from", "2026-10-19", "--until", "2026-10-23"
+    refusal = aulario(*close, "--dir", site.cluster.directory)
+    assert refusal.returncode == 1
+    [move] = [line for line in (refusal.stdout + refusal.stderr).splitlines() if "aulario room move" in line]
+    site.run(*shlex.split(move)[1:])
+    site.run(*close)
+
+    page = browse(f"/aulas/corregir?periodo={term}&accion=cerrar&desde=2026-11-02&hasta=2026-11-06", language="en")
+    page.check(f"{term}-1")
+    page.fill("Reason", "painting")
+    page.submit()
+    form_url = page.url
+    page.click(f"Move term {other} out of {term}-1, November 4")
+    page.submit()
+    page.submit()
+    page.goto(form_url)
+    page.submit()
+    page.submit()
+    assert page.text("#summary").startswith("Done.")
+
+
+@pytest.mark.parametrize(
+    ("principals", "menu"),
+    [
+        (("faculty:1", "program:1/*"), ["Today", "Rooms", "Requests", "Book", "Import", "Log"]),
+        (("auditor:local",), ["Today", "Rooms", "Requests", "Terms", "Log", "System"]),
+    ],
+)
+def test_menu_has_only_pages_that_the_role_can_use(browse, principals, menu):
+    assert browse("/hoy", *principals, language="en").texts("header nav a") == menu
