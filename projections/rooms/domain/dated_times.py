@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from datetime import date
+from functools import lru_cache
 from itertools import groupby
 from typing import NamedTuple
 
-from projections.rooms.domain.meeting_times import Hours, spans_of
-from projections.rooms.domain.periods import WHOLE_DAYS, Period, Times
+from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, spans_of, week_set
+from projections.rooms.domain.periods import ALL_WEEKS, WHOLE_DAYS, Period, Times
 from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, is_weekly, occupied
 
 
@@ -57,3 +58,18 @@ class RoomPlacement(NamedTuple):
 
     room: str
     when: DatedTimes
+
+
+@lru_cache(maxsize=16_384)  # a term has few distinct meeting times
+def times_on(times: Times, hours: Hours, calendar: TermCalendar | None, day: date) -> tuple[tuple[int, int], ...]:
+    """Return the start and end of each meeting of `hours` that `times` contains on a date, in minutes.
+
+    Without a calendar, a date stands for its weekday in any week.
+    """
+    if calendar is not None and day not in calendar:
+        return ()
+    midnight = day.weekday() * SLOTS_A_DAY
+    weeks = ALL_WEEKS if calendar is None else week_set([calendar.week_of(day)])
+    on_day = occupied(calendar, times, is_weekly(hours)) & Times(((midnight, midnight + SLOTS_A_DAY, weeks),))
+    spans = (span for meeting in spans_of(hours or WHOLE_DAYS) for span in (on_day & Times((meeting,))).spans)
+    return tuple(((start - midnight) * SLOT_MINUTES, (end - midnight) * SLOT_MINUTES) for start, end, _ in spans)

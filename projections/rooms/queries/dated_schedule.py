@@ -9,13 +9,13 @@ from itertools import chain, pairwise
 from typing import Final, NamedTuple
 
 from projections.rooms.domain.catalog import Catalog, Room, positions_in
-from projections.rooms.domain.dated_times import DatedTimes
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, Hours, is_weekly, spans_of, week_set
-from projections.rooms.domain.periods import ALL_WEEKS, WHOLE_DAYS, Times
+from projections.rooms.domain.dated_times import DatedTimes, times_on
+from projections.rooms.domain.meeting_times import Hours, is_weekly
+from projections.rooms.domain.periods import Times
 from projections.rooms.domain.placements import Placements, unplaced_times
 from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.shared_rooms import same_rooms
-from projections.rooms.domain.term_calendar import Occurrence, TermCalendar, occupied
+from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.overview import terms_on
 from projections.rooms.queries.placements import PlacementQuery, RoomClosure
@@ -170,7 +170,7 @@ class _TermSchedule:
     def closures_of(self, mask: int, day: date) -> Iterator[ScheduledClosure]:
         for position in positions_in(mask):
             if closure := self._closures.get(self.catalog.ids[position]):
-                for start, end in _times_on(closure.when.stored, (), self._calendar, day):
+                for start, end in times_on(closure.when.stored, (), self._calendar, day):
                     yield ScheduledClosure(start, end, closure)
 
     def meetings_in(self, mask: int, day: date) -> Iterator[ScheduledMeeting]:
@@ -215,7 +215,7 @@ class _TermSchedule:
         return [
             _Slot(position, start, end)
             for position, times, _ in placements
-            for start, end in _times_on(times, hours, self._calendar, day)
+            for start, end in times_on(times, hours, self._calendar, day)
         ]
 
     def _meeting(self, row: int, when: Occurrence, room: Room | None) -> ScheduledMeeting:
@@ -233,7 +233,7 @@ class _TermSchedule:
     def _unplaced(self, row: int, day: date) -> Iterator[ScheduledMeeting]:
         hours = self._history.hours(row)
         times = unplaced_times(self._history.placements(row, self._seq), hours)
-        for start, end in _times_on(times, hours, self._calendar, day):
+        for start, end in times_on(times, hours, self._calendar, day):
             yield self._meeting(row, Occurrence(day, start, end), None)
 
     def _former_meetings(self, row: int, day: date) -> Iterator[ScheduledMeeting]:
@@ -291,20 +291,8 @@ class _TermSchedule:
         return MeetingChange(MOVED, current, self.catalog.names(new_positions))
 
 
-@lru_cache(maxsize=16_384)  # a term has few distinct meeting times
-def _times_on(times: Times, hours: Hours, calendar: TermCalendar | None, day: date) -> tuple[tuple[int, int], ...]:
-    """Return the start and end of each meeting of `hours` that `times` contains on a date."""
-    if calendar is not None and day not in calendar:
-        return ()
-    midnight = day.weekday() * SLOTS_A_DAY
-    weeks = ALL_WEEKS if calendar is None else week_set([calendar.week_of(day)])
-    on_day = occupied(calendar, times, is_weekly(hours)) & Times(((midnight, midnight + SLOTS_A_DAY, weeks),))
-    spans = (span for meeting in spans_of(hours or WHOLE_DAYS) for span in (on_day & Times((meeting,))).spans)
-    return tuple(((start - midnight) * SLOT_MINUTES, (end - midnight) * SLOT_MINUTES) for start, end, _ in spans)
-
-
 def _requested_times_on(calendar: TermCalendar | None, hours: Hours, day: date) -> tuple[tuple[int, int], ...]:
-    return _times_on(Times.of(hours), hours, calendar, day)
+    return times_on(Times.of(hours), hours, calendar, day)
 
 
 @lru_cache(maxsize=1_024)

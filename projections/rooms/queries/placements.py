@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta
 from functools import cached_property
+from itertools import product
 from typing import TYPE_CHECKING, NamedTuple
 
 from projections.rooms.domain.catalog import Room
 from projections.rooms.domain.date_scope import DateScope
-from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement
-from projections.rooms.domain.meeting_times import SLOT_MINUTES, SLOTS_A_DAY, spans_of
-from projections.rooms.domain.periods import ALWAYS, NEVER, WHOLE_DAYS, Period, Times, union
+from projections.rooms.domain.dated_times import DatedTimes, RoomPlacement, times_on
+from projections.rooms.domain.periods import ALWAYS, NEVER, Period, Times, union
 from projections.rooms.domain.placements import coverage, unplaced_times, whole_meetings
 from projections.rooms.domain.requested_dates import seats_during
 from projections.rooms.domain.requirements import ANY, Requirements, display_name
@@ -239,9 +239,9 @@ class PlacementQuery:
         """Return the meetings of these sections by date and time, one for each room. Raises InvalidDates."""
         if (calendar := self.calendar) is None:
             return []
-        scope = calendar.times(first or calendar.first, last or calendar.last)
-        all_meetings = (meeting for section in sections for meeting in _meetings(section, scope))
-        return sorted(all_meetings, key=_by_time)
+        first, last = first or calendar.first, last or calendar.last
+        calendar.times(first, last)  # refuses days outside the term
+        return _meetings_on(sections, _days(first, last))
 
     def meetings_in(self, room: str, first: date, last: date) -> list[DatedMeeting]:
         """Return the meetings that occupy any part of a room on these dates. This reads only that room's sections.
@@ -261,20 +261,11 @@ class PlacementQuery:
             for section in self.released_sections
             if any(placed_room in rooms for placed_room, _ in section.placements)
         ]
-        if self.calendar is None:
-            days = [first + timedelta(offset) for offset in range((last - first).days + 1)]
-            room_meetings = sorted(
-                (meeting for section in sections for meeting in _weekly_meetings(section, days)), key=_by_time
-            )
-        else:
+        if self.calendar is not None:
             first, last = max(first, self.calendar.first), min(last, self.calendar.last)
-            room_meetings = self.meetings(sections, first, last) if first <= last else []
+        room_meetings = (meeting for meeting in _meetings_on(sections, _days(first, last)) if meeting.room in rooms)
         # A section may have several parts of a joined room.
-        return list(
-            {
-                (*meeting[:3], meeting.section.request): meeting for meeting in room_meetings if meeting.room in rooms
-            }.values()
-        )
+        return list({(*meeting[:3], meeting.section.request): meeting for meeting in room_meetings}.values())
 
     def changes_to_vacate(self, rooms: Iterable[str], at: Sequence[Period] | None = None) -> list[PlacementChange]:
         """Return the changes that ask the server to move every section out of these rooms during `at`.
@@ -353,18 +344,14 @@ def _by_time(meeting: DatedMeeting) -> tuple[date, int, int, int, str]:
     return meeting.day, meeting.start, meeting.end, meeting.section.request, meeting.room or ""
 
 
-def _weekly_meetings(section: PlacedSection, days: Sequence[date]) -> Iterator[DatedMeeting]:
-    for room, dated_times in section.placements:
-        for meeting in spans_of(dated_times.hours or WHOLE_DAYS):
-            for start, end, _ in (dated_times.stored & Times((meeting,))).spans:
-                weekday, slot = divmod(start, SLOTS_A_DAY)
-                minutes = slot * SLOT_MINUTES, (slot + end - start) * SLOT_MINUTES
-                yield from (DatedMeeting(day, *minutes, room, section) for day in days if day.weekday() == weekday)
+def _meetings_on(sections: Iterable[PlacedSection], days: Sequence[date]) -> list[DatedMeeting]:
+    meetings: list[DatedMeeting] = []
+    for section in sections:
+        unplaced = [] if section.unplaced is None else [(None, section.unplaced)]
+        for (room, dated_times), day in product((*section.placements, *unplaced), days):
+            meetings += (DatedMeeting(day, start, end, room, section) for start, end in times_on(*dated_times, day))
+    return sorted(meetings, key=_by_time)
 
 
-def _meetings(section: PlacedSection, scope: Times) -> Iterator[DatedMeeting]:
-    unplaced = [] if section.unplaced is None else [(None, section.unplaced)]
-    for room, dated_times in (*section.placements, *unplaced):
-        if dated_times.stored.overlaps(scope):
-            for occurrence in dated_times._replace(stored=dated_times.stored & scope).occurrences():
-                yield DatedMeeting(*occurrence, room, section)
+def _days(first: date, last: date) -> list[date]:
+    return [first + timedelta(offset) for offset in range((last - first).days + 1)]
