@@ -45,12 +45,14 @@ FOR_OWN_FACULTY = {
     "answer": Attempt("POST", "/solicitudes/{held}/respuesta", "respuesta=si"),
     "release": Attempt("POST", "/solicitudes/{booking}/liberar", "motivo=test"),
     "dismiss": Attempt("POST", "/solicitudes/{denied}/descartar"),
+    "take an offer": Attempt("POST", "/solicitudes/{denied}/oferta", "id={id}&oferta={offer}"),
     "amend": Attempt("POST", "/solicitudes/{booking}/cambiar", "inscritos=12"),
     "amend by link": Attempt("GET", "/solicitudes/{booking}/cambiar", "inscritos=12"),
     "change hours": Attempt("POST", "/solicitudes/{booking}/horas", "cuando=TH 08:00-10:00"),
     "find a room": Attempt("GET", "/solicitudes/{unplaced}/aula"),
     "cancel a meeting": Attempt("GET", "/reunion/cancelar", MEETING),
     "cancel later meetings": Attempt("GET", "/reunion/cancelar", f"{MEETING}&alcance=siguientes"),
+    "restore a meeting": Attempt("GET", "/reunion/restaurar", MEETING.replace("{booking}", "{cancelled}")),
     "move a meeting": Attempt("GET", "/reunion/mover", f"{MEETING}&destino=A-3"),
     "reschedule a meeting": Attempt("GET", "/reunion/horario", f"{MEETING}&vista=1&desde=16:00&hasta=17:00"),
     "move": Attempt("POST", "/aulas/corregir", f"{CORRECTION}&accion=mover&aula={{room}}&elegida=A-3&hasta=2026-09-30"),
@@ -121,6 +123,13 @@ class Scene(dict):
 
     def _denied(self):
         return self._request("denied", classrooms=3)
+
+    def _offer(self):
+        return re.search(r'name="oferta" value="(\w+)"', self._operator.page(f"/solicitudes/{self['denied']}"))[1]
+
+    def _cancelled(self):
+        carry_out(self._operator, FOR_OWN_FACULTY["cancel a meeting"], self)
+        return self["booking"]
 
     def _held(self):
         self._request("known", hours=["TU 08:00-10:00"])  # only a known program can hold rooms

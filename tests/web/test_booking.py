@@ -1,4 +1,4 @@
-"""Book a room with the short form, and change its meetings from their panel."""
+"""Book a room with the short form, and change its meetings from its page."""
 
 from __future__ import annotations
 
@@ -91,10 +91,10 @@ def test_series_is_moved_and_rescheduled_without_javascript(browse):
             "Ahora se reúne: 20 de octubre, 11:00–15:00, en B01-C03.",
         ],
     )
-    page.click("Ver la sesión")
+    page.click("Ver la reserva")
     assert page.text("h1") == "Taller en B01-C03"
 
-    page.click("27 de octubre, 14:00")
+    page.click("27 de octubre 14:00")
     page.check("todas las siguientes")
     page.click("Mover a otra aula")
     page.check("B01-C05")

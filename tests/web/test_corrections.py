@@ -73,7 +73,7 @@ def test_rooms_are_moved_swapped_closed_and_reopened(site, browse, visit):
 
     page.goto("/solicitudes?programa=Física&periodo=2030-1")
     page.click("Física")
-    assert "en lugar de B02-C05: obras" in page.text(".story")
+    assert re.search(r"en lugar de B02-C05\. .* · obras", page.texts(".story li")[0])
     assert "B02" not in page.text(".given")
     assert page.text(".why h2") == "Por qué recibió B01-C03 B01-L01"
     page.click("Cancelar la reserva")
@@ -245,7 +245,7 @@ def test_forms_apply_from_today_in_a_running_term(site, browse, check_look, tmp_
     assert "a partir de hoy, 24 de agosto" in page.text("#from-today")
     page.fill("#inscritos", "50")
     page.submit()
-    assert page.texts("#placed td")[-1] == "A2, 25 de agosto"
+    assert "A2 en lugar de A1, 25 de agosto." in page.texts("#effects li")
     page.submit()
     assert "Hecho." in page.text("#summary")
 

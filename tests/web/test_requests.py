@@ -55,7 +55,7 @@ def test_pending_proposals_are_listed_first(site: Site, visit: Visitor, faculty:
     expect(page.locator("h1")).to_have_text("Hay 4 aulas apartadas para Danza")
     faculty.ask(ack(held, "REJECT"))
     expect(page.locator("h1")).to_have_text("La facultad rechazó 4 aulas para Danza")
-    expect(page.locator(".story li").last).to_contain_text("La facultad las rechazó, y quedaron libres.")
+    expect(page.locator(".story li").first).to_contain_text("La facultad las rechazó, y quedaron libres.")
 
 
 def test_page_shows_the_same_times_as_the_terminal_and_names_the_zone(site, browse):
@@ -63,7 +63,7 @@ def test_page_shows_the_same_times_as_the_terminal_and_names_the_zone(site, brow
     times = re.findall(r"  ([\d-]+ [\d:]+)  event", site.run("explain", "clock"))
     page = browse("/solicitudes?programa=geografia")
     page.click("Geografía")
-    assert page.texts(".story time") == [times[0], times[-1]]
+    assert page.texts(".story time") == [times[-1], times[0]]
     assert "Zona horaria: Asia/Kathmandu" in page.text("footer")
 
 

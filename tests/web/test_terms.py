@@ -60,11 +60,11 @@ def test_term_dates_a_break_and_a_single_date_booking_are_entered_in_forms(site,
 
     page.click(page.find_all(".meets a")[0])
     transaction = page.texts("dd.code")[0]
-    page.click("Cambiar los inscritos o el horario")
+    page.click("Editar la reserva")
     assert page.value("#cuando") == "14 de octubre, 10:00–12:00"
     page.fill("#cuando", "21 de octubre, 10:00–12:00")
     page.submit()
-    assert "21 de octubre, 10:00–12:00" in page.texts("#placed td")[0]
+    assert "21 de octubre, 10:00–12:00" in page.text("#effects")
     page.submit()
     assert "Hecho." in page.text("#summary")
     changed = site.run("request", "--change", transaction, "--when", "Nov 5 8-9")
@@ -235,7 +235,7 @@ def test_rooms_are_released_with_a_reason(site, browse, visit):
     page.uncheck("B01-C02")
     page.submit()
     assert page.text("h1") == "Biología en B01-C02"
-    assert "Se liberó B01-C01: un grupo menos" in page.text(".story")
+    assert re.fullmatch(r"Ya no tiene B01-C01\. .* · un grupo menos Deshacer", page.texts(".story li")[0])
     page.click("Cancelar la reserva")
     page.fill("#motivo", "el grupo se canceló")
     page.submit()

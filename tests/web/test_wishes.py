@@ -68,7 +68,7 @@ def test_retry_form_of_a_denied_request_keeps_its_cross_listed_names(browse):
     page.click("Solicitar de nuevo")
     page.fill("#salones", "1")
     page.submit()
-    assert "Canto A, Voz B" in page.texts("#request .lead")[-1]
+    assert "Canto A / Voz B" in page.text("h1")
     assert page.text(".given")
 
 
@@ -156,7 +156,7 @@ def test_preview_shows_parsed_sections_and_a_changed_row_amends_its_request(site
 
     page.click("Cálculo I 02")
     request_url = page.url
-    page.click("Cambiar los inscritos o el horario")
+    page.click("Editar la reserva")
     assert page.value("#cuando") == "Lu 8:00–10:00"
     page.fill("#cuando", "Lu 1-3")
     page.click("Vista previa")

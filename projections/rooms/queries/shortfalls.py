@@ -182,7 +182,7 @@ class _Remedies:
     def find_all(self) -> Iterator[Remedy]:
         """Yield the remedies, starting with those that leave the request as it is."""
         requirements = self._requirements
-        if self._was_served_later() and self._row not in open_denials(self._history, self._parameters.term):
+        if self._was_served_later():
             return
         if rooms := self._choose_rooms(requirements, self._free):
             yield Remedy(RemedyKind.ASK_AGAIN, rooms)
@@ -223,12 +223,19 @@ class _Remedies:
         later_rows = (
             row for row in range(self._row + 1, len(history.asker)) if history.asker[row] in requester_indexes
         )
-        return any(
-            history.term_of(row) == self._parameters.term
-            and (history.wish_of(row).fit or ANY).group == self._requirements.group
+        served_rows = [
+            row
             for row in later_rows
-            if not history.ended[row] and history.placements(row, history.seq)
-        )
+            if history.term_of(row) == self._parameters.term
+            and (history.wish_of(row).fit or ANY).group == self._requirements.group
+            and not history.ended[row]
+            and history.placements(row, history.seq)
+        ]
+        if not served_rows:
+            return False
+        # The section's exam or lab leaves the denial of its lecture open.
+        is_held = any(not history.answered[row] for row in served_rows)
+        return is_held or self._row not in open_denials(history, self._parameters.term)
 
     def _choose_rooms(self, requirements: Requirements, free_mask: int, *, partial: bool = False) -> Sequence[str]:
         return self._names(

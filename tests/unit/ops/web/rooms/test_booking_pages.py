@@ -1,4 +1,4 @@
-"""What the booking form and a meeting's panel show. `tests/web/test_booking.py` submits them."""
+"""What the booking form and a booking's page show. `tests/web/test_booking.py` submits them."""
 
 from __future__ import annotations
 
@@ -163,10 +163,10 @@ def test_panel_shows_the_meeting_and_its_history(campus, site):
     campus.amend("course", on("2027-03-29"), cancels=True)
     text = site.text(panel(campus)).replace("\N{WORD JOINER}", "")
     assert "Sistemas course in A2 Rings" in text
-    assert "When Monday, March 15, 8:00–10:00 Room A2, 40 seats People 15" in text
-    assert "(5 meetings) Instructor Noether <i>" in text
-    assert re.search(r"No longer meets March 29.+Undo A2 instead of A1, March 15\..+Booked in A1\.", text)
-    assert "was cancelled or moved" in site.text(panel(campus, "2027-03-29"))
+    assert "Instructor Noether <i> Monday, March 15, 8:00–10:00 A2, 40 seats · 15 people" in text
+    assert "Monday, March 29 8:00–10:00 cancelled" in text
+    assert re.search(r"No longer meets March 29.+Undo A2 instead of A1, March 15\..+A1 was booked\.", text)
+    assert "This meeting was cancelled. Restore" in site.text(panel(campus, "2027-03-29"))
     assert "which is in the break “Spring break”" in site.text(panel(campus, "2027-03-22"))
     assert "This and all later" not in site.text(panel(campus, "2027-04-05"))
 
@@ -175,7 +175,7 @@ def test_panel_shows_the_meeting_and_its_history(campus, site):
 def test_panel_of_an_ended_booking_shows_past_meetings_and_offers_no_change(campus, site, ending):
     campus.do(ending)
     text = site.text(panel(campus, "2027-03-08")).replace("\N{WORD JOINER}", "")
-    assert "Monday, March 8, 8:00–10:00 Room A1" in text
+    assert "Monday, March 8, 8:00–10:00 A1, 20 seats" in text
     assert "Cancel meeting" not in text
     site.get(panel(campus, "2027-03-08", "/cancelar"), 403)
 
@@ -196,10 +196,10 @@ def test_new_time_asks_for_a_room_if_the_own_room_is_taken(campus, site):
 @pytest.mark.parametrize(
     ("query", "message"),
     [
-        ("", "This is the current time."),
+        ("", "already meets at this time"),
         ("&dia=2027-03-23", "is in the break"),
-        ("&dia=2027-03-29&desde=09:00", "overlaps another meeting"),
-        ("&alcance=siguientes&desde=09:00", "Choose at least one day."),
+        ("&dia=2027-03-29&desde=09:00", "would have two meetings at once"),
+        ("&alcance=siguientes&desde=09:00", "Choose at least one weekday."),
     ],
 )
 def test_invalid_new_time_is_explained(campus, site, query, message):
@@ -209,14 +209,14 @@ def test_invalid_new_time_is_explained(campus, site, query, message):
 def test_booking_without_meetings_is_shown_as_cancelled_and_needs_no_decision(campus, site):
     url = panel(campus)
     campus.do(select(campus, "02-22 08", later=True).cancel())
-    assert "This booking was cancelled." in site.text(url)
+    assert "Sistemas course was cancelled" in site.text(url)
     assert "To decide" not in site.text("/hoy")
     assert site.classes("A1", "2027-03-15") == []
     number = re.search(r"solicitud=(\d+)", url)[1]
     for path in ("/solicitudes", f"/solicitudes/{number}"):
         assert "ancelled" in site.text(path)
         assert "no room" not in site.text(path)
-    assert f"/registro/{site.follower.history.seq}/deshacer?volver=%2Freunion" in site.get(f"/solicitudes/{number}")
+    assert f"/registro/{site.follower.history.seq}/deshacer?volver=%2Fsolicitudes" in site.get(f"/solicitudes/{number}")
     assert "cancelled" in site.text("/aulas?fecha=2027-03-15").lower()
 
 

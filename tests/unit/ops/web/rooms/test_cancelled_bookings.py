@@ -70,6 +70,5 @@ def test_pages_and_the_api_agree(campus, tmp_path, sequel):
     for other in ("confirmed", "released", "closed"):
         assert len(site.api(f"/requests?result={other}")["requests"]) == (other == result)
         assert ("Sistemas course" in site.text(f"/solicitudes?resultado={other}")) == (other == result)
-    assert ("/deshacer" in site.get(f"/solicitudes/{row['seq']}")) == (sequel == "nothing")
-    panel = site.get(f"/reunion?solicitud={row['seq']}&fecha=2027-03-15&hora=08:00")
-    assert ("/deshacer" in panel) == (sequel in ("nothing", "undo"))
+    for url in (f"/solicitudes/{row['seq']}", f"/reunion?solicitud={row['seq']}&fecha=2027-03-15&hora=08:00"):
+        assert ("/deshacer" in site.get(url)) == (sequel in ("nothing", "undo"))
