@@ -260,3 +260,17 @@ def test_room_of_two_terms_is_closed_after_the_move_that_the_refusal_names(site,
 )
 def test_menu_has_only_pages_that_the_role_can_use(browse, principals, menu):
     assert browse("/hoy", *principals, language="en").texts("header nav a") == menu
+
+
+def test_pages_fit_a_phone_and_are_accessible(site, book, browse, term, check_look):
+    course = book("Algebra", "Tue Thu 10-12", "--seats", 90, "--detail", "instructor=Noether")
+    denied = book("Biology", "Tue 10-12", "--seats", 90, code=1)
+    course.click("Cancel meeting")
+    apply(course)
+    for name, url in (
+        ("booking-restore", course.url),
+        ("booking-edit", course.link("Edit the booking")["href"]),
+        ("booking-offers", denied.url),
+        ("close-rooms", f"/aulas/corregir?periodo={term}&accion=cerrar&aula={term}-1"),
+    ):
+        check_look(browse(url), name)
