@@ -1,9 +1,10 @@
 """`python -m tests.prove.upgrade`: upgrade an earlier release under load, as docs/operate/upgrade.md says.
 
-One process after the other ends and starts again in this checkout's version. After each, a client of the earlier
-release asks for rooms. In the end both logs must be equal and contain every result that any client saw,
-and the servers' state digests must agree. If Prometheus is installed, it watches the upgrade, and no alert may fire.
-The latest release also starts a dated term, which uses the new features afterwards (tests.prove.upgraded_term).
+One process after the other ends and starts again in this checkout's version. After each, and after the
+activation, a client of the earlier release asks for rooms. In the end both logs must be equal and contain every result
+that any client saw, and the servers' state digests must agree. If Prometheus is installed, it watches the upgrade,
+and no alert may fire. One release also starts a dated term, which uses the new features afterwards
+(tests.prove.upgraded_term). tests/links/test_upgrade.py covers the web interface's users.
 """
 
 from __future__ import annotations
@@ -40,8 +41,9 @@ from tests.prove.command import command, replay, start
 from tests.prove.upgraded_term import UpgradedTerm
 
 NAME: Final = "prove.upgrade"
-RELEASES: Final = ("850ba79a", "1183dad", "fcd682b", "ce06df7")
-RELEASE_WITH_DATES: Final = RELEASES[0]
+LAST_RELEASE: Final = "fdc11670"
+RELEASE_WITH_DATES: Final = "850ba79a"
+RELEASES: Final = (LAST_RELEASE, RELEASE_WITH_DATES, "1183dad", "fcd682b", "ce06df7")
 REPOSITORY: Final = Path(__file__).parents[2]
 SOURCE: Final = ("es", "projections", "nodes", "ops")
 FACULTIES, PROGRAMS, CLIENTS = 2, 2, 2
@@ -69,10 +71,10 @@ def upgrades(count: int, seed: int) -> RunSeriesSummary:
 
 def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], Mapping[str, int]]:
     """Upgrade one cluster, and return its problems and figures."""
-    old_release = _installed(release, directory_root / "former")
+    old_release = extract_release(release, directory_root / "former")
     directory = directory_root / "cluster"
     base = free_base_port()
-    _run(old_release, "init", "--dir", directory, "--base-port", base, "--faculties", FACULTIES)
+    run_release(old_release, "init", "--dir", directory, "--base-port", base, "--faculties", FACULTIES)
     config = config_in_force(directory)
     # Earlier releases take a moment to notice new keys, and would count the load's first connections as refusals.
     ensure_keys(config, (principals.faculty(FIRST_CLIENT_ID + number) for number in range(CLIENTS)))
@@ -100,13 +102,15 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
                 began_us = read_clock().boot_us
                 upgraded.add(name)
                 supervisor.renew(name)
-                _run({}, "status", "--wait", "--dir", directory)
-                _run(old_release, "request", "Historia", 1, 0, "--faculty", 1, "--dir", directory)
+                run_release({}, "status", "--wait", "--dir", directory)
+                run_release(old_release, "request", "Historia", 1, 0, "--faculty", 1, "--dir", directory)
                 pauses[f"longest pause after {name}, ms"] = _pause_ms(load, began_us)
                 if term is not None:
                     term.try_older_processes(upgraded)
                 if name.startswith("server-"):  # so that the first one sends digests to a server of the earlier release
                     supervisor.await_ready(partial(_lacks_digest, config, name), DIGEST_WITHIN_S)
+            run_release({}, "upgrade", "finish", "--dir", directory)
+            run_release(old_release, "request", "Historia", 1, 0, "--faculty", 1, "--dir", directory)
             if term is not None:
                 term.use_new_features()
             drain(config, [load])
@@ -121,7 +125,7 @@ def _upgrade(release: str, directory_root: Path, seed: int) -> tuple[list[str], 
             load.close()
     finally:
         supervisor.stop()
-    audited = _run({}, "audit", "check", "--dir", directory)
+    audited = run_release({}, "audit", "check", "--dir", directory)
     problems = [*verdict.broken(), *([] if "logs equal" in audited else [audited])]
     problems += [f"the alert {alert} fired" for alert in sorted(alerts)]
     problems += ["the servers' state digests differed"] if counts["mismatch"] else []
@@ -160,7 +164,7 @@ def _pause_ms(load: SustainedLoad, began_us: int) -> int:
     return longest_gap_us(spans, began_us) // 1_000
 
 
-def _installed(release: str, directory_root: Path) -> Mapping[str, str]:
+def extract_release(release: str, directory_root: Path) -> Mapping[str, str]:
     """Extract a release, and return the environment variables with which Python runs it."""
     directory_root.mkdir()
     archived = subprocess.run(["git", "archive", release, *SOURCE], cwd=REPOSITORY, capture_output=True, check=False)
@@ -170,7 +174,7 @@ def _installed(release: str, directory_root: Path) -> Mapping[str, str]:
     return {"PYTHONPATH": str(directory_root)}
 
 
-def _run(release: Mapping[str, str], *arguments: object) -> str:
+def run_release(release: Mapping[str, str], *arguments: object) -> str:
     """Run a command of a release, and return its output. Raises CalledProcessError."""
     command_line = [sys.executable, "-P", "-m", "ops.cli", *map(str, arguments)]
     environ = {**os.environ, "PYTHONPATH": str(REPOSITORY), **release}
