@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Final
@@ -16,22 +17,25 @@ _FIELDS: Final = (
 )
 
 
-def observe_web(config: ClusterConfig, *, was_started: bool) -> list[Plain]:
+def observe_web(config: ClusterConfig, *, was_started: bool, extra_fields: Sequence[str] = ()) -> list[Plain]:
     """Query the web interfaces concurrently and return their entries for the cluster status.
 
     An entry is `expected` if the configuration requires the interface, or if it is on this machine and `was_started` by
     the running `aulario up`. A cluster may run without the others.
     """
+    observe = partial(_observe_interface, config, was_started, (*_FIELDS, *extra_fields))
     with ThreadPoolExecutor(ASKING_AT_ONCE) as pool:
-        return list(pool.map(partial(_observe_interface, config, was_started), web_interfaces(config)))
+        return list(pool.map(observe, web_interfaces(config)))
 
 
-def _observe_interface(config: ClusterConfig, was_started: bool, interface: WebInterfaceConfig) -> Plain:
+def _observe_interface(
+    config: ClusterConfig, was_started: bool, fields: Sequence[str], interface: WebInterfaceConfig
+) -> Plain:
     is_local = config.server(interface.name).data.exists()
     is_expected = interface.is_required or (was_started and is_local)
     answer, foreign = status_polling.fetch_status(interface.http), None
     if answer is not None and (answer.get("kind"), answer.get("cluster_id")) != ("web", config.cluster_id):
-        answer, foreign = None, describe_process(answer)
+        foreign, answer = describe_process(answer), None
     elif answer is None and is_local and not interface.is_required:
         # An interface of an earlier release answers only on the port of its pages.
         answer = status_polling.fetch_status(interface.url)
@@ -43,7 +47,7 @@ def _observe_interface(config: ClusterConfig, was_started: bool, interface: WebI
         "alive": answer is not None,
         "expected": is_expected,
         "foreign": foreign if is_expected else None,
-        **{field: (answer or {}).get(field) for field in _FIELDS},
+        **{field: (answer or {}).get(field) for field in fields},
         "endpoint": interface.http if spans_machines(config) else interface.url,
         "http": interface.http,
     }

@@ -45,9 +45,10 @@ def upgrade() -> None:
 
 
 @upgrade.command()
+@click.option("--no-version-check", is_flag=True, help="Do not ask the processes for their versions.")
 @as_option
 @cluster_options
-def finish(principal: Principal, cluster: ClusterOptions) -> None:
+def finish(no_version_check: bool, principal: Principal, cluster: ClusterOptions) -> None:
     """Activate the cluster once every process runs this version. Requires an operator's key.
 
     From then on the log records sign-in links, tokens, feeds, added faculties, the current term and who acted, and
@@ -65,7 +66,8 @@ def finish(principal: Principal, cluster: ClusterOptions) -> None:
     config = cluster.configuration()
     if config.application != ROOMS:
         raise CommandExit("a messenger needs no activation", USAGE)
-    _require_current_versions(config)
+    if not no_version_check:
+        _require_current_versions(config)
     settings = ask_for_settings(config)
     was_active = settings is not None and settings.is_active
     if config.security == CURVE:
@@ -87,7 +89,8 @@ def _require_current_versions(config: ClusterConfig) -> None:
     for server in config.servers:
         if statuses[f"server-{server.name}"] is None:
             problem = f"could not check the version of server {server.name} at {server.http}"
-            raise CommandExit(f"{problem}; start it, and run this command again", UNREACHABLE)
+            remedy = "start it or, if it runs this version but is unreachable over HTTP, add --no-version-check"
+            raise CommandExit(f"{problem}; {remedy}", UNREACHABLE)
     outdated = [name for name, status in statuses.items() if status is not None and status.get("version") != version()]
     # An older web interface has no status port, so it can be found only on this machine.
     pages_status = fetch_status(local_interface(config).url)
@@ -113,13 +116,15 @@ def _set_up_web_keys(config: ClusterConfig) -> Iterator[str]:
             )
     for interface in web_interfaces(config):
         status = None if interface.name in local_names else fetch_status(interface.http)
-        if status is not None and len(status.get("reaches", ())) < len(config.servers):
+        # If the status addresses are 127.0.0.1, the answer comes from this machine's interface.
+        if status and status.get("name") == interface.name and len(status.get("reaches", ())) < len(config.servers):
             yield f"web-{interface.name} has no key that every server allows; run this command on its machine"
 
 
 def _servers_refusing(config: ClusterConfig, owner: Principal) -> Sequence[str]:
     """Return the servers that send no heartbeat to this key."""
-    deadline_s = time.monotonic() + CONNECT_WITHIN_S
+    silence_s = config.timing.hb_interval_ms * config.timing.hb_liveness / 1_000  # a backup sends few heartbeats
+    deadline_s = time.monotonic() + CONNECT_WITHIN_S + silence_s
     with closing(DirectClient(config, owner)) as client:
         while len(client.heartbeats) < len(config.servers) and time.monotonic() < deadline_s:
             time.sleep(POLL_S)

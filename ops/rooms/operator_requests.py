@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeAlias
 
 import click
 
@@ -12,7 +12,7 @@ from nodes.config.cluster import ClusterConfig
 from nodes.rooms import wire
 from nodes.rooms.clients.auth_monitor import NOT_REACHED
 from nodes.rooms.clients.interrupts import interrupt_on_signals, only_while_waiting
-from nodes.rooms.clients.operator_client import RegistrarRequest, payload_of
+from nodes.rooms.clients.operator_client import payload_of
 from nodes.rooms.clients.program_client import NOT_LET_IN
 from nodes.rooms.permissions import ROLES
 from nodes.rooms.principals import Principal
@@ -28,6 +28,7 @@ from nodes.rooms.wire.schema import (
     Res,
     TermChangeReply,
     TermClosedReply,
+    TermRequest,
     fields_of,
 )
 from nodes.transport.authorization import REQUESTS
@@ -55,6 +56,8 @@ as_option = click.option(
     help="Authenticate as operator:NAME or faculty:ID.",
 )
 
+_Request: TypeAlias = ReleaseRequest | TermRequest
+
 
 def keys_again(principal: Principal) -> str:
     """Return the `--as` option for a printed retry command, or "" if the sender is the default operator."""
@@ -78,7 +81,7 @@ class ReplyDetails(NamedTuple):
 
 def ask(
     config: ClusterConfig,
-    request: RegistrarRequest,
+    request: _Request,
     principal: Principal,
     options: ReplyOptions,
     details_of: Callable[[Receipt | None], ReplyDetails] | None = None,
@@ -117,13 +120,13 @@ def ask(
     raise click.exceptions.Exit(exit_code)
 
 
-def _send(config: ClusterConfig, request: RegistrarRequest, principal: Principal) -> tuple[RegistrarAnswer, int]:
+def _send(config: ClusterConfig, request: _Request, principal: Principal) -> tuple[RegistrarAnswer, int]:
     """Return the servers' reply and the elapsed time in µs."""
     with only_while_waiting(), context() as sockets:
         return ask_primary(config, request, principal, sockets)
 
 
-def check(request: RegistrarRequest, principal: Principal) -> None:
+def check(request: _Request, principal: Principal) -> None:
     """Raise click.UsageError for a request that every server would reject.
 
     Term names are left to the servers: an old term may have a name that is no longer valid, and must still be closable.
@@ -153,14 +156,14 @@ def _outcome(answer: RegistrarAnswer) -> str:
     return f"the outcome is {answer.code or answer.status}"
 
 
-def _fields(request: RegistrarRequest, answer: RegistrarAnswer, retry_command: str) -> dict[str, Any]:
+def _fields(request: _Request, answer: RegistrarAnswer, retry_command: str) -> dict[str, Any]:
     subject = {"faculty_id": request.faculty_id} if isinstance(request, ReleaseRequest) else {"semester": request.term}
     retry_fields = {"again": retry_command} if isinstance(answer, Res) and answer.status == UNKNOWN else {}
     return {**subject, **fields_of(answer), **retry_fields}
 
 
 def _lines(
-    request: RegistrarRequest, answer: RegistrarAnswer, options: ReplyOptions, elapsed_ms: float,
+    request: _Request, answer: RegistrarAnswer, options: ReplyOptions, elapsed_ms: float,
     has_details: bool = False,
 ) -> Iterator[str]:  # fmt: skip
     if isinstance(answer, TermClosedReply):
@@ -201,7 +204,7 @@ def _lines(
         yield f"  aulario keys list {options.where}"
 
 
-def _is_limited(request: RegistrarRequest) -> bool:
+def _is_limited(request: _Request) -> bool:
     """Return whether a correction does more than move sections for the rest of the term."""
     if not isinstance(request, PlacementsRequest):
         return False

@@ -89,6 +89,17 @@ def _rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[Pr
             translate("system.witness"), witness["alive"], names, witness["epoch"], None, None, seen_us.get("witness")
         )
     yield from _faculties(answers["faculties"], seen_us, translate)
+    for interface in answers["web_interfaces"]:
+        last_seen_us, server = seen_us.get(label(interface)), interface["follows"]
+        if not (interface["expected"] or last_seen_us):
+            continue  # a server's machine need not run one
+        role = translate("system.follow", server=server) if server else translate("system.follow_nobody")
+        if not interface["alive"]:
+            role = translate("system.roles.silent")
+        elif server is None and interface["ready"]:
+            role = translate("system.roles.reads")  # before the activation, it has no connection to the primary
+        name = translate("system.web", name=interface["name"])
+        yield ProcessRow(name, interface["alive"], role, None, None, None, last_seen_us)
 
 
 def _faculties(

@@ -12,6 +12,7 @@ from prometheus_client import CollectorRegistry
 from es.codec import BatchBuilder
 from es.replication import events
 from nodes.config.cluster import http_address, one_host
+from nodes.config.web_interfaces import web_interfaces
 from nodes.process.exporter import HttpExporter
 from ops.lab.scratch_directory import free_base_port
 from ops.text.translations import texts_of
@@ -55,6 +56,19 @@ def test_percentiles_cover_the_requests_of_all_faculties_of_this_cluster(site):
     ):
         text = site.text("/sistema")
     assert "Requests 200 Median 1.4 ms 95th percentile 2 ms 99th percentile 35 ms Slowest 1,200 ms" in text
+
+
+def test_an_optional_web_interface_that_never_ran_is_not_listed(site):
+    assert "Web interface" not in site.text("/sistema")
+
+
+def test_a_running_web_interface_is_listed_and_its_requests_are_counted(site):
+    [interface] = web_interfaces(site.config)
+    status = {"kind": "web", "cluster_id": "campus", "follows": "b", "recent_latencies_us": [(3_000, 7)]}
+    with closing(HttpExporter(*http_address(interface.http), status=lambda: status, registry=CollectorRegistry())):
+        text = site.text("/sistema")
+    assert "Web interface a connected to server b" in text
+    assert "Requests 7 Median 3 ms" in text
 
 
 def test_one_request_is_every_percentile_and_is_formatted_for_the_language():
