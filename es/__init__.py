@@ -5,6 +5,6 @@ ZeroMQ or Prometheus. An application supplies a `Machine` (`es.machine`); the pr
 disks.
 """
 
-from es.old_paths import serve_old_paths
+from es.compat.import_hooks import serve_old_names
 
-serve_old_paths()
+serve_old_names(__name__)

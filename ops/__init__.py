@@ -1,3 +1,5 @@
 """The `aulario` command-line tool and web interface."""
 
-import es  # noqa: F401 - keeps old import paths working (es.old_paths)
+from es.compat.import_hooks import serve_old_names
+
+serve_old_names(__name__)

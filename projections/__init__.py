@@ -1,3 +1,5 @@
 """The applications: state derived from the event log, and the decisions that produce new events."""
 
-import es  # noqa: F401 - keeps old import paths working (es.old_paths)
+from es.compat.import_hooks import serve_old_names
+
+serve_old_names(__name__)

@@ -50,10 +50,6 @@ class LockAnswer(NamedTuple, Generic[W]):
     number: int = 0
 
 
-Told = LockAnswer
-"""Former name of LockAnswer, kept for compatibility."""
-
-
 class LockTable(Generic[W]):
     """Grant per-group write locks, at most one per person. No locks are granted before `begin` is called."""
 

@@ -1,4 +1,6 @@
-"""Aulario's version: `RELEASE` plus the time of the latest commit, so that it increases with every commit.
+"""Aulario's version: `0.3.0` for the commit tagged `v0.3.0`, and `0.3.0+DATE.TIME` for any other commit.
+
+The suffix lets `aulario status` tell two builds apart, and makes pip install a later commit as an upgrade.
 
 The build also loads this module, so it must not import anything from the project.
 """
@@ -12,7 +14,7 @@ from importlib import metadata
 from pathlib import Path
 from typing import Final
 
-RELEASE: Final = "0.2"
+RELEASE: Final = "0.3.0"
 _HOME: Final = Path(__file__).parents[2]
 
 
@@ -24,17 +26,20 @@ def version() -> str:
 
 def version_of(folder: Path) -> str:
     """Return the version of a checkout. Without git history, use the newest source file's modification time."""
-    newest = _commit_time(folder) or max(int(file.stat().st_mtime) for file in folder.glob("[!.]*/**/*.py"))
-    modified_at = datetime.fromtimestamp(newest, UTC)
-    return f"{RELEASE}.{modified_at:%Y%m%d}.{int(modified_at.strftime('%H%M%S'))}"
+    if f"v{RELEASE}" in _git_output(folder, "tag", "--points-at", "HEAD").split():
+        return RELEASE
+    commit_time = _git_output(folder, "log", "-1", "--no-show-signature", "--format=%ct")
+    newest = commit_time or max(file.stat().st_mtime for file in folder.glob("[!.]*/**/*.py"))
+    modified_at = datetime.fromtimestamp(int(newest), UTC)
+    return f"{RELEASE}+{modified_at:%Y%m%d}.{int(modified_at.strftime('%H%M%S'))}"
 
 
-def _commit_time(folder: Path) -> int | None:
-    """Return the Unix time of the latest commit, or None if git or the repository is unavailable."""
+def _git_output(folder: Path, *arguments: str) -> str:
+    """Return what a git command prints, or "" if git or the repository is unavailable."""
     if not (folder / ".git").exists():  # git could otherwise find an unrelated repository in a parent directory
-        return None
-    command = ["git", "-C", str(folder), "log", "-1", "--format=%ct"]
+        return ""
+    command = ["git", "-C", str(folder), *arguments]
     try:
-        return int(subprocess.run(command, capture_output=True, text=True, check=True, timeout=20).stdout)
-    except (OSError, ValueError, subprocess.SubprocessError):
-        return None
+        return subprocess.run(command, capture_output=True, text=True, check=True, timeout=20).stdout
+    except (OSError, subprocess.SubprocessError):
+        return ""

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-from es.moved_modules import MOVED
+from tests.contract.compat_tables import MOVED
 from tests.packaging.environments import REPOSITORY, Environment
 
 FIRST_MODULES = Path(__file__).with_name("first_modules.txt").read_text(encoding="utf-8").split()

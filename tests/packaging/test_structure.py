@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from es.old_paths import PACKAGES
+from es.compat.import_hooks import PACKAGES
 
 ROOT = Path(__file__).parents[2]
 

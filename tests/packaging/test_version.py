@@ -25,14 +25,23 @@ def test_version_increases_with_each_commit_even_in_a_shallow_clone(tmp_path: Pa
     folder = tmp_path / "project"
     folder.mkdir()
     git(folder, "init")
-    versions = [Version("0.1.0")]
+    versions = [Version("0.1.0"), Version("0.2.20261227.72552")]
     for second in (0, 1, 2):
         git(folder, "commit", "--allow-empty", "--message", "x", second=second)
         versions.append(Version(version_of(folder)))
     assert versions == sorted(set(versions))
-    assert str(versions[-1]) == "0.2.20261130.190002"
+    assert str(versions[-1]) == "0.3.0+20261130.190002"
     git(tmp_path, "clone", "--depth", "1", folder.as_uri(), "clone")
     assert version_of(tmp_path / "clone") == str(versions[-1])
+
+
+def test_only_the_tagged_commit_has_the_plain_version_and_later_commits_upgrade_it(tmp_path: Path) -> None:
+    git(tmp_path, "init")
+    git(tmp_path, "commit", "--allow-empty", "--message", "x")
+    git(tmp_path, "tag", "v0.3.0")
+    assert version_of(tmp_path) == "0.3.0"
+    git(tmp_path, "commit", "--allow-empty", "--message", "y", second=1)
+    assert Version(version_of(tmp_path)) > Version("0.3.0")
 
 
 def test_version_without_git_history_comes_from_the_newest_file_mtime(tmp_path: Path) -> None:
@@ -40,7 +49,7 @@ def test_version_without_git_history_comes_from_the_newest_file_mtime(tmp_path: 
     for name, at in (("old.py", 1_790_000_000), ("new.py", 1_796_000_000)):
         (tmp_path / "es" / name).touch()
         os.utime(tmp_path / "es" / name, (at, at))
-    assert version_of(tmp_path) == "0.2.20261130.5320"
+    assert version_of(tmp_path) == "0.3.0+20261130.5320"
 
 
 def test_installed_command_reports_the_version_of_its_wheel(wheel: Path, from_wheel: Environment) -> None:

@@ -66,10 +66,6 @@ class UnauthenticatedClient:
         socket.set(zmq.CURVE_SECRETKEY, self._secret)
 
 
-Stranger, Knock = UnauthenticatedClient, PortProbeResult
-"""Former names, kept for compatibility."""
-
-
 def knock(
     config: ClusterConfig, server: ServerConfig, faculty: FacultyConfig, context: Context
 ) -> list[PortProbeResult]:

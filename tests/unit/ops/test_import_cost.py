@@ -14,7 +14,7 @@ OPTIONAL_PACKAGES = {
     "asyncio", "babel", "chardet", "cryptography", "icalendar", "jinja2", "multiprocessing", "prometheus_client",
     "python_calamine", "rich", "starlette", "structlog", "uvicorn", "xlsxwriter",
 }  # fmt: skip
-NEVER_NEEDED = {*OPTIONAL_PACKAGES, "es.moved_modules", "projections.rooms.planning"}
+NEVER_NEEDED = {*OPTIONAL_PACKAGES, "ops.compat.moved_modules", "projections.rooms.planning"}
 SHORT_COMMAND = {*NEVER_NEEDED, "http.client", "nodes.imports", "ops.cluster.launcher"}
 LOG_READER = {*SHORT_COMMAND, "msgspec", "projections.rooms.state", "zmq"}
 NOT_NEEDED = {

@@ -1,7 +1,4 @@
-"""Keep the old paths of modules and the old names of classes working for imports, pickles and `python -m`.
-
-The tables are in `es.renamed_classes` and `es.moved_modules`. The latter is loaded only once a module is not found.
-"""
+"""Keep old module paths and old names working for imports, pickles and `python -m`."""
 
 from __future__ import annotations
 
@@ -12,21 +9,28 @@ from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import CodeType, ModuleType
 from typing import Any
 
-from es.renamed_classes import RENAMED
+from es.compat.aliases import bind_old_names
 
 PACKAGES = ("es", "projections", "nodes", "ops")
+_renamed: dict[str, dict[str, str]] = {}
+"""The `RENAMED` tables of the layers that have been imported. Another distribution's `ops` never adds one."""
+
+
+def _module_table(name: str, table: str) -> dict[str, Any]:
+    """Return `MOVED` or `SPLIT` for the layer of a module. They are loaded only once a module is not found."""
+    layer = name.partition(".")[0]
+    if f"{layer}.compat" not in sys.modules:  # not one of our packages
+        return {}
+    return getattr(import_module(f"{layer}.compat.moved_modules"), table, {})
 
 
 class OldPaths:
     """Find a module by its former path. Python tries this finder last."""
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
-        if name.partition(".")[0] not in PACKAGES:
-            return None
-        from es.moved_modules import MOVED
-
+        moved = _module_table(name, "MOVED") if name.partition(".")[0] in PACKAGES else {}
         package, _, short_name = name.rpartition(".")
-        moved_to = MOVED.get(name) or (f"{MOVED[package]}.{short_name}" if package in MOVED else None)
+        moved_to = moved.get(name) or (f"{moved[package]}.{short_name}" if package in moved else None)
         if moved_to is None:
             return None
         new_spec = PathFinder.find_spec(moved_to, import_module(moved_to.rpartition(".")[0]).__path__)
@@ -53,10 +57,8 @@ class _MovedModuleLoader:
 
     def exec_module(self, module: ModuleType) -> None:
         """Populate `module` from the module's new location, or replace it in `sys.modules` with the moved module."""
-        from es.moved_modules import SPLIT
-
-        if module.__name__ in SPLIT:
-            for part in (*SPLIT[module.__name__], self._new_spec.name):
+        if other_parts := _module_table(module.__name__, "SPLIT").get(module.__name__):
+            for part in (*other_parts, self._new_spec.name):
                 vars(module).update(vars(_import_with_old_names(part)))
         elif self._new_spec.submodule_search_locations is None:
             sys.modules[module.__name__] = _import_with_old_names(self._new_spec.name)
@@ -70,34 +72,31 @@ class _MovedModuleLoader:
         return code
 
     def _attribute(self, package: str, name: str) -> Any:
-        from es.moved_modules import MOVED
-
         old_path = f"{package}.{name}"
-        return (
-            import_module(old_path) if old_path in MOVED else getattr(_import_with_old_names(self._new_spec.name), name)
-        )
+        if old_path in _module_table(package, "MOVED"):
+            return import_module(old_path)
+        return getattr(_import_with_old_names(self._new_spec.name), name)
 
 
 def _import_with_old_names(name: str) -> ModuleType:
-    """Import a module, and bind in it the old names of the renamed classes that it imports."""
+    """Import a module, and bind in it the old names of the renamed classes and functions that it imports."""
     module = import_module(name)
-    for defining_module, names in RENAMED.items():
+    for defining_module, names in _renamed.items():
         for old_name, new_name in names.items():
-            if new_name in vars(module) and vars(module)[new_name] is getattr(
-                sys.modules.get(defining_module), new_name, None
-            ):
-                vars(module).setdefault(old_name, vars(module)[new_name])
+            definition = getattr(sys.modules.get(defining_module), new_name, None)
+            if old_name.isidentifier() and definition is not None and vars(module).get(new_name) is definition:
+                vars(module).setdefault(old_name, getattr(sys.modules[defining_module], old_name, definition))
     return module
 
 
 class OldNames:
-    """Find the modules that define renamed classes, so that loading them binds the old names too.
+    """Find the modules that have entries in `RENAMED`, so that loading them binds the old names too.
 
     Python tries this finder first, because such a module may still be at its original path.
     """
 
     def find_spec(self, name: str, path: Sequence[str] | None = None, target: object = None) -> ModuleSpec | None:
-        spec = PathFinder.find_spec(name, path) if name in RENAMED else None
+        spec = PathFinder.find_spec(name, path) if name in _renamed else None
         if spec is not None and isinstance(spec.loader, SourceFileLoader):
             spec.loader = _OldNamesLoader(name, spec.loader.path)
         return spec
@@ -106,12 +105,17 @@ class OldNames:
 class _OldNamesLoader(SourceFileLoader):
     def exec_module(self, module: ModuleType) -> None:
         super().exec_module(module)
-        for old_name, new_name in RENAMED[self.name].items():
-            if new_name in vars(module):  # another distribution may have a module with this path
-                vars(module).setdefault(old_name, vars(module)[new_name])
+        bind_old_names(module, _renamed[self.name])
 
 
 def serve_old_paths() -> None:
-    """Install the import hooks that keep old module paths and old class names working in this process."""
+    """Install the import hooks in this process."""
     sys.meta_path.insert(0, OldNames())
     sys.meta_path.append(OldPaths())
+
+
+def serve_old_names(layer: str) -> None:
+    """Apply the tables of a top-level package to its modules. The package calls this when it is imported."""
+    if not _renamed:
+        serve_old_paths()
+    _renamed.update(import_module(f"{layer}.compat.old_names").RENAMED)

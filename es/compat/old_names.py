@@ -1,0 +1,51 @@
+"""Former names in `es`, by the module that has them now. `es.compat` explains the format."""
+
+from typing import Final
+
+RENAMED: Final[dict[str, dict[str, str]]] = {
+    "es.codec": {"Entry": "LogEntry", "Stamp": "BatchStamp"},
+    "es.external_log.backup": {"Reading": "ExternalLogBackup"},
+    "es.external_log.primary": {"EngineLeading": "ExternalLogPrimary"},
+    "es.external_log.replica": {"EngineReplica": "ExternalLogReplica"},
+    "es.log.base": {"Head": "LogHead", "Identity": "NodeIdentity", "Write": "LogWrite"},
+    "es.log.chain_rules": {"Durable": "CachedLogState"},
+    "es.log.last_write_marker": {"LastWrite": "LastWriteMarker"},
+    "es.log.verify": {"Damage": "LogDamage", "Report": "VerificationReport"},
+    "es.machine": {"Answered": "ReadResult"},
+    "es.replication.backup": {"Following": "BackupRole"},
+    "es.replication.batch_chain": {"Chain": "BatchChain"},
+    "es.replication.clock_reading": {"Instant": "ClockReading"},
+    "es.replication.effects": {
+        "Answer": "ClientAnswer",
+        "Answers": "SendAnswers",
+        "Emit": "EmitBeacon",
+        "Persist": "PersistWrite",
+        "Publish": "PublishFrame",
+        "Tell": "SendMessage",
+    },
+    "es.replication.log_invariants": {"History": "LogInvariantChecker"},
+    "es.replication.primary": {
+        "Flight": "InFlightBatch",
+        "Leading": "PrimaryRole",
+        "Peer": "PeerProgress",
+        "Read": "PendingRead",
+    },
+    "es.replication.replica": {"Promotion": "PromotionAttempt"},
+    "es.replication.timing": {"Order": "IntervalConstraint"},
+    "es.replication.witness": {"Known": "KnownRegisters", "Reply": "SendReply", "Save": "SaveRegister"},
+    "es.testing.checker": {
+        "Checker": "InvariantChecker",
+        "Rebuilding": "RegisterRebuildChecker",
+        "Span": "RequestSpan",
+        "Violation": "InvariantViolation",
+    },
+    "es.testing.cluster": {"Cluster": "SimulatedCluster", "Load": "Workload", "Saving": "PendingRegisterWrite"},
+    "es.testing.disk": {"StoredLog": "CorruptibleLog"},
+    "es.testing.example_ledger": {"Total": "ReadTotal"},
+    "es.testing.fault_coverage": {"Coverage": "FaultCoverage", "WatchedCluster": "CoverageCluster"},
+    "es.testing.faulty_cluster": {"FrozenTurn": "FrozenLoopIteration", "Look": "ReadProbeMachine"},
+    "es.testing.ledger_workload": {"Asked": "ReadLowerBound", "Read": "CompletedRead"},
+    "es.testing.retrying_clients": {"Client": "RetryingClient", "RepeatingClients": "RetryingClients"},
+    "es.testing.scripted_scenario": {"Kept": "HeldMessage", "Vocabulary": "ScriptVocabulary"},
+    "es.testing.world": {"World": "SimulatedWorld"},
+}

@@ -1,0 +1,83 @@
+"""Every released name still exists, and still accepts its released arguments.
+
+`released/` lists the public names of each release, with the signatures of those that can be called. A release adds a
+file and changes none.
+"""
+
+from __future__ import annotations
+
+from dis import get_instructions
+from inspect import Parameter, get_annotations, isfunction, signature
+from pathlib import Path
+from pkgutil import resolve_name
+
+import pytest
+
+RELEASES = ("earlier", "fdc11670")
+
+
+def _read_lines(name: str) -> list[str]:
+    return (Path(__file__).with_name("released") / f"{name}.txt").read_text(encoding="utf-8").splitlines()
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_released_names_still_exist(release: str) -> None:
+    paths = [line.partition("(")[0] for line in _read_lines(release)]
+    assert [path for path in paths if not _exists(path)] == []
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_released_signatures_are_still_accepted(release: str) -> None:
+    signatures = [line for line in _read_lines(release) if "(" in line]
+    assert [line for line in signatures if not _accepts_released_arguments(line)] == []
+
+
+def _exists(path: str) -> bool:
+    try:
+        resolve_name(path)
+    except AttributeError:
+        class_path, _, attribute = path.rpartition(".")
+        return ":" in class_path and _has_instance_attribute(resolve_name(class_path), attribute)
+    return True
+
+
+def _has_instance_attribute(cls: type, name: str) -> bool:
+    """Return whether the class or one of its bases declares the attribute, or assigns it in a method."""
+    if any(name in get_annotations(base) for base in cls.__mro__):
+        return True
+    methods = [member for base in cls.__mro__ for member in vars(base).values() if isfunction(member)]
+    instructions = (instruction for method in methods for instruction in get_instructions(method))
+    return any(instruction.opname == "STORE_ATTR" and instruction.argval == name for instruction in instructions)
+
+
+def _accepts_released_arguments(line: str) -> bool:
+    """Return whether the callable accepts its required arguments by name, and all arguments in order."""
+    path, _, arguments = line.removesuffix(")").partition("(")
+    released = signature(eval(f"lambda {arguments}: ...")).parameters.values()
+    by_name = {parameter.name: parameter.name for parameter in released if parameter.kind is Parameter.KEYWORD_ONLY}
+    positional = [
+        parameter.name
+        for parameter in released
+        if parameter.name not in by_name and parameter.kind is not Parameter.VAR_KEYWORD
+    ]
+    needed = {
+        parameter.name: parameter.name
+        for parameter in released
+        if parameter.default is Parameter.empty
+        and parameter.kind not in (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
+    }
+    positional_only = [needed.pop(p.name) for p in released if p.kind is Parameter.POSITIONAL_ONLY and p.name in needed]
+    try:
+        current_signature = signature(resolve_name(path))
+        current_signature.bind(*positional_only, **needed)
+        bound_arguments = current_signature.bind(*positional, **by_name).arguments
+    except (AttributeError, TypeError):
+        return False
+    return all(value in (name, (name,)) for name, value in bound_arguments.items())
+
+
+def test_released_tuples_keep_their_length() -> None:
+    """Callers unpack these tuples, so their lengths must match `tuple_lengths.txt`. See `added_fields`."""
+    lines = _read_lines("tuple_lengths")
+    released = {path: int(length) for path, length in map(str.split, lines)}
+    assert {path: len(resolve_name(path)(*range(length))) for path, length in released.items()} == released
