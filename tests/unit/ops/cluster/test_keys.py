@@ -61,7 +61,8 @@ def rows_by_principal(directory: Path) -> dict[str, dict[str, object]]:
 def test_init_creates_keys_for_every_principal_and_list_shows_them(cluster: Path) -> None:
     rows = rows_by_principal(cluster)
     assert list(rows) == [
-        "auditor:local", "faculty:1", "operator:local", "program:1/*", "server:a", "server:b", "witness",
+        "auditor:local", "faculty:1", "operator:local", "program:1/*", "server:a", "server:b", "web:a", "web:b",
+        "witness",
     ]  # fmt: skip
     assert all((row["allowed"], row["secret"], row["problem"]) == (True, True, None) for row in rows.values())
     assert all(Path(str(row["file"])).exists() for row in rows.values())
@@ -69,7 +70,7 @@ def test_init_creates_keys_for_every_principal_and_list_shows_them(cluster: Path
     assert f"public files to copy to other hosts: {cluster}/keys/allowed" in table
     csv = keys(cluster, "list", "-o", "csv").splitlines()
     assert csv[0] == "principal,fingerprint,created,allowed,secret,problem,file"
-    assert len(csv) == 8
+    assert len(csv) == 10
 
 
 def test_output_never_contains_a_secret_key(cluster: Path) -> None:
