@@ -117,7 +117,7 @@ class Users:
         console, self._coordinator = Client(SITE), Client(SITE)
         with self._machines.on("a"):
             console.sign_in(cluster.run_release("web", "link"))
-            page = console.post("/sistema/accesos", {"nombre": "Coordinator", "rol": "coordinacion", "facultad": "1"})
+            page = console.post("/sistema/accesos", {"nombre": "Coordinator", "rol": "coordinador", "facultad": "1"})
             self._coordinator.sign_in(re.search(r'value="(http://[^"]+#[^"]+)"', page.text)[1])
 
     def have_access(self):

@@ -36,6 +36,9 @@ def test_chosen_term_applies_to_pages_commands_and_faculties(site, browse, check
         [term] = [row["term"] for row in site.rows("allocations", "--term", "next") if row["program"] == program]
         return term
 
+    def requesting_programs():
+        return [row["program"] for row in site.rows("program", "list") if row["requests"]]
+
     configured_term = site.cluster.config.term
     site.run("request", "Opening", 1, 0, "--faculty", 1, "--term", "next", "--new")
     page = browse("/periodos", language="en")
@@ -49,7 +52,8 @@ def test_chosen_term_applies_to_pages_commands_and_faculties(site, browse, check
         requested = aulario("request", "Botany", 1, 0, "--faculty", 1, "--dir", site.cluster.directory)
         assert f"aulario.toml has the term {configured_term}, but the current term is next" in requested.stderr
         assert term_of("Botany") == "next"
-        assert "Botany" in site.run("program", "list")
+        assert sorted(requesting_programs()) == ["Botany", "Opening"]
     finally:
         site.run("term", "use", configured_term)
-    assert "Botany" not in site.run("request", "Zoology", 1, 0, "--faculty", 1) + site.run("program", "list")
+    site.run("request", "Zoology", 1, 0, "--faculty", 1)
+    assert {"Botany", "Zoology"} & set(requesting_programs()) == {"Zoology"}
