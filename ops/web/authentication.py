@@ -262,7 +262,7 @@ class UserSessions:
             if not has_secret(self._config.keys, owner):
                 return owner, self._allowed_key(owner)
             fingerprint = load_secret(self._config.keys, owner).public.fingerprint
-            if self.grants.is_key_allowed(owner, fingerprint):
+            if self._are_allowed({owner: fingerprint}):
                 return owner, fingerprint
         owner_text = restricted_to or "an operator, auditor, faculty or program"
         command = pasteable_command("keys new", ("operator:NAME",), pasteable_option("--dir", self._directory))

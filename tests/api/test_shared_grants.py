@@ -9,14 +9,15 @@ from urllib.parse import urlencode, urlsplit
 
 import pytest
 
-from nodes.keys.secret_keys import secret_path
+from nodes.keys.key_management import allow_key
+from nodes.keys.secret_keys import load_secret, secret_path
 from nodes.rooms.principals import principal
 from ops.cluster.sign_in_codes import hash_of, new_code
 from tests.api.browser import LINKS, Browser
 from tests.api.client import exported_events
 from tests.api.feeds import grants_of
 from tests.api.second_interface import second_interface, second_interface_behind
-from tests.process.running_cluster import wait_for
+from tests.process.running_cluster import aulario, wait_for
 
 TOKENS = "/sistema/programas"
 
@@ -190,6 +191,40 @@ def test_revoked_key_ends_sessions_and_narrows_tokens_on_the_other_interface(api
     assert person.get("/sesion").status == 303
     assert [other.call("GET", "/rooms", token=token).status for token in (only_token, wider_token)] == [401, 200]
     assert list(map(str, api.tokens.authenticate(wider_token).principals)) == ["auditor:local"]
+
+
+def test_revoked_key_that_is_allowed_again_gives_no_token_until_it_is_rotated(api, term):
+    owner = f"operator:{term}"
+    api.run("keys", "new", owner)
+    public_keys = load_secret(api.cluster.config.keys, principal(owner)).public
+    api.run("keys", "revoke", owner)
+    allow_key(api.cluster.config.keys, public_keys)
+    refusal = aulario("web", "token", "new", term, "--as", owner, "--dir", api.directory)
+    assert refusal.returncode != 0 and f"no allowed key for {owner}" in refusal.stderr
+    api.run("keys", "rotate", owner)
+    assert api.call("GET", "/rooms", token=api.token(owner)).status == 200
+
+
+def test_log_names_who_gave_and_ended_access(api, operator, term, monkeypatch):
+    monkeypatch.setenv("SUDO_USER", "ana")
+    grants = grants_of(api.directory)
+    grants.revoke([grants.create_feed("room", "B01-C01").feed])
+    olga = operator.invite(term, "operador")
+    new_token(olga, f"{term}-signs")
+    olga.post("/salir")
+    operator.post(TOKENS, revoca=f"{term}-signs")
+    api.wait_for_newest_event()
+
+    rows = re.findall(r'"Description">(.*)</td>\n<td data-head="Who">(.*)</td>', operator.page("/registro?tipo=access"))
+    assert rows[6::-1] == [
+        ("A calendar feed was created for B01-C01", "ana (command line)"),
+        ("Access was revoked: B01-C01", "ana (command line)"),
+        (f"A sign-in link was created for {term}", "Operator (local)"),
+        (f"{term} signed in with a link", term),
+        (f"The API token {term}-signs was created", term),
+        (f"{term} signed out", term),
+        (f"Access was revoked: {term}-signs", "Operator (local)"),
+    ]
 
 
 def test_operator_creates_grants_on_a_machine_without_their_secret_key(api, other, term):

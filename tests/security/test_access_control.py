@@ -29,6 +29,10 @@ from es.replication.messages import (
     Registered,
     RolledBack,
 )
+from nodes.rooms.wire.schema import DirectoryRequest, wire_map
+from projections.rooms.directory.events import GrantCreated
+from projections.rooms.directory.grants import TOKEN
+from tests.api.feeds import grants_of
 from tests.process.running_cluster import RunningCluster, wait_for
 from tests.process.verdict import Journal, askers_after
 from tests.process.wire_client import JSON, MSGPACK, Clients, ack, cie, dump, lib, load, new_id, sol
@@ -50,6 +54,7 @@ from tests.security.listeners import (
     pack_all,
 )
 from tests.security.raw_clients import UNAUTHORIZED_CLIENTS, RawClients, Socket
+from tests.unit.rooms.directory.office import grant
 from tests.waiting import WITHIN_S
 
 ANSWER_MS = int(1_000 * WITHIN_S)
@@ -415,6 +420,31 @@ def test_a18_program_cannot_request_for_another_program(
         raw_clients.connect_as("program:1/1", listener, dump({"programa": programs[1], **request_fields}, JSON))
     )
     assert journal.saw(1, own_result)["status"] == "ACCEPTED"
+
+
+def test_faculty_and_program_keys_cannot_create_a_grant_or_name_a_person(
+    running: RunningCluster, raw_clients: RawClients, listeners: dict[str, Listener], term: str
+) -> None:
+    def send(principal: str, listener_name: str, message: WireMessage) -> WireMessage:
+        return receive_reply(raw_clients.connect_as(principal, listeners[listener_name], dump(message, JSON)))
+
+    token = grant(term, "operator:ana", kind=TOKEN)
+    creation = wire_map(DirectoryRequest(new_id(), GrantCreated(token)))
+    person = {"autor": {"nombre": "Olga", "via": "proxy"}}
+    program_request = {"programa": running.config.faculty(1).programs[1], "salones": 1, "laboratorios": 0}
+    seq = running.active()["seq"]
+    for principal, listener_name, message in (
+        ("faculty:502", REQUESTS, creation),
+        ("faculty:501", REQUESTS, sol(term, 1, 0) | person),
+        ("program:1/1", PROGRAMS, program_request | {"semestre": term} | person),
+    ):
+        assert send(principal, listener_name, message)["code"] == "FORBIDDEN", principal
+    assert send("program:1/1", PROGRAMS, creation)["status"] == "INVALID"
+    assert askers_after(running, seq) == []
+    assert grants_of(running.directory).log.get(token.id) is None
+
+    assert send("operator:ana", REQUESTS, creation)["status"] == "ACCEPTED"
+    wait_for(lambda: grants_of(running.directory).log.get(token.id), "the operator's token in the log")
 
 
 def test_frozen_witness_replies_only_after_resuming_and_requests_continue(

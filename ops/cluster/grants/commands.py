@@ -16,6 +16,7 @@ from ops.config.web_address import local_interface
 from ops.log.most_recent_log import choose_log
 from ops.log.reader import place_of, read_committed
 from ops.log.subprocess_reader import from_child
+from ops.terminal.account import command_user
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.wrapping import echo
 from projections.rooms.directory.state import Directory
@@ -31,7 +32,7 @@ def open_log(config: ClusterConfig) -> GrantLog:
         return read_committed(source.data_dir, RequestHistory(), source.held).directory
 
     directory = from_child(place_of(logs), read_directory) if logs else Directory()
-    return GrantLog(config, directory, local_interface(config).name)
+    return GrantLog(config, directory, local_interface(config).name, command_user())
 
 
 def open_store(config: ClusterConfig, directory: Path) -> GrantStore:

@@ -27,14 +27,20 @@ _LOCAL_OPERATOR: Final = Principal("operator", "local")
 
 
 class GrantLog:
-    """The directory as a command read it on `machine`.
+    """The directory as a command read it on `machine`. The log names `user` for changes that name nobody else.
 
     Methods that send return False if no primary replied. They raise GrantRefused if the primary rejects the grant of
     `by`, and ChangeRejected if it rejects the change.
     """
 
-    def __init__(self, config: ClusterConfig, directory: Directory | None = None, machine: str = "") -> None:
-        self._config, self._machine = config, machine
+    def __init__(
+        self,
+        config: ClusterConfig,
+        directory: Directory | None = None,
+        machine: str = "",
+        user: Attribution | None = None,
+    ) -> None:
+        self._config, self._machine, self.user = config, machine, user
         self._directory = directory or Directory()
 
     @property
@@ -124,7 +130,7 @@ class GrantLog:
             security = security_of(config, sender)
         except KeysError:
             return False
-        request = DirectoryRequest(str(uuid4()), change, by)
+        request = DirectoryRequest(str(uuid4()), change, by or self.user)
         servers = {server.name: server.requests for server in config.servers}
         with sockets.context() as context:
             reply = ask_servers(servers, request, config.timing.answer_ms * 1_000, context=context, security=security)

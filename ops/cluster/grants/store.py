@@ -158,7 +158,7 @@ class GrantStore:
         needs_check = self.log.is_active and by is not None and bool(by.grant_id)
         is_logged = needs_check and send()
         for grant in grants:
-            self.files.add_revocation(grant.id, reason, by)
+            self.files.add_revocation(grant.id, reason, by or self.log.user)
             self.files.delete(grant)
         return is_logged if needs_check else not self.log.is_active or send()
 

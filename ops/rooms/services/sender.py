@@ -9,7 +9,8 @@ from typing import NamedTuple
 from nodes.config.cluster import ClusterConfig
 from nodes.rooms.direct_client import DirectClient
 from nodes.rooms.principals import Principal
-from ops.rooms.services.server_requests import OPERATOR, command_user
+from ops.rooms.services.server_requests import OPERATOR
+from ops.terminal.account import command_user
 from projections.rooms.domain.attribution import Attribution
 
 

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import getpass
-import os
 from typing import Final, TypeVar, cast, overload
 from uuid import uuid4
 
-from es.name_validation import is_name
 from nodes.config.cluster import ClusterConfig
 from nodes.keys.allow_list_watcher import AllowListWatcher
 from nodes.rooms.clients.operator_client import (
@@ -25,10 +22,11 @@ from nodes.rooms.wire.older_releases import ignored_fields
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, context
+from ops.terminal.account import command_user
 from ops.terminal.exit_codes import REFUSED, UNREACHABLE, CommandExit
 from projections.rooms.commands import ACCEPTED, UNAVAILABLE, Answer, CorrectPlacements, Proposal, Release, Reserve
 from projections.rooms.directory.events import DirectoryChange
-from projections.rooms.domain.attribution import COMMAND, Attribution
+from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.limits import HOLD_MS_MAX
 from projections.rooms.history.store import RequestHistory
 
@@ -86,15 +84,6 @@ def change_directory(config: ClusterConfig, change: DirectoryChange, operator: P
         answer, _ = ask_primary(config, DirectoryRequest(str(uuid4()), change), operator, sockets)
     if isinstance(answer, Res) and answer.status != ACCEPTED:
         raise CommandExit(f"could not {purpose}: {answer.reason or answer.status}", exit_status_of(answer))
-
-
-def command_user() -> Attribution:
-    """Return the account that runs this command, or that ran `sudo` for it."""
-    try:
-        name = os.environ.get("SUDO_USER") or getpass.getuser()
-    except (KeyError, OSError):  # a container may run under an id without a name
-        return Attribution()
-    return Attribution(name, COMMAND) if is_name(name) else Attribution()
 
 
 def attributed(request: _Message, attribution: Attribution) -> _Message:

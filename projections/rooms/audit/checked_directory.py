@@ -9,7 +9,7 @@ from typing import Final
 from es.codec import LogEntry
 from projections.rooms import events
 from projections.rooms.directory import events as directory
-from projections.rooms.directory.grants import FEED, LINK, Grant
+from projections.rooms.directory.grants import LINK, Grant
 from projections.rooms.domain.attribution import Attribution
 
 _REQUEST_EVENTS: Final = ("TermOpened", "Reserved", "Denied", "Confirmed", "Rejected")
@@ -79,11 +79,8 @@ class CheckedDirectory:
         principals = {principal for principal, _ in self._grants[grant_id].keys}
         if any(map(events.is_operator, principals)):
             return True
-        if isinstance(record, directory.GrantCreated):
-            return bool(principals) and Grant(*record.grant).kind == FEED
         if isinstance(record, directory.GrantsRevoked):
-            others = [self._grants.get(other_id) for other_id in record.grant_ids if other_id != grant_id]
-            return bool(principals) and all(other is not None and other.kind == FEED for other in others)
+            return bool(principals) and set(record.grant_ids) == {grant_id}
         if isinstance(record, directory.ImportStarted):
             return all(principals & {f"faculty:{number}", f"program:{number}/*"} for number in record.faculty_ids)
         if entry.type in directory.DIRECTORY_TYPES:

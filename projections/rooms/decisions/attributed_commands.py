@@ -21,8 +21,8 @@ from projections.rooms.directory.commands import (
     SUPERSEDED,
     ChangeDirectory,
 )
-from projections.rooms.directory.events import GrantCreated, GrantsRevoked, ImportStarted
-from projections.rooms.directory.grants import FEED, LINK, Grant
+from projections.rooms.directory.events import GrantsRevoked, ImportStarted
+from projections.rooms.directory.grants import LINK, Grant
 from projections.rooms.directory.state import Directory
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.events import is_operator, with_attribution
@@ -43,7 +43,7 @@ def decide_attributed(
         grant = directory.grants.get(attribution.grant_id)
         if grant is None or not _is_usable(grant, now_us):
             return _refusal(command, INVALID_GRANT, "the link or token is unknown, expired or revoked; get a new one")
-        if not _is_within_scope(directory, grant, attribution.role, command):
+        if not _is_within_scope(grant, attribution.role, command):
             return _refusal(command, FORBIDDEN, f"the {grant.kind} of {grant.name} does not allow this request")
         attribution = attribution._replace(name=grant.name, via=grant.kind)
     decision = decide(command, now_us)
@@ -61,12 +61,15 @@ def _is_usable(grant: Grant, now_us: int) -> bool:
     return bool(grant.scope) and not is_unused_link and not grant.is_expired(now_us)
 
 
-def _is_within_scope(directory: Directory, grant: Grant, role: str, command: Any) -> bool:
-    if isinstance(command, ChangeDirectory) and not isinstance(command.change, ImportStarted):
-        return grant.is_for_operator or _needs_no_operator(directory, grant, command)
-    if isinstance(command, ChangeDirectory) and isinstance(command.change, ImportStarted) and not role:
+def _is_within_scope(grant: Grant, role: str, command: Any) -> bool:
+    change = command.change if isinstance(command, ChangeDirectory) else None
+    if isinstance(change, GrantsRevoked) and change.grant_ids == (grant.id,):
+        return True  # everyone may sign out
+    if change is not None and not isinstance(change, ImportStarted):
+        return grant.is_for_operator
+    if change is not None and not role:
         # Whoever may request rooms for each of the faculties may import for them.
-        return all(f"program:{faculty_id}/*" in grant.principals for faculty_id in command.change.faculty_ids)
+        return all(f"program:{faculty_id}/*" in grant.principals for faculty_id in change.faculty_ids)
     if role in grant.principals:
         return True
     if is_operator(role):
@@ -79,17 +82,6 @@ def _is_within_scope(directory: Directory, grant: Grant, role: str, command: Any
         return True
     # Whoever may act for all programs of a faculty may request rooms for it, but may not change its bookings.
     return isinstance(command, Reserve | Answer) and f"program:{faculty_id}/*" in grant.principals
-
-
-def _needs_no_operator(directory: Directory, grant: Grant, command: ChangeDirectory) -> bool:
-    """Return whether a change only signs out, or creates or revokes feeds, which show what every grant may read."""
-    change = command.change
-    if isinstance(change, GrantCreated):
-        return change.grant.kind == FEED
-    if not isinstance(change, GrantsRevoked):
-        return False
-    others = [directory.grants.get(grant_id) for grant_id in change.grant_ids if grant_id != grant.id]
-    return all(other is not None and other.kind == FEED for other in others)
 
 
 def _refusal(command: Any, code: str, reason: str) -> ReadResult:

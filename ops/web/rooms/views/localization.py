@@ -12,6 +12,7 @@ from starlette.responses import RedirectResponse, Response
 from nodes.imports.columns import IGNORED, Column
 from nodes.imports.files.diagnostics import InvalidImportFile
 from nodes.rooms.wire.schema import Res
+from ops.cluster.grants.store import SIGNED_OUT
 from ops.text.dates import date_in_words, meetings_in_words
 from ops.text.diagnostics import diagnostic_in_words
 from ops.text.refusals import in_words
@@ -29,11 +30,18 @@ KINDS: Final = {
     "answered": ("Confirmed", "Rejected", "Expired"),
     "released": ("Released", "Reinstated"),
     "corrected": ("Corrected",),
-    "terms": ("CatalogAdopted", "TermOpened", "TermRelisted", "TermDated", "Corrected", "TermClosed"),
-    "names": ("FacultyRegistered", "ProgramRegistered"),
+    "imports": ("ImportStarted",),
+    "terms": (
+        "CatalogAdopted", "TermOpened", "TermRelisted", "TermDated", "Corrected", "TermClosed", "CurrentTermChosen",
+    ),
+    "names": ("FacultyRegistered", "ProgramRegistered", "ProgramAliased"),
+    "access": ("GrantCreated", "LinkRedeemed", "GrantsRevoked", "KeyRevoked"),
     "cluster": ("EpochStarted", "InSyncChanged", "OutageExtended", "ClockAnomaly", "ReadConfirmed", "AlertRaised"),
-}
+}  # fmt: skip
 """The event types that each filter of the log page selects."""
+
+_NAMES_MAX: Final = 10
+"""The number of names in an event's description. A restore revokes every link and token in one event."""
 
 
 def refused_at(form_url: str, answer: Res | None, translate: Translations) -> Response:
@@ -103,8 +111,10 @@ def event_in_words(event: LogEvent, follower: LogFollower, translate: Translatio
     if event.type == "GrantCreated":
         return translate(f"log.what.{fields['kind']}_created", name=fields["name"])
     if event.type in ("LinkRedeemed", "GrantsRevoked", "FacultiesAdded"):
-        names = fields.get("names") or [name for _, name in fields["faculties"]]
-        return translate(f"log.what.{event.type}", count=len(names), names=", ".join(dict.fromkeys(names)))
+        names = list(dict.fromkeys(fields.get("names") or [name for _, name in fields["faculties"]]))
+        key = "signed_out" if fields.get("reason") == SIGNED_OUT else event.type
+        shown_names = names if len(names) <= _NAMES_MAX else [*names[:_NAMES_MAX], "…"]
+        return translate(f"log.what.{key}", count=len(names), names=", ".join(shown_names))
     if event.type == "EpochStarted":
         return translate(f"log.epochs.{fields['cause']}", server=fields["primary"])
     if event.type == "InSyncChanged":

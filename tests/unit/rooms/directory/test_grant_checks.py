@@ -84,11 +84,13 @@ def test_events_record_the_name_of_the_grant_not_the_claimed_one(office):
     assert attributions == [holder_of(ANA)] * 2
 
 
-def test_coordinator_may_only_manage_feeds_start_own_imports_and_sign_out(office):
+def test_coordinator_may_only_start_own_imports_and_sign_out(office):
     ana, other = office.add(grant("Ana", "faculty:1")), office.add(grant("Eva", "faculty:1"))
-    feed, person = grant("A101", kind=FEED), holder_of(ana, "faculty:1")
+    feed, person = office.add(grant("A101", kind=FEED)), holder_of(ana, "faculty:1")
     for change in (
         GrantCreated(grant("sis", "faculty:1", kind=TOKEN)),
+        GrantCreated(grant("A102", kind=FEED)),
+        GrantsRevoked((feed.id,), "revoked"),
         GrantsRevoked((ana.id, other.id), "revoked"),
         GrantsRevoked(("0" * 10,), "revoked"),
         KeyRevoked("faculty:2", "key"),
@@ -97,5 +99,5 @@ def test_coordinator_may_only_manage_feeds_start_own_imports_and_sign_out(office
         assert office.change(change, person) == "FORBIDDEN"
     assert office.change(ImportStarted("i", TERM, (2,)), holder_of(ana, "faculty:2")) == "FORBIDDEN"
     assert office.change(ImportStarted("i", TERM, (2,)), holder_of(ana)) == "FORBIDDEN"
-    for change in (GrantCreated(feed), ImportStarted("i", TERM, (1,)), GrantsRevoked((feed.id, ana.id), "signed out")):
+    for change in (ImportStarted("i", TERM, (1,)), GrantsRevoked((ana.id,), "signed out")):
         assert office.change(change, person, "faculty:1") == "ACCEPTED"

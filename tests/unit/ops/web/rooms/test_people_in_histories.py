@@ -14,7 +14,7 @@ from ops.rooms.options.allocation_filter import AllocationFilter
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.time_zone import today
 from projections.rooms.commands import Release
-from projections.rooms.domain.attribution import COMMAND, PROXY, TOKEN, Attribution
+from projections.rooms.domain.attribution import COMMAND, CONSOLE, PROXY, TOKEN, Attribution
 from projections.rooms.domain.meeting_times import hours_of
 from projections.rooms.history.export import EventExporter
 from tests.unit.ops.web.test_dated_views import Site, set_clock  # noqa: F401
@@ -55,6 +55,15 @@ def test_log_page_names_each_person_and_has_one_line_for_a_booking(site):
     assert "<root>" not in site.get("/registro")
     assert listed_types(site, "")[-5:] == ["DirectoryActivated", "Confirmed", "Confirmed", "Corrected", "Released"]
     assert listed_types(site, "tipo=proposed") == ["Reserved", "Reserved"]
+
+
+def test_log_page_names_the_operator_of_a_console_session_who_books_for_a_faculty(tmp_path):
+    campus = AttributedCampus()
+    with campus.acting_as(Attribution(OPERATOR, CONSOLE)):
+        campus.book("algebra", seats=15)
+        campus.move("algebra", "A1", "A2", FROM_TODAY)
+    who = re.findall(r'<td data-head="Who">(.*)</td>', Site(campus, tmp_path).get("/registro"))
+    assert who[:2] == ["Operator (ana)", "Operator (ana) · Ingeniería"]
 
 
 @pytest.mark.parametrize(("name", "types"), [("olga nunez", ["Corrected"]), ("sis", ["Confirmed"]), ("Olga", [])])

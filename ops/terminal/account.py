@@ -1,0 +1,18 @@
+"""The operating system account that the log names for a command."""
+
+from __future__ import annotations
+
+import getpass
+import os
+
+from es.name_validation import is_name
+from projections.rooms.domain.attribution import COMMAND, Attribution
+
+
+def command_user() -> Attribution:
+    """Return the account that runs this command, or that ran `sudo` for it."""
+    try:
+        name = os.environ.get("SUDO_USER") or getpass.getuser()
+    except (KeyError, OSError):  # a container may run under an id without a name
+        return Attribution()
+    return Attribution(name, COMMAND) if is_name(name) else Attribution()
