@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
+from tests.property.bookings import edits
 from tests.property.bookings.histories import HISTORY_LENGTH, WEIGHTS, History, play
 
 SEEDS = (*range(20), 100826, 101047, 101073)
@@ -17,3 +18,13 @@ def test_random_booking_operations_match_the_reference_model():
         with history.reporting_failures():
             succeeded += play(history, HISTORY_LENGTH)
     assert set(succeeded) == set(WEIGHTS), "some kinds of operation never succeed, so they are not tested"
+
+
+def test_ten_edits_of_one_booking_match_the_reference_model():
+    succeeded = Counter()
+    for seed in range(2 * len(edits.STORED_BOOKINGS)):
+        history = edits.EditHistory(seed)
+        with history.reporting_failures():
+            succeeded += play(history, edits.HISTORY_LENGTH)
+    assert set(succeeded) == set(edits.KINDS), "some kinds of operation never succeed, so they are not tested"
+    assert succeeded["stored_booking"] == len(edits.STORED_BOOKINGS)

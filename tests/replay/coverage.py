@@ -36,6 +36,6 @@ def occurrences(campus):
             seen[f"epoch after {dict(note.body)['cause']}"] += 1
     for exchange in campus.exchanges:
         for amendment in getattr(exchange.command, "amendments", ()):
-            fields = [*amendment.values, *["cancels"] * amendment.cancels]
+            fields = [*amendment.values, *(name for name in ("cancels", "restores") if getattr(amendment, name))]
             seen.update(f"amendment of {field}" for field in fields)
     return seen

@@ -73,10 +73,12 @@ class History:
 
     UPGRADE_STEPS = (1, 1, 25)
     """The choices for the step before which the cluster is activated."""
+    DAYS_TO_BEGIN = 25
+    """A history begins on one of this many days, of which the first is shortly before the terms."""
 
     def __init__(self, seed, new_campus=Campus):
         self.seed, self.random, self.log = seed, Random(seed), []
-        today = date(2027, 2, 19) + timedelta(self.random.randrange(25))
+        today = date(2027, 2, 19) + timedelta(self.random.randrange(self.DAYS_TO_BEGIN))
         self.campus = new_campus(today)
         self.model = Model(today, dict(TERMS), closed=dict.fromkeys(TERMS, frozenset()))
         self._corrections, self._weights = [], WEIGHTS
@@ -222,17 +224,19 @@ def play(history, steps):
 
 def histories(count, seed):
     """Apply `count` random operations in total, divided into sequences with consecutive seeds."""
+    return run_histories(NAME, History, HISTORY_LENGTH, WEIGHTS, count, seed)
+
+
+def run_histories(name, new_history, length, kinds, count, seed):
     began_s, succeeded, failures = time.monotonic(), Counter(), []
-    for history_seed, done in enumerate(range(0, count, HISTORY_LENGTH), seed):
-        history = History(history_seed)
+    for history_seed, done in enumerate(range(0, count, length), seed):
+        history = new_history(history_seed)
         try:
-            succeeded += play(history, min(HISTORY_LENGTH, count - done))
+            succeeded += play(history, min(length, count - done))
         except Exception as error:  # noqa: BLE001 - deciding must never raise, so any exception is a finding
-            failures.append(
-                CheckFailure(f"{error!r} after {history.log[-1]}", replay(NAME, HISTORY_LENGTH, history_seed))
-            )
-    details = {"seed": seed} | {kind: succeeded[kind] for kind in WEIGHTS}
-    return RunSeriesSummary(NAME, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
+            failures.append(CheckFailure(f"{error!r} after {history.log[-1]}", replay(name, length, history_seed)))
+    details = {"seed": seed} | {kind: succeeded[kind] for kind in kinds}
+    return RunSeriesSummary(name, count, tuple(failures), round(time.monotonic() - began_s, 1), details)
 
 
 if __name__ == "__main__":

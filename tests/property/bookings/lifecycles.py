@@ -37,6 +37,8 @@ WEIGHTS = {
     "move_room": 4,
     "close_room": 3,
     "amend_request": 4,
+    "amend_name": 1,
+    "amend_needs": 1.5,
     "dismiss": 1.5,
     "raise_alert": 0.7,
 }
@@ -122,8 +124,8 @@ class Lifecycles:
         actor, reason = self._choice([OPERATOR, f"faculty:{faculty_id}"]), self._campus.new_id()
         since = self._choice(["", *DAYS]) if self._campus.calendar(request.command.term) else ""
         by_import = self._random.random() < 0.5
-        if by_import and not self._history.directory.is_active:  # earlier releases cannot be reversed
-            self._send(ChangeDirectory(self._new_id(), DirectoryActivated(), OPERATOR))
+        if by_import:
+            self._activate()  # earlier releases cannot be reversed
         attribution = Attribution(import_id=self._campus.new_id()) if by_import else None
         release = commands.Release(transaction_id, faculty_id, actor, reason, since, by_import=by_import)
         _, seq = self._send(release._replace(attribution=attribution))
@@ -219,6 +221,26 @@ class Lifecycles:
         )
         correction = self._campus.correction(request.command.term)._replace(exact=field in ("term_start", "since"))
         return self._send(correction._replace(amendments=(Amendment(*request.key, **{field: value}),)))[1]
+
+    def amend_name(self):
+        return self._amend_after_activation(name=self._choice(["Genetics II", "Genetics II", ""]))
+
+    def amend_needs(self):
+        """Require a building or a feature, so that the request may have to change its rooms."""
+        return self._amend_after_activation(needs=self._choice([("A",), ("B",), ("projector",), ()]))
+
+    def _amend_after_activation(self, **values):
+        request = self._pick(self._with("confirmed"))
+        self._activate()
+        correction = self._campus.correction(request.command.term)
+        _, seq = self._send(correction._replace(amendments=(Amendment(*request.key, **values),)))
+        if seq:
+            assert values.items() <= self._story(request).fit._asdict().items()
+        return seq
+
+    def _activate(self):
+        if not self._history.directory.is_active:
+            self._send(ChangeDirectory(self._new_id(), DirectoryActivated(), OPERATOR))
 
     def dismiss(self):
         request = self._pick(request for request in self._with("denied") if request.command.term in self._terms)

@@ -202,5 +202,5 @@ def followed_calendar(before, after):
         section = after.sections[name]
         for meeting in before.rooms[name].keys() - after.rooms[name].keys():
             is_holiday = after.terms[section.term].is_break(meeting.day)
-            follows_term = section.skips_breaks and (is_holiday or meeting not in section.moved)
+            follows_term = section.skips_breaks and (is_holiday or meeting not in section.irregular)
             assert follows_term or section.is_all_week, f"{name} no longer meets at {meeting}"
