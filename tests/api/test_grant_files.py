@@ -118,6 +118,7 @@ def test_restore_to_an_earlier_event_keeps_the_backups_feeds_and_ends_all_other_
         return urlsplit(api.run("web", "calendar", "new", room).strip()).path
 
     with running(directory) as api:
+        api.run("request", "Art", 1, 0, "--faculty", 1)  # opens a term, which gives the log its rooms
         feeds = [new_feed("B01-C01"), new_feed("B01-C02"), new_feed("B01-C03")]
         token = api.token("auditor:local", name="signs")
         cookie = Browser(api, "operator:local").invite("Ana", "lector").headers["Cookie"].partition("=")[2]

@@ -94,12 +94,13 @@ def test_changed_rows_amend_their_requests_and_only_absent_sections_are_missing(
     changed = [row("Algebra", "Mo 8-10", 50, group="1"), row("Biology", "Tu 25-26")]
     changed += [row("Drama", "Th 8-10", faculty="?"), row("English", "Fr 8-10", 70)]
     changed += [row("German", "Su 8-10", 50), row("Greek", "Su 8-10", 50)]
+    program_token, faculty_token = api.token("program:1/*"), api.token("program:1/*", "faculty:1")
     before = writer.last_seq()
-    assert "sections[0]" in writer.send_list(changed, token=api.token("program:1/*"), status=403)["detail"]
+    assert "sections[0]" in writer.send_list(changed, token=program_token, status=403)["detail"]
     assert writer.last_seq() == before
 
     for query in ("?plan=true", ""):
-        reply = writer.send_list(changed, query, token=api.token("program:1/*", "faculty:1"))
+        reply = writer.send_list(changed, query, token=faculty_token)
         assert results(reply) == [
             ("ACCEPTED", "A-3"), ("UNCLEAR", "A-1"), ("UNCLEAR", "A-1"), ("ACCEPTED", "A-1"),
             ("ACCEPTED", "A-3"), ("DENIED", "A-3"),
@@ -110,9 +111,9 @@ def test_changed_rows_amend_their_requests_and_only_absent_sections_are_missing(
             {"faculty_id": 1, "transaction_id": first[2]["transaction_id"], "program": "Chemistry", "group": "01",
              "rooms": ["A-1"], "imported": True, "released": False},
         ]  # fmt: skip
-    assert [event["type"] for event in writer.events_after(before)] == ["Corrected"]
+    assert [event["type"] for event in writer.events_after(before)] == ["ImportStarted", "Corrected"]
 
-    [added] = writer.send_list([row("Chemistry", "We 14-16")], "?keep=true", token=api.token("program:1/*"))["sections"]
+    [added] = writer.send_list([row("Chemistry", "We 14-16")], "?keep=true", token=program_token)["sections"]
     assert added["status"] == "ACCEPTED" and added["transaction_id"] != first[2]["transaction_id"]
 
 
@@ -201,8 +202,9 @@ def test_a_queued_import_sends_nothing_after_its_token_is_revoked(api, writer):
         call = Call(ApiContext(api.cluster.config, api.directory, follower), None, token)
         await SectionImport(call, writer.term, [Section(1, "Art", "Mo 8-10")], {1}, keeps=False, is_preview=False).run()
 
-    token, before = api.tokens.authenticate(writer.token), writer.last_seq()
+    token = api.tokens.authenticate(writer.token)
     api.tokens.revoke(token)
+    before = writer.last_seq()
     with pytest.raises(ApiError) as refused:
         asyncio.run(asyncio.wait_for(scenario(), WITHIN_S))
     assert (refused.value.problem.status, writer.last_seq()) == (401, before)
@@ -240,15 +242,23 @@ def test_missing_sections_are_released_only_on_request_and_never_those_booked_by
     rows = [row("Algebra", "Mo 8-10"), row("Biology", "Tu 8-10")]
     writer.send_list(rows)
     writer.request("by-hand")
+    program_token = api.token("program:1/*")
     before = writer.last_seq()
-    writer.send_list(rows[:1], "?release_missing=true", token=api.token("program:1/*"), status=403)
+    writer.send_list(rows[:1], "?release_missing=true", token=program_token, status=403)
     planned = writer.send_list(rows[:1], "?release_missing=true&plan=true")
     assert writer.send_list(rows[:1], "?list=other&release_missing=true&plan=true")["missing"] == []
     assert writer.last_seq() == before
     missing = writer.send_list(rows[:1], "?release_missing=true")["missing"]
     assert [(entry["imported"], entry["released"]) for entry in missing] == [(True, True), (False, False)]
-    assert (planned["missing"], [event["type"] for event in writer.events_after(before)]) == (missing, ["Released"])
+    assert planned["missing"] == missing
+    assert [event["type"] for event in writer.events_after(before)] == ["ImportStarted", "Released"]
     assert [section["change"] for section in writer.send_list(rows)["sections"]] == ["unchanged", "new"]
+
+
+def test_token_of_a_faculty_without_its_programs_imports_a_list_that_only_amends(api, writer):
+    writer.send_list([row("Algebra", "Mo 8-10")])
+    reply = writer.send_list([row("Algebra", "Mo 8-10", 50)], token=api.token("faculty:1"))
+    assert results(reply) == [("ACCEPTED", "A-3")]
 
 
 def test_faculty_sends_its_own_rows_of_a_class_that_belongs_to_another_faculty(api, writer):

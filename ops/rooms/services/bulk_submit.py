@@ -384,9 +384,12 @@ class BulkSubmission:
         """Submit requests in order."""
         if self._sender.client is None:
             self._send_through_faculties(unresolved, stops_on_signals)
-        elif not self._should_halt:
-            requests = [(request.faculty_id, self._request(request)) for request in unresolved]
-            send_in_order(self._sender.client, requests, AT_ONCE_MAX, self._record)
+            return
+        # The first request goes alone, so that its result can show an outdated plan before the others are in flight.
+        for batch in (unresolved[:1], unresolved[1:]):
+            if not self._should_halt:
+                requests = [(request.faculty_id, self._request(request)) for request in batch]
+                send_in_order(self._sender.client, requests, AT_ONCE_MAX, self._record)
 
     def _send_through_faculties(self, unresolved: Sequence[ImportedRequest], stops_on_signals: bool) -> None:
         """Submit requests to the faculty processes, sending each faculty's first one on its own."""
