@@ -49,7 +49,7 @@ def routes(config: ClusterConfig, follower: LogFollower, sender: CommandSender) 
         return page(
             request,
             "rooms/import_undo.html",
-            state=state,
+            stage=state,  # the layout has its own `state`
             term=imported.term,
             imported_us=history.ts_us(imported.first_seq),
             importer=person_in_words(history, imported.first_seq, translate),
