@@ -107,7 +107,11 @@ RENAMED: Final[dict[str, dict[str, str]]] = {
     },
     "ops.web.rooms.live.log_verification": {"Proof": "LogVerification", "Proofs": "LogVerifier"},
     "ops.web.rooms.pages.log": {"Moment": "RoomsAtEvent", "Told": "DescribedEvent"},
-    "ops.web.rooms.pages.requests": {"Arrow": "SequenceArrow", "Given": "RoomsInBuilding", "Row": "RequestListRow"},
+    "ops.web.rooms.pages.requests": {
+        "Arrow": "ops.web.rooms.pages.request_page:SequenceArrow",
+        "Given": "ops.web.rooms.views.request_meetings:RoomsInBuilding",
+        "Row": "RequestListRow",
+    },
     "ops.web.rooms.pages.rooms": {"Detail": "RoomDetail"},
     "ops.web.rooms.pages.system_status": {"Row": "ProcessRow"},
     "ops.web.rooms.pages.terms": {"List": "CatalogUpload", "Term": "TermRow"},
