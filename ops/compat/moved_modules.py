@@ -263,7 +263,7 @@ MOVED: Final = {
     "ops.web.rooms.correction_pages": "ops.web.rooms.pages.corrections",
     "ops.web.rooms.exports": "ops.web.rooms.views.downloads",
     "ops.web.rooms.follower": "ops.web.rooms.live.log_follower",
-    "ops.web.rooms.hours_pages": "ops.web.rooms.pages.edit_meeting_times",
+    "ops.web.rooms.hours_pages": "ops.web.rooms.pages.edit_booking",
     "ops.web.rooms.list_words": "ops.web.rooms.views.localization",
     "ops.web.rooms.listed": "ops.web.rooms.actions.imports",
     "ops.web.rooms.log_pages": "ops.web.rooms.pages.log",
