@@ -6,6 +6,7 @@ import re
 from functools import lru_cache
 from typing import Final
 
+from es.name_validation import clean_text
 from nodes.imports.calendar_names import all_languages, fold
 from projections.rooms.domain.name_matching import spelling
 
@@ -85,4 +86,4 @@ def _is_month(word: str, text: str) -> bool:
 
 def labels_in(text: str) -> list[str]:
     """Split a cell into labels (room features such as `projector`) at commas, semicolons, `|` and line breaks."""
-    return [label for part in _LABEL_SEPARATORS.split(text) if (label := " ".join(part.split()))]
+    return [label for part in _LABEL_SEPARATORS.split(text) if (label := " ".join(clean_text(part).split()))]

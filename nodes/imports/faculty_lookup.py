@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 from difflib import SequenceMatcher
 from typing import Final
 
-from es.name_validation import composed, is_name
+from es.name_validation import clean_text, is_name
 from nodes.imports.cells import labels_in
 from projections.rooms.domain.name_matching import spelling
 
@@ -63,7 +63,7 @@ class FacultyResolver:
         new: dict[str, str] = {}
         typos: dict[str, str] = {}
         for text in sorted(unknown_names, key=lambda text: -unknown_names[text]):
-            name, key = " ".join(composed(text).split()), _normalize(text)
+            name, key = " ".join(clean_text(text).split()), _normalize(text)
             if key in existing_names or key in new or not is_name(name) or not any(map(str.isalpha, name)):
                 continue
             known_names = {} if key in confirmed_keys or len(new) > _TYPO_CHECKS_MAX else existing_names | new

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from functools import cache, reduce
 from typing import Final, NamedTuple
 
-from es.name_validation import composed, name_fault
+from es.name_validation import clean_text, name_fault
 from nodes.imports.cells import labels_in, whole_number
 from nodes.imports.columns import (
     BUILDING,
@@ -172,7 +172,7 @@ class RequestRowParser:
     def _program(self, row: Row) -> str:
         """Return the name of a row's program, prefixed with its code."""
         parts = [self._table.cell(row, CODE), *(cell_at(row, index) for index in self._programs)]
-        return reduce(_join_name, map(composed, parts))
+        return reduce(_join_name, map(clean_text, parts))
 
     def parse(self, row: Row, problems: Diagnostics) -> ParsedRequestRow | None:
         """Parse a row into a request.
@@ -222,8 +222,8 @@ class RequestRowParser:
 
     def _parse_labels(self, row: Row) -> tuple[tuple[str, ...], tuple[str, ...]]:
         """Return a row's required features and its preferences."""
-        needs = *labels_in(composed(self._table.cell(row, NEEDS))), *self._table.labels(row)
-        return needs, tuple(labels_in(composed(self._table.cell(row, PREFERENCES))))
+        needs = *labels_in(self._table.cell(row, NEEDS)), *self._table.labels(row)
+        return needs, tuple(labels_in(self._table.cell(row, PREFERENCES)))
 
     def faculty_id(self, row: Row) -> int | None:
         """Return the id of a row's faculty, or None if it is unknown."""

@@ -8,7 +8,7 @@ from itertools import chain
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from es.name_validation import TEXT_CHARS_MAX, composed, is_name
+from es.name_validation import TEXT_CHARS_MAX, clean_text, is_name
 from nodes.imports.cells import is_placeholder, labels_in
 from nodes.imports.columns import BUILDING, FACULTY, KEPT_FOR, ROOM, ROOMS, SEATS, TYPE, Column, shortened
 from nodes.imports.faculty_lookup import FacultyResolver
@@ -166,8 +166,8 @@ class _RoomRowParser:
         The sheet name may replace a missing type or building column.
         """
         if self._table.column_index(field) is None and row.sheet is not None and _field_from_sheet(row.sheet) == field:
-            return composed(row.sheet)
-        return " ".join(composed(self._table.cell(row, field)).split())
+            return clean_text(row.sheet)
+        return " ".join(clean_text(self._table.cell(row, field)).split())
 
     def _kind(self, type_name: str, row: Row) -> str:
         if type_name in KINDS:
@@ -196,7 +196,7 @@ class _RoomRowParser:
 
         Other owners, such as departments, are ignored: they send no requests, so the room could never be allocated.
         """
-        text = composed(self._table.cell(row, KEPT_FOR) or self._table.cell(row, FACULTY))
+        text = clean_text(self._table.cell(row, KEPT_FOR) or self._table.cell(row, FACULTY))
         names = self._faculties.names
         if not names or is_placeholder(text):
             return ()

@@ -7,7 +7,7 @@ from itertools import chain, count
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from es.name_validation import composed
+from es.name_validation import clean_text
 from nodes.imports.ambiguous_columns import building_columns, descriptive_columns, possible_course_columns, room_columns
 from nodes.imports.cells import detect_conversion, means_no, words_in
 from nodes.imports.columns import DAYS, FACULTY, FROM, HOURS, IGNORED, SEATS, UNTIL, cell_at, shortened
@@ -100,7 +100,7 @@ def read_sections(
     sections, left_out = list[ImportedSection](), list[SkippedRow]()
     for rows in [(row,) for row in table_rows] if apart else _group_duplicates(table, table_rows, times_parser):
         row = rows[0]
-        times_text, group, problems = times_parser.typed(row), composed(table.cell(row, GROUP)), Diagnostics()
+        times_text, group, problems = times_parser.typed(row), clean_text(table.cell(row, GROUP)), Diagnostics()
         has_failed_times = not times_text and _has_failed_times(table, row)
         unreadable_time = "" if has_failed_times else _unreadable_time(table, times_parser, row)
         if not (times_text or has_failed_times or unreadable_time):

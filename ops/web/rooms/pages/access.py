@@ -17,7 +17,7 @@ from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from es.name_validation import composed, name_fault
+from es.name_validation import clean_text, composed, name_fault
 from nodes.config.cluster import HOST, ClusterConfig
 from nodes.keys.public_keys import KeysError
 from nodes.rooms import principals
@@ -114,7 +114,7 @@ def routes(config: ClusterConfig, history: RequestHistory) -> Sequence[BaseRoute
 
     def create_link(request: Request, form: FormData) -> Response:
         person, people, translate = _signed_in(request), site_of(request).people, texts_in(request)
-        name = composed(str(form.get("nombre", "")).strip())
+        name = clean_text(str(form.get("nombre", "")))
         role, faculty = str(form.get("rol", "")), str(form.get("facultad", ""))
         if role not in (OPERATOR, READER, COORDINATOR):
             raise HTTPException(400)

@@ -208,7 +208,7 @@ def _suitable_only(
 ) -> RoomMap:
     """Reduce a map to the rooms that the form's request could get, given its faculty, seats and features."""
     seats = int(values["puestos"] or 0) if _is_count(values["puestos"], SEATS_MAX) else SEATS_MAX + 1
-    requirements = Requirements(seats=seats, needs=tuple(labels_in(clean_text(values["necesita"]))))
+    requirements = Requirements(seats=seats, needs=tuple(labels_in(values["necesita"])))
     faculty_id = next((key for key in faculties if str(key) == values["facultad"]), next(iter(faculties), 0))
     catalog, cells = map_builder.catalog(room_map.term), {cell.room.id: cell for cell in room_map.cells}
     rooms = suitable_rooms(catalog, catalog.open_to(faculty_id), requirements)
@@ -272,8 +272,8 @@ def _request(
 ) -> ProgramRequest:
     requirements = _requested_times(values, time_input, calendar)._replace(
         seats=int(values["puestos"] or 0),
-        needs=tuple(labels_in(clean_text(values["necesita"]))),
-        wishes=tuple(labels_in(clean_text(values["prefiere"]))),
+        needs=tuple(labels_in(values["necesita"])),
+        wishes=tuple(labels_in(values["prefiere"])),
         group=clean_text(values["grupo"]),
         also=_further_names(values),
         details=_details(values),

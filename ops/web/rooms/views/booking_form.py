@@ -166,7 +166,7 @@ class BookingForm:
         return int(text)
 
     def _read_features(self) -> tuple[str, ...]:
-        features = tuple(labels_in(clean_text(self._values["necesita"])))
+        features = tuple(labels_in(self._values["necesita"]))
         if len(features) > LABELS_ASKED_MAX:
             raise InvalidField("necesita", self._translate("book.wrong.features", most=LABELS_ASKED_MAX))
         return features
