@@ -211,8 +211,39 @@ def test_section_that_lost_its_room_is_offered_other_times(site, book, term):
     assert page.count(".note.warning") == 0
 
 
+def test_today_moves_a_section_that_has_outgrown_its_room(site, book, browse, term):
+    book("Rival", "Tue 10-12", "--seats", 90, "--transaction-id", f"rival-{term}")
+    book("Algebra", "Tue 10-12", "--seats", 20, "--transaction-id", f"algebra-{term}")
+    site.run("request", "--change", f"algebra-{term}", "--seats", 50)
+    site.run("release", f"rival-{term}", "--faculty", 1, "--reason", "ended")
+    page = browse(f"/hoy?periodo={term}", language="en")
+    page.click(page.find("#over_capacity-action"))
+    apply(page)
+    assert page.text("h1") == f"Algebra in {term}-2"
+
+
+def test_history_shows_a_release_and_its_reinstatement(site, browse, term, import_list):
+    content = "Faculty,Course,Hours\n1,Algebra,Tu 10-12\n1,Biology,We 10-12\n"
+    import_list(content)
+    import_list(content.replace("1,Biology,We 10-12\n", ""), "--release-missing")
+    site.run("undo-import", "--term", term, "--yes")
+    page = browse(f"/solicitudes?periodo={term}", language="en")
+    page.click("Biology")
+    assert page.text("h1") == f"Biology in {term}-1"
+    reinstated, released, *_ = page.texts(".story li")
+    assert "reinstated" in reinstated and "cancelled the booking" in released
+    assert "(command line)" in reinstated
+
+
+def test_file_is_cleaned_like_a_form(browse, term, import_list):
+    heart = "\N{HEAVY BLACK HEART}"
+    import_list(f"Faculty,Course,Section,Hours\n1,Blood\u00a0drive {heart}\ufe0f,A\ufe0f,Tu 10-12\n")
+    assert browse(f"/solicitudes?periodo={term}").texts("#requests tbody a")[0] == f"Blood drive {heart} A"
+
+
 def test_every_change_to_a_cross_listed_class_names_its_sections(browse, term, import_list):
-    import_list("Faculty,Course,Students,Hours,Cross list\n1,ENG101,10,Fr 8-10,G17\n2,SCI101,10,Fr 8-10,G17\n")
+    content = "Faculty,Course,Students,Hours,Cross list\n1,ENG101,10,Fr 8-10,G17\n2,SCI101,10,Fr 8-10,G17\n"
+    import_list(content, "--cross-listed")
     page = browse(f"/solicitudes?periodo={term}", "faculty:1", language="en")
     page.click("ENG101")
     url = page.url
@@ -273,4 +304,4 @@ def test_pages_fit_a_phone_and_are_accessible(site, book, browse, term, check_lo
         ("booking-offers", denied.url),
         ("close-rooms", f"/aulas/corregir?periodo={term}&accion=cerrar&aula={term}-1"),
     ):
-        check_look(browse(url), name)
+        check_look(browse(url, language="es"), name)

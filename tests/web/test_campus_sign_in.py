@@ -168,7 +168,8 @@ def test_proxy_sign_in_also_signs_in_to_the_chat(visitor: Browser) -> None:
     ana.goto("/chat/luis@example.edu/")
     expect(ana.locator("#sign-in")).to_be_visible()
     eva = visit(visitor, f"https://{HOST}", "eva@example.edu")
-    eva.get_by_role("link", name="Mensajes").click()
+    expect(eva.get_by_role("link", name="Mensajes")).to_have_count(0)
+    eva.goto("/mensajes")
     expect(eva.locator("main")).to_contain_text("Todavía no tiene cuenta de mensajería")
 
 

@@ -99,9 +99,13 @@ class RequestLifecycle(NamedTuple):
         return display_name(self.program, self.fit)
 
     @property
+    def requirements(self) -> Requirements:
+        return self.fit or ANY
+
+    @property
     def names(self) -> tuple[str, ...]:
         """The display name, followed by the names of cross-listed sections."""
-        return self.called, *(self.fit or ANY).also
+        return self.called, *self.requirements.also
 
     @property
     def group(self) -> str:

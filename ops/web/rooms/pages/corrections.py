@@ -1,4 +1,4 @@
-"""/aulas/corregir: move, swap, close and reopen rooms by selecting them on the room map."""
+"""/aulas/corregir: the form that moves, swaps, closes and reopens rooms."""
 
 from __future__ import annotations
 

@@ -130,7 +130,9 @@ def _edited_values(form: FormData, shown: Mapping[str, str], current: Mapping[st
         text = clean_text(str(form[name])[:_VALUE_CHARS_MAX])
         if not text and name in (ENROLLMENT, TIMES):  # these two cannot be removed
             continue
-        if text not in (clean_text(shown.get(name, "")), clean_text(current[name])):
+        # A link that repeats the enrollment asks for a room of that size. Only the form sends `visto`.
+        is_resent = name == ENROLLMENT and "visto" not in form
+        if is_resent or text not in (clean_text(shown.get(name, "")), clean_text(current[name])):
             edited[name] = text
     return edited
 

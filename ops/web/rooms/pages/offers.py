@@ -25,7 +25,6 @@ from ops.web.server import page, site_of, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import ACCEPTED, DENIED
 from projections.rooms.domain.origin import Origin
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.explanations import reason_of
 from projections.rooms.queries.requests import RequestLifecycle
@@ -72,7 +71,7 @@ def _request(
     denied: RequestLifecycle, remedy: Remedy, calendar: TermCalendar | None, transaction_id: str
 ) -> ProgramRequest:
     """Return the request for a denied section's remaining meetings, changed as the remedy says."""
-    requirements = remedy.applied_to(remaining_request(denied.fit or ANY, calendar, today()))._replace(schedule=())
+    requirements = remedy.applied_to(remaining_request(denied.requirements, calendar, today()))._replace(schedule=())
     if requirements.dates:  # the servers derive the hours and weeks of a list of dates
         requirements = requirements._replace(hours=(), weeks=0)
     if origin := Origin.from_stored(requirements.origin):

@@ -31,7 +31,6 @@ from ops.web.rooms.views.selected_meeting import SelectedMeeting, requested_life
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.domain.meeting_times import in_weeks
-from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import CONFIRMED, DENIED, EXPIRED, HELD, REJECTED, RELEASED, RequestHistory
 from projections.rooms.queries.explanations import reason_of
 from projections.rooms.queries.request_schedules import Schedule, past_placements_of, schedule_of
@@ -61,7 +60,7 @@ def routes(follower: LogFollower) -> Sequence[BaseRoute]:
 
     async def show(request: Request) -> Response:
         lifecycle, person, translate = requested_lifecycle(request, follower), person_of(request), texts_in(request)
-        number, requirements = lifecycle.number, lifecycle.fit or ANY
+        number, requirements = lifecycle.number, lifecycle.requirements
         selected = selected_meeting(request, follower, lifecycle)
         named_meeting = selected if request.url.path == MEETING_PATH else None
         schedule, upcoming_schedule = schedule_of(history, number), schedule_of(history, number, today=today())
@@ -172,7 +171,7 @@ def _headline(
         room_ids = [room.id for room in selected.rooms]
         rooms = named_rooms(room_ids, translate)
         return translate("request.named_headlines.confirmed", rooms=rooms or shortened(room_ids), **values)
-    if (lifecycle.fit or ANY).is_cancelled:
+    if lifecycle.requirements.is_cancelled:
         return translate("meeting.cancelled_headline", **values)
     lost_its_rooms = lifecycle.result == CONFIRMED and schedule.unplaced is not None and not lifecycle.rooms
     if lost_its_rooms or (lifecycle.result == DENIED and lifecycle.asked_classrooms + lifecycle.asked_labs == 1):

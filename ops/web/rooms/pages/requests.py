@@ -24,16 +24,8 @@ from ops.web.rooms.views.faculty_order import ordered_faculties
 from ops.web.rooms.views.room_map import RoomMapBuilder
 from ops.web.server import page, texts_in
 from ops.web.sessions import person_of
-from projections.rooms.history.store import (
-    CONFIRMED,
-    DENIED,
-    HELD,
-    RESULTS,
-    RequestHistory,
-)
-from projections.rooms.queries.request_schedules import (
-    schedule_of,
-)
+from projections.rooms.history.store import CONFIRMED, DENIED, HELD, RESULTS, RequestHistory
+from projections.rooms.queries.request_schedules import schedule_of
 from projections.rooms.queries.requests import RequestLifecycle
 
 PATH: Final = "/solicitudes"

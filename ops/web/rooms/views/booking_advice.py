@@ -19,7 +19,7 @@ from projections.rooms.domain.catalog import Catalog
 from projections.rooms.domain.meeting_times import hour_texts, week_texts, without_weeks
 from projections.rooms.domain.origin import digest
 from projections.rooms.domain.requested_dates import seats_during
-from projections.rooms.domain.requirements import ANY, dated_span_text
+from projections.rooms.domain.requirements import dated_span_text
 from projections.rooms.history.store import CONFIRMED
 from projections.rooms.queries.request_schedules import Schedule
 from projections.rooms.queries.requests import RequestLifecycle
@@ -47,7 +47,7 @@ def offers(
     for remedy in remedies:
         text = remedy_in_words(remedy, translate)
         if remedy.kind == RemedyKind.MOVE_OTHER:
-            when = hours_in_words((lifecycle.fit or ANY).hours, translate)
+            when = hours_in_words(lifecycle.requirements.hours, translate)
             fields = {"accion": MOVE, "aula": remedy.rooms[0], "destino": remedy.to, "cuando": when}
             url = url_with("/aulas/corregir", {"periodo": lifecycle.term} | fields)
             yield Offer(text, translate("correct.mover"), url=url if operator_of(person) else "")
@@ -74,7 +74,7 @@ def problems(
         if calendar is not None:
             times = times & calendar.days(today()) or times
         seats = catalog.rooms[catalog.ids.index(room_id)].seats
-        students = seats_during(lifecycle.fit or ANY, times, calendar)
+        students = seats_during(lifecycle.requirements, times, calendar)
         if times and 0 < seats < students:
             yield translate("placements.over_capacity", room=room_id, seats=seats, students=students)
 
@@ -85,7 +85,7 @@ def prefilled_form_url(lifecycle: RequestLifecycle) -> str:
         "facultad": lifecycle.faculty_id, "programa": lifecycle.program, "salones": lifecycle.asked_classrooms,
         "laboratorios": lifecycle.asked_labs, "periodo": lifecycle.term, "menos": "1" if lifecycle.partial else "",
     }  # fmt: skip
-    requirements = lifecycle.fit or ANY
+    requirements = lifecycle.requirements
     seats, needs, wishes, hours, group, weeks, *_ = requirements
     params |= {"puestos": seats or "", "necesita": ", ".join(needs), "prefiere": ", ".join(wishes)}
     params |= {"cuando": ", ".join(hour_texts(hours)), "semanas": ", ".join(week_texts(weeks)), "grupo": group}

@@ -32,7 +32,7 @@ def history_of(history: RequestHistory, lifecycle: RequestLifecycle, translate: 
     number, entries = lifecycle.number, {}
     for seq, group in groupby(steps(history, lifecycle, translate, for_registrar=True), key=lambda step: step.seq):
         entries[seq] = HistoryEntry(seq, history.ts_us(seq), [step.sentence for step in group])
-    if lifecycle.fit and lifecycle.fit.origin:
+    if lifecycle.requirements.origin:
         entries[number] = entries[number]._replace(notes=[translate("request.imported")])
     # A correction is described by its effect, in the same words as in its preview.
     for revision in revisions_of(history, number):
