@@ -61,7 +61,7 @@ class RequestImport:
         return sum(request.transaction_id in self.room_choices for request in self.requests)
 
     def with_named_rooms(self) -> RequestImport:
-        """Return the import with the rooms that the rows name as first preference.
+        """Return the import in which the sections keep the rooms that their rows name, or prefer them if several.
 
         Transaction ids stay the same, except that a section that meets in several rooms becomes one request for each.
         """
@@ -78,7 +78,7 @@ class RequestImport:
         def preferring(request: ImportedRequest) -> ImportedRequest:
             if rooms := self.room_choices.get(request.transaction_id):
                 return with_first_preference(request, rooms)._replace(
-                    stated=(request.stated or frozenset()) | {"wishes"}
+                    stated=(request.stated or frozenset()) | {"wishes"}, keeps_room=bool(request.room)
                 )
             return request
 
@@ -102,6 +102,11 @@ class RequestImport:
             self, requests=list(requests), typed=typed_times, source_rows=rows, combined=[*self.combined, *groups],
             combinable=[group for group in self.combinable if group.members[0].transaction_id not in group_of],
         )  # fmt: skip
+
+
+def with_named_room(request: ImportedRequest, rooms: Sequence[str]) -> ImportedRequest:
+    """Record the room that a section's rows name, if they name one and it needs one."""
+    return request._replace(room=rooms[0] if len(rooms) == sum(request.room_counts) == 1 else "")
 
 
 def with_first_preference(request: ImportedRequest, rooms: Sequence[str]) -> ImportedRequest:

@@ -30,7 +30,7 @@ from nodes.imports.released_ids import rows_as_released, with_released_ids
 from nodes.imports.request_builder import RequestBuilder
 from nodes.imports.request_import import CrossListing as CrossListing
 from nodes.imports.request_import import RequestImport as RequestImport
-from nodes.imports.request_import import with_first_preference
+from nodes.imports.request_import import with_first_preference, with_named_room
 from nodes.imports.request_rows import REQUEST_COLUMNS as REQUEST_COLUMNS
 from nodes.imports.request_rows import WEEKDAYS, WEEKS, ParsedRequestRow, RequestRowParser
 from nodes.imports.request_table import find_request_table
@@ -129,6 +129,7 @@ def _read(
             typed_times[request.transaction_id] = record.typed
             if rooms := builder.named_rooms(record.rows):
                 room_choices[request.transaction_id] = rooms
+                request = with_named_room(request, rooms)
             if rooms := builder.preferred_rooms(record.rows):
                 request = with_first_preference(request, rooms)
         requests.append(with_preferred_rooms(request, positions, previous_rooms) if previous_rooms else request)
@@ -257,12 +258,12 @@ def _with_cross_listings(
         members = [result.requests[index] for index in group.members]
         students = sum(builder.enrollments.students(sections[index].rows) for index in group.members)
         request = combined_request(members, students, group.capacity, builder.ids)
-        combinable.append(CrossListing(members, request))
+        rooms = tuple(dict.fromkeys(room for member in members for room in room_choices.get(member.transaction_id, ())))
+        combinable.append(CrossListing(members, with_named_room(request, rooms)))
         if names_of(request.program, request.fit) & already_combined:
             combined.append(combinable[-1])
-        rooms = dict.fromkeys(room for member in members for room in room_choices.get(member.transaction_id, ()))
         if rooms:
-            room_choices[request.transaction_id] = tuple(rooms)
+            room_choices[request.transaction_id] = rooms
     return replace(result, combinable=combinable, room_choices=room_choices).with_combined(combined)
 
 

@@ -41,6 +41,7 @@ from projections.rooms.domain.meeting_times import hours_in_short, in_weeks, wee
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.preview_results import ListPreview
+from projections.rooms.planning.row_changes import ROOM
 
 LANGUAGE: Final = "en"
 
@@ -78,12 +79,17 @@ def print_difference(report: ImportReport, preview: ListPreview) -> None:
     """Print the counts, and then each row that changes a booking, conflicts with one or has left the list."""
     translate, rows = texts_of(LANGUAGE), report.by_kind
     echo(", ".join(translate(f"imports.counts.{kind}", count=number) for kind, number in report.counts.items()))
+    if displaced := report.displaced:
+        echo(f"\n{translate('imports.headings.displaced', count=len(displaced))}:")
+        for row in displaced:
+            new_room = shortened(row.rooms) or "no room"
+            echo(printable(f"  line {row.line}: {row.name}: {row.room_problem}; gets {new_room}"))
     for kind in (RowKind.CONFLICTING, RowKind.CHANGED, RowKind.MISSING):
         if rows[kind]:
             echo(f"\n{_heading(kind, preview)}:")
         for row in rows[kind]:
             _print_change(row, preview)
-    if rows[RowKind.CONFLICTING] or rows[RowKind.CHANGED] or rows[RowKind.MISSING]:
+    if displaced or rows[RowKind.CONFLICTING] or rows[RowKind.CHANGED] or rows[RowKind.MISSING]:
         click.echo()
 
 
@@ -101,12 +107,14 @@ def _print_change(row: RowResult, preview: ListPreview) -> None:
     parts = [f"{change.label} {change.before} → {change.after}" for change in row.changes]
     if row.kind == RowKind.MISSING:
         parts = [_description(row, preview.calendar), shortened(row.former_rooms) or "no room"]
+    elif any(change.field == ROOM and change.after in row.rooms for change in row.changes):
+        pass  # the change already names both rooms
     elif set(row.rooms) != set(row.former_rooms):
         parts.append(f"room {shortened(row.former_rooms) or 'none'} → {shortened(row.rooms) or 'none'}")
     elif row.rooms and row.kind == RowKind.CHANGED:
         parts.append(f"keeps {shortened(row.rooms)}")
     echo(printable(f"  {f'line {row.line}: ' if row.line else ''}{row.name}: {'; '.join(parts)}".removesuffix(": ")))
-    for text in filter(None, (row.reason, *row.notes)):
+    for text in filter(None, (row.reason, *row.meetings, *row.notes)):
         echo(printable(f"    {text}"))
 
 
@@ -178,9 +186,7 @@ def print_offers(parsed_file: RequestImport, *, offers_rooms: bool) -> None:
     """Print the cross-listed sections that are combined, and offer to combine others and to keep the file's rooms."""
     translate = texts_of(LANGUAGE)
     if offers_rooms and parsed_file.named_rooms:
-        echo(
-            f"The file names a room for {count(parsed_file.named_rooms, 'section')}; --keep-rooms prefers those rooms."
-        )
+        echo(f"The file names a room for {count(parsed_file.named_rooms, 'section')}; --keep-rooms keeps those rooms.")
     if groups := parsed_file.combinable:
         sections, example = sum(len(group.members) for group in groups), cross_listing_in_words(groups[0], translate)
         echo(f"{sections} sections appear to be taught together, such as {printable(example)}.")
@@ -240,7 +246,7 @@ def print_json_results(report: ImportReport, receipts: Mapping[str, Receipt]) ->
             {
                 "line": row.line, "faculty_id": row.request.faculty_id, **fields_of(response), "change": row.kind,
                 "rooms": list(row.rooms), "changes": [change.fields() for change in row.changes],
-                "notes": list(row.notes),
+                "notes": list(filter(None, (row.room_problem, *row.notes))), "meetings": list(row.meetings),
             }
         )  # fmt: skip
 

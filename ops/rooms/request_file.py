@@ -262,7 +262,7 @@ def _send_all(terminal: _Terminal, preview: ListPreview | None, output: str) -> 
     parsed_file, start_s = terminal.parsed_file, time.monotonic()
     submission: BulkSubmission = BulkSubmission(
         parsed_file.requests, terminal.target, preview, operator=OPERATOR,
-        pauses_on_mismatch=not terminal.yes or bool(preview and preview.plan),
+        pauses_on_mismatch=not terminal.yes or bool(preview and (preview.plan or preview.planned_rooms)),
         progress=lambda sent_count: terminal.line.show(f"Sent {sent_count} of {submission.total}"),
     )  # fmt: skip
     send_import(submission, terminal, is_unattended=terminal.yes)
@@ -317,7 +317,7 @@ def _print_preview(
         if parsed_file.has_hours:
             print_plan(report, preview)
     print_combined(report.newly_combined)
-    print_offers(parsed_file, offers_rooms=not keeps_rooms and bool(report.by_kind[RowKind.NEW]))
+    print_offers(parsed_file, offers_rooms=not keeps_rooms and report.offers_rooms)
     print_columns(parsed_file.columns)
     if parsed_file.left_out:
         echo(f"{count(len(parsed_file.left_out), 'row')} left out:")

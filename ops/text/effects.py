@@ -42,6 +42,11 @@ def schedule_changes_in_words(effect: BookingEffect, translate: Translations) ->
     """Yield the phrases for changed values, and for the meetings that are removed or added."""
     yield from enrollment_in_words(effect.old_requirements, effect.requirements, translate)
     yield from details_in_words(effect.old_requirements, effect.requirements, translate)
+    yield from meeting_changes_in_words(effect, translate)
+
+
+def meeting_changes_in_words(effect: BookingEffect, translate: Translations) -> Iterator[str]:
+    """Yield the phrases for the meetings that are removed or added, and for what happens to their exceptions."""
     yield from _meetings_in_words("removed", effect.removed, translate)
     yield from _meetings_in_words("added", effect.added, translate)
     yield from exceptions_in_words(effect, translate)

@@ -9,7 +9,7 @@ from ops.text.dates import date_in_words, requested_in_words
 from ops.text.meeting_times import days_in_words, listed
 from ops.text.translations import Translations
 from projections.rooms.domain.meeting_times import weeks_in
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.planner import Cause, Plan, Unassigned
 from projections.rooms.planning.preview import ListPreview, PreviewRow
@@ -24,7 +24,7 @@ class FullSlotText(NamedTuple):
 
 def section_name(program: str, requirements: Requirements | None) -> str:
     """Return a course's name, followed by the section if there is one, and by any cross-listed sections."""
-    return " / ".join((f"{program} {(requirements or ANY).group}".rstrip(), *(requirements or ANY).also))
+    return " / ".join((display_name(program, requirements), *(requirements or ANY).also))
 
 
 def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
@@ -37,6 +37,8 @@ def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
 
 def first_day_in_words(preview: ListPreview, translate: Translations) -> str:
     """Say from which day an import applies, or return "" if it applies to the whole term."""
+    if preview.is_term_over:
+        return translate("plan.term_over")
     return (
         ""
         if preview.first_day is None

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
 from nodes.imports.requests import CrossListing
 from nodes.rooms.wire.schema import Res
 from ops.text.dates import requested_in_words
+from ops.text.effects import meeting_changes_in_words, move_in_words
 from ops.text.import_plans import section_name
 from ops.text.refusals import ENGLISH, in_words
 from ops.text.requests import rooms_in_words
@@ -17,7 +18,7 @@ from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.plan_types import Unassigned
 from projections.rooms.planning.preview_results import PreviewRow
-from projections.rooms.planning.row_changes import DETAILS, ROOMS, TIMES, FieldChange
+from projections.rooms.planning.row_changes import DETAILS, NEEDS, ROOMS, TIMES, FieldChange
 from projections.rooms.planning.term_bookings import SupersededAllocation
 
 
@@ -59,6 +60,14 @@ def allocations_in_words(
     )
 
 
+def meetings_in_words(row: PreviewRow, translate: Translations) -> Iterator[str]:
+    """Yield a phrase for each group of meetings that a changed row removes, adds or moves to another room."""
+    for effect in row.effects:
+        if effect.calendar is not None:
+            yield from meeting_changes_in_words(effect, translate)
+            yield from (move_in_words(move, translate) for move in effect.moved if move.to)
+
+
 def reason_in_words(
     row: PreviewRow, result: Result | Res | None, shortage: Unassigned | None, calendar: TermCalendar | None,
     translate: Translations,
@@ -66,7 +75,7 @@ def reason_in_words(
     """Say why a row has no room, or is not applied."""
     bookings = allocations_in_words(row.former, calendar, translate)
     if row.conflict is not None:
-        return translate(f"imports.conflicts.{row.conflict}", bookings=bookings)
+        return translate(f"imports.conflicts.{row.conflict}", bookings=bookings, room=row.wish.room)
     if row.is_released or result is None or result.status == ACCEPTED:
         return translate("imports.reasons.released")
     cause = _cause_in_words(row, result, shortage, translate)
@@ -78,6 +87,8 @@ def _cause_in_words(row: PreviewRow, result: Result | Res, shortage: Unassigned 
         code = result.code if result.code in translate.table("imports.codes") else "other"
         fallback = translate(f"imports.codes.{code}", reason=result.reason or result.status)
         return str(in_words(result.reason, translate)) or fallback
+    if row.is_refused and row.original and any(change.field == NEEDS and change.after for change in row.changes):
+        return translate("imports.reasons.no_features")
     if row.is_refused:
         return translate("imports.reasons.no_room" if row.original else "imports.reasons.no_second_room")
     if shortage is not None:

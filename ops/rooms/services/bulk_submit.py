@@ -40,7 +40,7 @@ from projections.rooms.directory.commands import INVALID_GRANT, SUPERSEDED
 from projections.rooms.directory.events import ImportStarted
 from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.requirements import ANY
-from projections.rooms.planning.dry_run import as_sent
+from projections.rooms.planning.dry_run import NO_CORRECTION, as_sent
 from projections.rooms.planning.preview import (
     ImportedRequest,
     ImportOptions,
@@ -171,7 +171,9 @@ class BulkSubmission:
         self.previewed_results = {row.wish.transaction_id: row.result for row in preview.rows}
         self._moves, self._moves_id = preview.moves, str(uuid4())
         self._originals = {row.wish.transaction_id: row.original for row in preview.rows if row.original}
-        self._amendments = {str(uuid4()): tuple(batch) for batch in preview.amendments}
+        amendments = [NO_CORRECTION._replace(amendments=tuple(batch)) for batch in preview.amendments]
+        self._amendments = _with_ids([*amendments, *preview.room_changes])
+        self._exceptions = {index: _with_ids(rows[index].exceptions) for index, _ in preview.replacements}
         self._replacements = deque(preview.replacements)
 
     @property
@@ -247,7 +249,7 @@ class BulkSubmission:
         self._unanswered_count, self.is_halted, self.moves_refused = 0, False, None
         self.mismatches.clear()
         self._require_keys()
-        if not (self._withdraw() and self._amend() and self._replace_allocations(stops_on_signals)):
+        if not (self._withdraw() and self._amend(self._amendments) and self._replace_allocations(stops_on_signals)):
             self.is_halted = True
             return
         is_stalled = False
@@ -312,18 +314,20 @@ class BulkSubmission:
                 self.withdrawn.add(self._withdrawals.popleft().transaction_id)
         return True
 
-    def _amend(self) -> bool:
-        """Send the remaining amendments, and return whether all were applied."""
+    def _amend(self, corrections: deque[CorrectPlacements]) -> bool:
+        """Send corrections, removing each once it is applied. Return whether all were applied."""
         with context() as sockets:
-            for correction_id, batch in list(self._amendments.items()):
-                principal, term = self._principal_for(batch[0].faculty_id), self._target.term
-                command = CorrectPlacements(correction_id, term, str(principal), ROW_CHANGED, amendments=batch)
-                command = command._replace(since=self._first_day)
+            while corrections:
+                batch = corrections[0].amendments
+                principal = self._principal_for(batch[0].faculty_id)
+                command = corrections[0]._replace(
+                    term=self._target.term, actor=str(principal), reason=ROW_CHANGED, since=self._first_day
+                )
                 answer = self._ask_primary(correction_request(command), principal, sockets)
                 if isinstance(answer, Res):
                     self.moves_refused = answer.reason or answer.status
                     return False
-                del self._amendments[correction_id]
+                corrections.popleft()
                 if isinstance(answer, TermChangeReply) and answer.receipt is not None:
                     self.amendment_seqs.append(answer.receipt.seq)
                 self.amended.update(amendment.transaction_id for amendment in batch)
@@ -337,6 +341,9 @@ class BulkSubmission:
             requests = [] if rows[index].seq else [rows[index].wish]
             self._send(self._unresolved(requests), stops_on_signals)
             if self._unresolved(requests):
+                return False
+            is_accepted = all(self.results[request.transaction_id].status == ACCEPTED for request in requests)
+            if is_accepted and not self._amend(self._exceptions[index]):
                 return False
             for allocation in replaced_allocations:
                 successors = [
@@ -474,6 +481,10 @@ class BulkSubmission:
                 PreviewMismatch(request, previewed_result, response, self._planned_rooms.get(response.transaction_id))
             )
         return not self._should_halt
+
+
+def _with_ids(corrections: Iterable[CorrectPlacements]) -> deque[CorrectPlacements]:
+    return deque(correction._replace(transaction_id=str(uuid4())) for correction in corrections)
 
 
 def _require_accepted_import(answer: RegistrarAnswer) -> None:

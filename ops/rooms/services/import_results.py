@@ -18,7 +18,7 @@ from ops.text.diagnostics import diagnostics_in_words
 from ops.text.import_plans import other_times_in_words, section_name
 from ops.text.meeting_times import listed
 from ops.text.refusals import ENGLISH
-from ops.text.row_changes import ValueChange, allocations_in_words, change_in_words, reason_in_words
+from ops.text.row_changes import ValueChange, allocations_in_words, change_in_words, meetings_in_words, reason_in_words
 from ops.text.translations import Translations
 from projections.rooms.commands import ACCEPTED, CANCELED, DENIED, Result
 from projections.rooms.domain.meeting_times import Hours
@@ -56,6 +56,8 @@ class RowResult(NamedTuple):
     - `result`: the servers' reply, or the previewed one
     - `is_repeated`: an earlier import already had this result
     - `times`: the meetings that are booked, if it is accepted
+    - `meetings`: for a changed row, the meetings that change, in words
+    - `room_problem`: for a new row that is to keep the room that it names, why it does not
     """
 
     kind: RowKind
@@ -73,6 +75,8 @@ class RowResult(NamedTuple):
     result: Result | Res | None = None
     is_repeated: bool = False
     times: Hours = ()
+    meetings: Sequence[str] = ()
+    room_problem: str = ""
 
 
 class ImportReport:
@@ -114,6 +118,22 @@ class ImportReport:
         return {kind: len(rows) for kind, rows in self.by_kind.items()}
 
     @property
+    def displaced(self) -> Sequence[RowResult]:
+        """The new rows that do not keep the rooms that they name."""
+        return [row for row in self.rows if row.room_problem]
+
+    @property
+    def offers_rooms(self) -> bool:
+        """Whether keeping the file's rooms would make a difference."""
+        if self._preview is not None and any(row.has_other_room for row in self._preview.rows):
+            return True
+        rows = zip(self._parsed_file.requests, self.rows, strict=True)
+        return any(
+            row.kind == RowKind.NEW and request.transaction_id in self._parsed_file.room_choices
+            for request, row in rows
+        )
+
+    @property
     def newly_combined(self) -> Sequence[CrossListing]:
         """The cross-listed classes that the import requests or changes."""
         rows = zip(self._parsed_file.requests, self.rows, strict=True)
@@ -151,7 +171,17 @@ class ImportReport:
             changes, reason_in_words(latest, result, shortage, self.calendar, self._translate) if has_problem else "",
             list(self._notes(first, latest, status)), other_times_in_words(shortage, self._translate, self.calendar),
             result, first.is_known and not first.former, self._times(latest, result) if status == ACCEPTED else (),
+            list(meetings_in_words(first, self._translate)) if not latest.is_refused else (),
+            self._room_problem(first, rooms) if status != PENDING else "",
         )  # fmt: skip
+
+    def _room_problem(self, row: PreviewRow, rooms: Sequence[str]) -> str:
+        request = row.wish
+        if not request.keeps_room or request.room in rooms or row.is_known or row.former or row.conflict:
+            return ""
+        return self._translate(
+            "imports.room_unsuitable" if row.is_room_unsuitable else "imports.room_taken", room=request.room
+        )
 
     def _times(self, row: PreviewRow, result: Result | Res | None) -> Hours:
         """Return a row's booked meetings. A reply repeats those that its request first had."""
@@ -190,6 +220,8 @@ class ImportReport:
             yield translate("imports.notes.gone", label=label)
         if first.has_other_features:
             yield translate("imports.notes.other_features")
+        if first.has_other_room:
+            yield translate("imports.notes.other_room", room=request.room)
         if DATES in first.postponed:
             yield translate("imports.notes.rounded_dates")
         if any(field.startswith(DETAILS) for field in first.postponed):
@@ -208,7 +240,7 @@ class ImportReport:
             yield translate("imports.notes.added", bookings=allocations_in_words(first.former, calendar, translate))
         elif first.is_amended and not first.changes:
             yield translate("imports.notes.caught_up")
-        if first.original and first.changes and (others := set(first.original.names) - set(request.names)):
+        if first.original and first.changes and (others := self._classmates(first.original, request)):
             yield translate("imports.notes.shared", names=listed(sorted(others), translate))
         if first.alike:
             yield translate("imports.notes.alike", program=request.program, others=", ".join(first.alike))
@@ -218,6 +250,10 @@ class ImportReport:
             and (note := self._submission.ignored_notes.get(request.transaction_id))
         ):
             yield note if translate.language == ENGLISH else translate("plan.older")
+
+    def _classmates(self, original: ImportedRequest, request: ImportedRequest) -> set[str]:
+        """Return the other sections of a row's cross-listed class. A row with all its names may have a new one."""
+        return set(original.names) - set(request.names) if len(original.names) > len(request.names) else set()
 
     def _missing(self, booking: UnpairedBooking) -> RowResult:
         assert self._preview is not None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from itertools import pairwise
 from typing import Final
 
 from es.replication.events import EpochStarted, InSyncChanged
@@ -10,11 +11,12 @@ from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import TermDetails
 from nodes.rooms.catalog_file import configured_calendars, configured_catalog
 from nodes.rooms.wire.messages import Receipt
+from nodes.rooms.wire.schema import ProgramRequest
 from ops.terminal.time_zone import configured_zone
-from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, ROW_CHANGED, ROW_MISSING
+from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
 from projections.rooms.domain.origin import Origin
-from projections.rooms.domain.requirements import ANY, Requirements, section_name
-from projections.rooms.history.store import CONFIRMED, NOTE, RELEASED, RESULTS, RequestHistory
+from projections.rooms.domain.requirements import ANY, NamedTexts, Requirements, section_name
+from projections.rooms.history.store import CONFIRMED, DENIED, NOTE, RELEASED, RESULTS, RequestHistory
 from projections.rooms.planning.preview_results import ListPreview
 from projections.rooms.planning.row_dates import is_event
 from projections.rooms.planning.term_bookings import ImportHistory
@@ -30,30 +32,77 @@ def term_details(history: RequestHistory | None, config: ClusterConfig, term: st
         return TermDetails(
             configured_calendars(config).get(term), configured_catalog(config), time_zone=configured_zone()
         )
-    cross_listed = {
-        name for row in open_denials(history, term) if (names := names_of_row(history, row))[1:] for name in names
-    }
-    series_counts = Counter[tuple[str, int, str, bool]]()
-    for row in range(history.rows_until(history.terms[term].opened_seq), len(history.result)):
+    cross_listed, series_counts = set[str](), Counter[tuple[str, int, str, bool]]()
+    for row, origin in _current_requests(history, term).items():
         parameters = history.wish_of(row)
-        if history.result[row] == _CONFIRMED and parameters.term == term and (requirements := parameters.fit):
-            names = section_name(history.program_of(row), requirements.group), *requirements.also
-            if names[1:]:
-                cross_listed.update(names)
-            if not is_event(requirements) and (origin := Origin.from_stored(requirements.origin)):
-                # A section's lab, or its tutorial in another list, is no part of the same classes.
-                owner = history.asker_of(row).faculty_id, origin.list_name, parameters.classrooms > 0
-                series_counts.update((name, *owner) for name in names)
+        requirements = parameters.fit or ANY
+        name = (origin and origin.name) or section_name(history.program_of(row), requirements.group)
+        names = name, *requirements.also
+        if names[1:]:
+            cross_listed.update(names)
+        if origin and not is_event(requirements):
+            # A section's lab, or its tutorial in another list, is no part of the same classes.
+            owner = history.asker_of(row).faculty_id, origin.list_name, parameters.classrooms > 0
+            series_counts.update((name, *owner) for name in names)
     divided = frozenset(name for (name, *_), count in series_counts.items() if count > 1)
     calendar, catalog = history.terms[term].calendar_at(history.seq), history.terms[term].catalog
     return TermDetails(calendar, catalog, frozenset(cross_listed), configured_zone(), divided)
 
 
+def _current_requests(history: RequestHistory, term: str) -> dict[int, Origin | None]:
+    """Return the requests that a row may stand for, with their origins. They include those that were ended by hand."""
+    denials, origins = set(open_denials(history, term)), {}
+    for row in range(history.rows_until(history.terms[term].opened_seq), len(history.result)):
+        parameters = history.wish_of(row)
+        if parameters.term != term or parameters.fit is None:
+            continue
+        is_ended_by_hand = _ending_reason(history, row) not in (None, *_IMPORT_REASONS)
+        if history.result[row] == _CONFIRMED or row in denials or is_ended_by_hand:
+            origins[row] = Origin.from_stored(parameters.fit.origin)
+    replaced = {seq for origin in origins.values() if origin for seq in origin.replaces}
+    return {
+        row: origin
+        for row, origin in origins.items()
+        if history.result[row] == _CONFIRMED or history.answered[row] not in replaced
+    }
+
+
+def _ending_reason(history: RequestHistory, row: int) -> str | None:
+    """Return why a request was released or its denial dismissed, or None if neither happened."""
+    if history.result[row] == _RELEASED:
+        return history.release(row).reason
+    return _reason(history, history.dismissed[row]) if row in history.dismissed else None
+
+
+def origin_for_retry(history: RequestHistory, number: int, faculty_id: int, request: ProgramRequest) -> NamedTexts:
+    """Return the origin with which a request made by hand takes the place of the denied row `number`.
+
+    It is empty if the request is for another section, or if the row has left its list or has a booking by now.
+    """
+    denial, requirements = history.row_of(number), request.fit or ANY
+    if denial is None or history.result_of(denial) != DENIED or not requirements.hours:
+        return ()
+    section = request.term, faculty_id, (section_name(request.program, requirements.group), *requirements.also)
+    origin, attempts = None, list[int]()
+    for row in range(denial, len(history.result)):  # later imports and attempts have replaced the denial
+        if (history.term_of(row), history.asker_of(row).faculty_id, names_of_row(history, row)) != section:
+            continue
+        parameters = history.wish_at(row, 0)
+        own = Origin.from_stored((parameters.fit or ANY).origin)
+        if own is None or (row != denial and set(own.replaces).isdisjoint(attempts)):
+            continue
+        if history.result_of(row) == CONFIRMED or _ending_reason(history, row) in _IMPORT_REASONS:
+            return ()
+        origin = own._replace(room_counts=own.room_counts or (parameters.classrooms, parameters.labs))
+        attempts.append(history.answered[row])
+    return () if origin is None else origin._replace(replaces=tuple(sorted({*origin.replaces, *attempts}))).stored()
+
+
 def import_history(history: RequestHistory | None, term: str) -> ImportHistory:
-    """Return which of a term's requests an import withdrew or amended, and which were dismissed by hand."""
+    """Return which of a term's requests an import withdrew or amended, and which were dismissed or moved by hand."""
     if history is None or term not in history.terms:
         return ImportHistory(amended={})
-    withdrawn, dismissed, amended = set[int](), set[int](), {}
+    withdrawn, dismissed, moved, amended = set[int](), set[int](), set[int](), {}
     for row in range(history.rows_until(history.terms[term].opened_seq), len(history.result)):
         if history.result[row] == _RELEASED and history.release(row).reason in _IMPORT_REASONS:
             withdrawn.add(history.answered[row])
@@ -64,7 +113,18 @@ def import_history(history: RequestHistory | None, term: str) -> ImportHistory:
         has_no_origin = parameters.term == term and not (parameters.fit or ANY).origin
         if has_no_origin and (requirements := _imported_values(history, row)) is not None:
             amended[history.answered[row]] = requirements
-    return ImportHistory(withdrawn, dismissed, amended, {history.decided[row] for row in open_denials(history, term)})
+        if parameters.term == term and _was_moved_by_hand(history, row):
+            moved.add(history.answered[row])
+    denials = {history.decided[row] for row in open_denials(history, term)}
+    return ImportHistory(withdrawn, dismissed, amended, denials, moved)
+
+
+def _was_moved_by_hand(history: RequestHistory, row: int) -> bool:
+    for before, after in pairwise(history.versions[row]):
+        new_rooms = {room for room, _, _ in after.placements} - {room for room, _, _ in before.placements}
+        if new_rooms and _reason(history, after.seq) not in (*_IMPORT_REASONS, MOVED_FOR_LIST):
+            return True
+    return False
 
 
 def _reason(history: RequestHistory, seq: int) -> str:

@@ -85,15 +85,15 @@ class SimilarNameIndex:
             self.add(name)
 
     def add(self, name: str) -> None:
-        self._by_key.setdefault(_index_key(name), {})[name] = None
+        self._by_key.setdefault(course_key(name), {})[name] = None
 
     def alike(self, name: str) -> Sequence[str]:
         """Return the known names that are similar to `name`, excluding `name` itself."""
-        candidates = self._by_key.get(_index_key(name), ())
+        candidates = self._by_key.get(course_key(name), ())
         return [other for other in candidates if other != name and are_alike(name, other)]
 
 
-def _index_key(name: str) -> str:
+def course_key(name: str) -> str:
     """Return what similar names share: the course code that begins a name, or else its whole normalized spelling."""
     normalized = spelling(name)
     word = _WORDS.match(normalized)

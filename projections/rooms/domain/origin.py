@@ -15,11 +15,13 @@ from projections.rooms.domain.requirements import (
     dated_span_text,
     parse_dated_span,
 )
+from projections.rooms.domain.tuple_compatibility import added_fields
 
 _DETAIL: Final = "#"
 """Precedes a detail's name in the stored form."""
 
 
+@added_fields("name", "room", "room_counts")
 class Origin(NamedTuple):
     """The key and the values of a row, as of its last import. It is stored as `Requirements.origin`.
 
@@ -29,6 +31,9 @@ class Origin(NamedTuple):
     - `list_name`, `row_id`: the name that the user gave the list, and the row's own id
     - `replaces`: the events that decided the row's earlier requests
     - `is_beside_classes`: the row is an exam or another event in a list that also has weekly classes
+    - `name`: the section's name in the row; empty if it is the request's own
+    - `room`: the room that the row named, if the list's rooms were kept
+    - `room_counts`: the row's numbers of classrooms and labs, only if the request was made by hand for a denied row
     """
 
     times: Requirements
@@ -40,6 +45,9 @@ class Origin(NamedTuple):
     row_id: str = ""
     replaces: tuple[int, ...] = ()
     is_beside_classes: bool = False
+    name: str = ""
+    room: str = ""
+    room_counts: tuple[int, ...] = ()
 
     @staticmethod
     def of(requirements: Requirements) -> Origin:
@@ -57,6 +65,9 @@ class Origin(NamedTuple):
             "id": self.row_id,
             "replaces": " ".join(map(str, self.replaces)),
             "beside_classes": "yes" if self.is_beside_classes else "",
+            "name": self.name,
+            "room": self.room,
+            "room_counts": " ".join(map(str, self.room_counts)),
         }
         details = ((_DETAIL + name, text) for name, text in self.details)
         return tuple(sorted(pair for pair in (*texts.items(), *_time_texts(self.times), *details) if pair[1]))
@@ -83,6 +94,9 @@ class Origin(NamedTuple):
                 get("id", ""),
                 tuple(map(int, get("replaces", "").split())),
                 "beside_classes" in texts,
+                get("name", ""),
+                get("room", ""),
+                tuple(map(int, get("room_counts", "").split())),
             )
         except (KeyError, ValueError):
             return None

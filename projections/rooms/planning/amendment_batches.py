@@ -55,7 +55,7 @@ def amend_in_batches(rows: Sequence[RowAmendment], apply: Apply) -> AmendmentBat
 
 
 def _without_room(batch: Sequence[RowAmendment], refusal: Result) -> list[RowAmendment]:
-    """Return the amendments of times that a refusal names."""
+    """Return the amendments of times or features that a refusal names."""
     if refusal.code != NOT_FREE or not isinstance(refusal.reason, DetailedReason):
         return []
     values = refusal.reason.values
@@ -66,4 +66,5 @@ def _without_room(batch: Sequence[RowAmendment], refusal: Result) -> list[RowAme
         named_values = [values.get(name) for name in ("program", "hours", "weeks")]
         return named_values == [program, hour_texts(requirements.hours), week_texts(requirements.weeks)]
 
-    return [row for row in batch if row.amendment.hours is not None and is_named(row.program, row.fit)]
+    seeking_rows = (row for row in batch if row.amendment.hours is not None or row.amendment.needs)
+    return [row for row in seeking_rows if is_named(row.program, row.fit)]

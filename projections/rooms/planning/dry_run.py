@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping
+from typing import Final
 
 from es.machine import Accepted, Decision, ReadResult
 from projections.rooms.commands import (
@@ -20,16 +21,21 @@ from projections.rooms.commands import (
 )
 from projections.rooms.decisions.results import result_of
 from projections.rooms.decisions.retries import without_past_rooms
+from projections.rooms.domain.effects import Booking
 from projections.rooms.domain.limits import ID_MAX
 from projections.rooms.domain.name_matching import SimilarNameIndex
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.events import faculty_actor
 from projections.rooms.machine import RoomsMachine
+from projections.rooms.planning.correction_preview import booking_in
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.state.outcomes import TransactionOutcome
 from projections.rooms.state.term import Term
 from projections.rooms.state.write_model import WriteModel
+
+NO_CORRECTION: Final = CorrectPlacements("", "", "", "")
+"""The base of a previewed correction. Its sender adds the id, term, actor, reason and current day."""
 
 
 class DryRun:
@@ -125,6 +131,17 @@ class DryRun:
         self._evolve(decision)
         self.moved.update(change[:2] for change in changes)
         return decision.answer if isinstance(decision.answer, Result) else None
+
+    def apply(self, term: str, correction: CorrectPlacements) -> Result | None:
+        """Apply a correction that is based on `NO_CORRECTION`, or return its refusal."""
+        command = correction._replace(
+            transaction_id=f"preview-{self._seq}", term=term, actor="operator:preview", reason="preview"
+        )
+        answer = self.execute(command._replace(since=self.since))
+        return answer if isinstance(answer, Result) else None
+
+    def booking(self, faculty_id: int, transaction_id: str) -> Booking:
+        return booking_in(self.state, (faculty_id, request_id_of(transaction_id)))
 
     def release(self, transaction_id: str, faculty_id: int) -> None:
         release = Release(transaction_id, faculty_id, faculty_actor(faculty_id), "", since=self.since)

@@ -8,7 +8,7 @@ from projections.rooms.domain.requirements import ANY, Requirements, section_nam
 from projections.rooms.domain.tuple_compatibility import added_fields
 
 
-@added_fields("row_id", "stated", "members")
+@added_fields("row_id", "stated", "members", later=[("room", "keeps_room")])
 class ImportedRequest(NamedTuple):
     """A request read from an import file.
 
@@ -18,6 +18,7 @@ class ImportedRequest(NamedTuple):
       classrooms and labs), `dates` (weeks or dates), `cross_listing` and `details.NAME`; None if that is unknown. An
       empty cell states that there is no value, except for `seats`, where it means that the enrollment is not known
     - `members`: for a cross-listed class, the faculty id and enrollment of each section, in the order of `names`
+    - `room`: the room that the row names, if it needs only one. `keeps_room` means that it should get that room
     """
 
     line: int
@@ -30,6 +31,8 @@ class ImportedRequest(NamedTuple):
     row_id: str = ""
     stated: frozenset[str] | None = None
     members: tuple[tuple[int, int], ...] = ()
+    room: str = ""
+    keeps_room: bool = False
 
     @property
     def key(self) -> tuple[int, str]:

@@ -9,10 +9,12 @@ from typing import Final, NamedTuple
 
 from projections.rooms.commands import Amendment
 from projections.rooms.domain.catalog import SEATS_MAX
+from projections.rooms.domain.date_scope import is_term_over
 from projections.rooms.domain.name_matching import name_key
 from projections.rooms.domain.origin import Origin, digest, stated_times
 from projections.rooms.domain.periods import Times, union
 from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.import_options import ImportOptions, ListContext
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.row_changes import (
@@ -21,6 +23,8 @@ from projections.rooms.planning.row_changes import (
     HOURS,
     LIST,
     NEEDS,
+    ROOM,
+    ROOMS,
     SECTIONS,
     TIMES,
     FieldChange,
@@ -55,11 +59,15 @@ class Conflict(StrEnum):
     """Several bookings or rows of a section could belong together."""
     FORBIDDEN = "forbidden"
     """The booking is a cross-listed class of a faculty for which the sender may not act."""
+    ROOM_UNAVAILABLE = "room_unavailable"
+    """The row names a new room that is taken or does not suit it."""
+    TERM_OVER = "term_over"
+    """The row would change meetings of a term that has ended."""
 
     @property
     def can_be_overruled(self) -> bool:
         """Whether the user can let the list win."""
-        return self not in (Conflict.AMBIGUOUS, Conflict.FORBIDDEN)
+        return self not in (Conflict.AMBIGUOUS, Conflict.FORBIDDEN, Conflict.ROOM_UNAVAILABLE, Conflict.TERM_OVER)
 
 
 class RowComparison(NamedTuple):
@@ -74,6 +82,7 @@ class RowComparison(NamedTuple):
     - `same_as`: the index of the row that changes the cross-listed class of both
     - `hand_bookings`: for a new row, its section's bookings by hand that no row stands for
     - `other_lists`: for a new row, its section's bookings at overlapping times that other lists made
+    - `room_amendment`: if the booking is to move to the row's room, the amendment that records this
     """
 
     request: ImportedRequest
@@ -88,6 +97,7 @@ class RowComparison(NamedTuple):
     same_as: int | None = None
     hand_bookings: Sequence[TermBooking] = ()
     other_lists: Sequence[TermBooking] = ()
+    room_amendment: Amendment | None = None
 
 
 class ListComparison:
@@ -103,10 +113,15 @@ class ListComparison:
         self, requests: Sequence[ImportedRequest], state: WriteModel, term: Term, outcomes: Outcomes,
         options: ImportOptions, context: ListContext,
     ) -> None:  # fmt: skip
-        self._options, self._context = options, context
+        self._options, self._context, self._state, self._term = options, context, state, term
+        self._is_term_over = is_term_over(term.calendar, options.since)
         replaces = bool(options.replaces)
         self._merger = merger = RowMerger(
-            term, options.since, completes_details=replaces, corrects_rounding=replaces and not options.by_faculty
+            term,
+            options.since,
+            completes_details=replaces,
+            corrects_rounding=replaces and not options.by_faculty,
+            is_activated=state.directory.is_active,
         )
         bookings = term_bookings(state, term, outcomes, requests, context.history)
         requests = with_known_spellings(requests, bookings, term.name)
@@ -124,10 +139,12 @@ class ListComparison:
         for booking in unpaired:
             if booking.is_active and not self._pairing.is_own(booking):
                 by_name = self._other_lists if booking.is_imported else self._hand_bookings
-                for name in booking.names:
+                for name in {*booking.names, booking.displayed_name}:
                     by_name[booking.request.faculty_id, name].append(booking)
         self._left_over = {booking.outcome.seq: booking for booking in unpaired if booking.is_active}
-        compared = {row.index: self._permitted(row, self._compare(row)) for row in rows}
+        compared = {
+            row.index: self._permitted(row, self._without_past_changes(row, self._compare(row))) for row in rows
+        }
         self.rows = [compared.get(index) or self._untimed(request) for index, request in enumerate(requests)]
         untimed = (request for request in requests if not (request.fit or ANY).hours)
         self._is_untimed = bool(requests) and not rows
@@ -148,7 +165,7 @@ class ListComparison:
                 # The requests of an earlier preview have their rows' values in their origin.
                 origin = Origin.from_stored(requirements.origin) or Origin(
                     *Origin.of(requirements)[:4], request.members, self._options.list_name, _short(request.row_id), (),
-                    has_classes and is_event(requirements),
+                    has_classes and is_event(requirements), "", request.room if request.keeps_room else "",
                 )  # fmt: skip
                 yield ListRow(index, request, request.names, origin)
 
@@ -242,12 +259,14 @@ class ListComparison:
     def _compare_booked(self, row: ListRow, booking: TermBooking) -> RowComparison:
         merger = self._merger
         fields = merger.changed_fields(row, booking)
-        if self._options.replaces is False and all(field.startswith(DETAILS) for field in fields):
-            fields = []  # details are no reason for a further room
+        if self._options.replaces is False and all(field == ROOM or field.startswith(DETAILS) for field in fields):
+            fields = []  # these are no reason for a further room
         if not fields:
             return self._unchanged(row, booking)
         pending = merger.pending_fields(row, booking, fields)
         corrected = merger.corrected_fields(booking)
+        if HOURS in corrected and is_event(row.origin.times):  # a short course gets its dates and hours together
+            corrected.add(DATES)
         conflicts = [] if self._list_wins(row) else [field for field in pending if field in corrected]
         if self._options.replaces is False:
             changes = list(merger.describe(row, booking, pending))
@@ -261,18 +280,13 @@ class ListComparison:
         if has_new_times and not self._adopts(row) and self._overlapping_hand_bookings(row):
             return self._conflict(row, Conflict.HAND_BOOKING, [booking], changes)
         applied = [field for field in pending if field not in conflicts]
-        if merger.needs_new_request(row, booking, applied) and (conflicts or self._loses_exceptions(row, booking)):
+        if merger.needs_new_request(row, booking, applied) and conflicts:
             return self._conflict(row, Conflict.CORRECTED, [booking], changes)
         imported = [field for field in fields if field not in conflicts]
         if not imported:
             return self._conflict(row, Conflict.CORRECTED, [booking], changes)
         comparison = self._change(row, booking, imported, applied, changes)
         return comparison._replace(conflict=Conflict.CORRECTED) if conflicts else comparison
-
-    def _loses_exceptions(self, row: ListRow, booking: TermBooking) -> bool:
-        """Return whether a new request would restore meetings that were cancelled or moved, against the user's will."""
-        current = booking.outcome.fit
-        return not self._list_wins(row) and bool(current.cancelled or current.dates != stated_times(current).dates)
 
     def _unchanged(self, row: ListRow, booking: TermBooking) -> RowComparison:
         merger, corrections = self._merger, []
@@ -294,6 +308,8 @@ class ListComparison:
         merger = self._merger
         origin = merger.merged_origin(row, booking, imported)
         if not merger.needs_new_request(row, booking, applied):
+            if ROOM in applied:
+                return self._change_with_room(row, booking, imported, applied, changes)
             amendment = merger.amendment(row, booking, applied, origin)
             plain_amendment = amendment._replace(origin=None)
             is_older_import = booking.is_imported and not booking.has_origin and imported == applied
@@ -306,15 +322,28 @@ class ListComparison:
                 amendment = plain_amendment  # older servers accept it, and its reason marks it as imported
             return RowComparison(row.request, booking, amendment, [booking], changes)
         request = row.request
-        if not request.states("rooms"):
+        if ROOMS not in applied:
             request = request._replace(classrooms=booking.request.classrooms, labs=booking.request.labs)
         requirements = merger.merged_requirements(row, booking, applied)
         request = _with_origin(request, requirements, origin._replace(replaces=(booking.outcome.seq,)))
         return RowComparison(request, former=[booking], changes=changes)
 
+    def _change_with_room(
+        self, row: ListRow, booking: TermBooking, imported: Sequence[str], applied: Sequence[str],
+        changes: Sequence[FieldChange],
+    ) -> RowComparison:  # fmt: skip
+        """Apply the other fields first, because the new room may be free only at the new times."""
+        origin = self._merger.merged_origin(row, booking, imported)
+        amendment = self._merger.amendment(row, booking, applied, origin._replace(room=booking.origin.room))
+        return RowComparison(
+            row.request, booking, amendment if imported != [ROOM] else None, [booking], changes,
+            room_amendment=Amendment(*booking.request.key, origin=origin.stored()),
+        )  # fmt: skip
+
     def _compare_ended(self, row: ListRow, booking: TermBooking) -> RowComparison:
         """Compare a row with a request that got no rooms, or whose rooms were released by hand."""
-        fields = [field for field in self._merger.changed_fields(row, booking) if not field.startswith(DETAILS)]
+        fields = self._merger.changed_fields(row, booking)
+        fields = [field for field in fields if field != ROOM and not field.startswith(DETAILS)]
         has_new_times = HOURS in fields or DATES in fields
         changes = list(self._merger.describe(row, booking, fields))
         if booking.outcome.ending == CONFIRMED:
@@ -350,7 +379,10 @@ class ListComparison:
             if any(not booking.has_origin and len(booking.names) == len(row.names) == 1 for booking in row.former):
                 return self._conflict(row, Conflict.MISREAD, row.former, changes)
             for booking in row.former:
-                if self._merger.corrected_fields(booking) or self._loses_exceptions(row, booking):
+                current = booking.outcome.fit
+                has_exceptions = current.cancelled or current.dates != stated_times(current).dates
+                # Sections that are combined into one class cannot each keep their own exceptions.
+                if self._merger.corrected_fields(booking) or (has_exceptions and len(row.former) > 1):
                     return self._conflict(row, Conflict.CORRECTED, row.former, changes)
         return RowComparison(self._new_request(row, row.former), former=row.former, changes=changes)
 
@@ -367,6 +399,17 @@ class ListComparison:
             return self._conflict(row, Conflict.SHARED, [booking], comparison.changes)
         return comparison._replace(request=row.request) if comparison.booking or comparison.conflict else comparison
 
+    def _without_past_changes(self, row: ListRow, comparison: RowComparison) -> RowComparison:
+        """After the term's last day, leave every booking alone. Only rows that never met are requested."""
+        if not self._is_term_over or self._options.replaces is False:
+            return comparison
+        if comparison.former:
+            return self._conflict(row, Conflict.TERM_OVER, comparison.former, comparison.changes)
+        keys = used_keys(self._state, *row.request.key) if comparison.booking is None else ()
+        if any((faculty_id, request_id_of(transaction_id)) in self._term.past for faculty_id, transaction_id in keys):
+            return self._conflict(row, Conflict.TERM_OVER, ())
+        return comparison
+
     def _permitted(self, row: ListRow, comparison: RowComparison) -> RowComparison:
         """Report a change to another faculty's cross-listed class for its row, if the sender may not make it."""
         allowed = self._context.faculty_ids
@@ -374,7 +417,7 @@ class ListComparison:
             not comparison.former
             or allowed is None
             or self._options.replaces is False
-            or (comparison.conflict and not comparison.amendment)
+            or (comparison.conflict and not (comparison.amendment or comparison.room_amendment))
         ):
             return comparison
         if {booking.request.faculty_id for booking in comparison.former} <= {*allowed, row.request.faculty_id}:
@@ -415,6 +458,8 @@ class ListComparison:
         """Return whether a booking came from a list like this one, and still needs a room or a decision."""
         outcome, origin = booking.outcome, booking.origin
         if not self._pairing.is_own(booking) or not (booking.is_active or self._is_open_denial(booking)):
+            return False
+        if self._is_term_over:
             return False
         if not outcome.fit.hours:
             return self._is_untimed and booking.request.key not in self._untimed_keys
@@ -486,5 +531,6 @@ def _as_class(rows: Sequence[ListRow], booking: TermBooking) -> ListRow:
         needs=values.needs,
         details=values.details,
         members=tuple(members.values()),
+        room=lead.origin.room,
     )
     return ListRow(lead.index, request, booking.names, origin, booking)

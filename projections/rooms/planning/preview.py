@@ -5,31 +5,45 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from copy import copy
+from datetime import date
 from functools import partial
 from typing import TypeAlias
 
-from projections.rooms.commands import ACCEPTED, DENIED, NOT_ENOUGH_ROOMS, NOT_FREE, Amendment, Change, Result
+from projections.rooms.commands import (
+    ACCEPTED,
+    DENIED,
+    NOT_ENOUGH_ROOMS,
+    NOT_FREE,
+    Amendment,
+    Change,
+    CorrectPlacements,
+    Result,
+)
 from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.effects import Booking, effect_between
+from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.domain.requested_dates import resolve_dates, seats_during
 from projections.rooms.domain.requirements import ANY, Requirements
 from projections.rooms.domain.term_calendar import InvalidDates, TermCalendar, requested_times
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.machine import RoomsMachine
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
+from projections.rooms.planning.carried_exceptions import carrying_corrections
 from projections.rooms.planning.dry_run import DryRun
 from projections.rooms.planning.import_options import ImportOptions as ImportOptions
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.imported_request import ImportedRequest as ImportedRequest
-from projections.rooms.planning.list_comparison import ListComparison, RowComparison
+from projections.rooms.planning.kept_rooms import change_rooms, is_suitable
+from projections.rooms.planning.list_comparison import Conflict, ListComparison, RowComparison
 from projections.rooms.planning.planner import Plan, Progress, Section, plan_rooms
 from projections.rooms.planning.preview_results import ListPreview as ListPreview
 from projections.rooms.planning.preview_results import PreviewMove as PreviewMove
 from projections.rooms.planning.preview_results import PreviewRow as PreviewRow
 from projections.rooms.planning.preview_results import since_in_effect
 from projections.rooms.planning.preview_rows import RowPreparer
+from projections.rooms.planning.row_changes import SECTIONS
 from projections.rooms.planning.term_bookings import Outcomes
 from projections.rooms.planning.term_bookings import SupersededAllocation as SupersededAllocation
-from projections.rooms.policies.planned import planned_room
 from projections.rooms.state.outcomes import CONFIRMED
 from projections.rooms.state.term import Term, TransactionKey
 
@@ -127,8 +141,7 @@ class ImportPreview:
         for booking in preview.withdrawn:
             dry_run.release(booking.transaction_id, booking.faculty_id)
         if preview.changed:
-            preview = preview._replace(amendments=self._amend(rows, comparison.rows, term, options.by_faculty))
-            preview = preview._replace(replacements=self._replace_allocations(rows, term))
+            preview = self._change_bookings(preview, rows, comparison.rows, term)
         preview = self._decide_rows(preview, rows, term, planner)
         for index, stored_row in preparer.retried.items():
             if stored_row.result.status == rows[index].result.status:  # the log need not repeat a denial every night
@@ -139,12 +152,73 @@ class ImportPreview:
                 rows[index] = _as_classmate(rows[index].wish, rows[row.same_as])
         return preview
 
+    def _change_bookings(
+        self, preview: ListPreview, rows: list[PreviewRow], comparisons: Sequence[RowComparison], term: str
+    ) -> ListPreview:
+        """Amend, move and replace the bookings of the changed rows, and set the effects on their meetings."""
+        dry_run, by_faculty = self._dry_run, preview.options.by_faculty
+        before = {
+            allocation: dry_run.booking(allocation.faculty_id, allocation.transaction_id)
+            for row in preview.changed
+            for allocation in row.former
+        }
+        preview = preview._replace(amendments=self._amend(rows, comparisons, term, by_faculty))
+        preview = preview._replace(room_changes=self._change_rooms(rows, comparisons, term, by_faculty))
+        preview = preview._replace(replacements=self._replace_allocations(rows, term, preview.first_day))
+        for index, row in enumerate(rows):
+            if row.is_refused or not (row.is_amended or row.replaced):
+                continue
+            new, effects = dry_run.booking(*row.wish.key), []
+            for old in map(before.__getitem__, row.former):
+                if (old.requirements.times, old.placements) != (new.requirements.times, new.placements):
+                    versions = (_from_day(old, preview.first_day), _from_day(new, preview.first_day))
+                    effects.append(effect_between(*versions if row.replaced else (old, new)))
+            rows[index] = row._replace(effects=tuple(effects))
+        return preview
+
+    def _change_rooms(
+        self, rows: list[PreviewRow], comparisons: Sequence[RowComparison], term: str, by_faculty: bool
+    ) -> tuple[CorrectPlacements, ...]:
+        """Move the bookings whose rows name new rooms, and return the corrections. Mark the rows that cannot move."""
+        groups = defaultdict[int | None, dict[int, RowComparison]](dict)
+        for index, comparison in enumerate(comparisons):
+            if comparison.room_amendment is not None and not rows[index].is_refused:
+                groups[comparison.room_amendment.faculty_id if by_faculty else None][index] = comparison
+        corrections: list[CorrectPlacements] = []
+        for group in groups.values():
+            changes = change_rooms(self._dry_run, self._dry_run.term(term), group)
+            corrections += changes.corrections
+            for index in changes.refused:
+                rows[index] = rows[index]._replace(conflict=Conflict.ROOM_UNAVAILABLE)
+                if group[index].amendment is None and (booking := group[index].booking):  # nothing is left to send
+                    rows[index] = rows[index]._replace(is_amended=False, is_known=True, seq=booking.outcome.seq)
+        return tuple(corrections)
+
+    def _keep_rooms(self, rows: list[PreviewRow], indexes: Iterable[int], term: str) -> list[int]:
+        """Give each new section the room that its row names if it fits and is free, and return those sections."""
+        kept_indexes = []
+        for index in indexes:
+            request = rows[index].wish
+            if not (request.keeps_room and _is_section(request)):
+                continue
+            open_term = self._dry_run.term(term)
+            if not is_suitable(request.room, request, open_term):
+                rows[index] = rows[index]._replace(is_room_unsuitable=True)
+            elif is_suitable(request.room, request, open_term, must_be_free=True):
+                rows[index] = rows[index]._replace(planned=request.room)
+                self._reserve_rows(rows, [index], term)
+                kept_indexes.append(index)
+        return sorted(kept_indexes, key=lambda index: rows[index].wish.faculty_id)
+
     def _decide_rows(self, preview: ListPreview, rows: list[PreviewRow], term: str, planner: _Planner) -> ListPreview:
         """Set the result of each row that will be sent, with a plan if there are new sections to plan."""
         options = preview.options
         changed_indexes = {index for index, row in enumerate(rows) if row.former and options.replaces is not False}
         sent_indexes = [index for index, row in enumerate(rows) if not row.is_refused]
         new_indexes = [index for index in sent_indexes if not rows[index].is_known and index not in changed_indexes]
+        # These go first, because any other request could take their rooms.
+        kept_indexes = self._keep_rooms(rows, new_indexes, term)
+        sent_indexes, new_indexes = (sorted(set(part) - set(kept_indexes)) for part in (sent_indexes, new_indexes))
         section_indexes = []
         for index in () if options.in_order else new_indexes:
             request = rows[index].wish
@@ -152,9 +226,9 @@ class ImportPreview:
                 section_indexes.append(index)
         if not section_indexes:
             self._reserve_rows(rows, sent_indexes, term)
-            return preview._replace(first=sent_indexes)
+            return preview._replace(first=[*kept_indexes, *sent_indexes])
         preview = preview._replace(
-            first=sorted(set(new_indexes) - set(section_indexes)),
+            first=[*kept_indexes, *sorted(set(new_indexes) - set(section_indexes))],
             sections=section_indexes,
             planned=sorted(set(sent_indexes) - set(new_indexes)),
         )
@@ -238,7 +312,7 @@ class ImportPreview:
         return batches
 
     def _replace_allocations(
-        self, rows: list[PreviewRow], term: str
+        self, rows: list[PreviewRow], term: str, first_day: date | None
     ) -> Sequence[tuple[int, Sequence[SupersededAllocation]]]:
         """Request rooms for the changes that cannot be amended, and return the steps. Mark the rows that find none.
 
@@ -256,6 +330,7 @@ class ImportPreview:
                     refusals[index] = answer
                     continue
                 self._dry_run.reserve(row.request, None, term)
+                rows[index] = row._replace(exceptions=self._carry_exceptions(row, term, first_day))
                 remaining_uses.subtract(allocation for allocation in row.replaced)
                 released = [allocation for allocation in row.replaced if not remaining_uses[allocation]]
                 steps.append((index, released))
@@ -266,6 +341,15 @@ class ImportPreview:
         for index, row in pending_rows.items():
             rows[index] = _mark_refused(row, refusals[index])
         return steps
+
+    def _carry_exceptions(self, row: PreviewRow, term: str, first_day: date | None) -> tuple[CorrectPlacements, ...]:
+        """Apply a replaced booking's exceptions to the row's new one, and return the corrections that succeed."""
+        if len(row.replaced) > 1:
+            return ()
+        old = self._dry_run.booking(row.replaced[0].faculty_id, row.replaced[0].transaction_id)
+        keeps_name = not any(change.field == SECTIONS for change in row.changes)
+        corrections = carrying_corrections(old, self._dry_run.booking(*row.wish.key), first_day, keeps_name=keeps_name)
+        return tuple(correction for correction in corrections if self._dry_run.apply(term, correction) is None)
 
     def _rooms_too_small(self, request: ImportedRequest, term: Term) -> Sequence[str]:
         """Return the rooms that are too small for the current enrollment on the dates when the request has them."""
@@ -313,7 +397,8 @@ class ImportPreview:
             )
             for request in (preview.rows[index].wish for index in preview.sections)
         ]
-        plan = planner(state, open_term, sections, move=preview.options.move, since=self._dry_run.since)
+        is_moving = preview.options.move and not preview.is_term_over
+        plan = planner(state, open_term, sections, move=is_moving, since=self._dry_run.since)
         moves = [
             PreviewMove(Change(*move[:4]), state.programs[move.faculty_id, move.program_id], move.fit)
             for move in plan.moves
@@ -323,19 +408,13 @@ class ImportPreview:
             if (refusal := self._dry_run.correct(term, changes=changes)) is not None:
                 plan, moves = planner(state, open_term, sections, move=False, since=self._dry_run.since), []
                 preview = preview._replace(moves_refused=refusal.reason)
-        may_move = any(allocation.hours for allocation in state.allocations(open_term))
+        may_move = not preview.is_term_over and any(allocation.hours for allocation in state.allocations(open_term))
         return preview._replace(plan=plan, moves=moves, may_move=may_move)
 
     def _is_planned_room_free(self, row: PreviewRow, term: str) -> bool:
-        request = row.wish
-        if row.planned is None or request.fit is None:
+        if row.planned is None or row.wish.fit is None:
             return False
-        open_term = self._dry_run.term(term)
-        free_mask = open_term.free_at(request.fit.times) & open_term.catalog.open_to(request.faculty_id)
-        return (
-            planned_room(open_term.catalog, free_mask, request.classrooms, request.labs, request.fit, row.planned)
-            is not None
-        )
+        return is_suitable(row.planned, row.wish, self._dry_run.term(term), must_be_free=True)
 
 
 def _as_classmate(request: ImportedRequest, lead: PreviewRow) -> PreviewRow:
@@ -345,6 +424,13 @@ def _as_classmate(request: ImportedRequest, lead: PreviewRow) -> PreviewRow:
     # The class gets a new request. Its old one must not be sent again with this row's values.
     request = request._replace(transaction_id=lead.wish.transaction_id, faculty_id=lead.wish.faculty_id)
     return lead._replace(wish=request, original=lead.wish)
+
+
+def _from_day(booking: Booking, first_day: date | None) -> Booking:
+    """Leave out the past meetings, which a replaced booking keeps."""
+    if first_day is None or booking.calendar is None:
+        return booking
+    return booking._replace(released=ALWAYS - booking.calendar.days(first_day))
 
 
 def _mark_refused(row: PreviewRow, refusal: Result) -> PreviewRow:

@@ -6,8 +6,9 @@ from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import NamedTuple
 
-from projections.rooms.commands import ACCEPTED, Amendment, Change, Result
-from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.commands import ACCEPTED, Amendment, Change, CorrectPlacements, Result
+from projections.rooms.domain.date_scope import date_scope, is_term_over
+from projections.rooms.domain.effects import BookingEffect
 from projections.rooms.domain.meeting_times import Hours
 from projections.rooms.domain.requirements import WHOLE_TERM, Requirements
 from projections.rooms.domain.term_calendar import TermCalendar
@@ -31,7 +32,10 @@ class UnpairedBooking(NamedTuple):
     is_denied: bool
 
 
-@added_fields("seq", "changes", "conflict", "corrections", "postponed", "hand_bookings", "times", "other_lists")
+@added_fields(
+    "seq", "changes", "conflict", "corrections", "postponed", "hand_bookings", "times", "other_lists",
+    later=[("effects", "exceptions", "is_room_unsuitable", "has_other_room")],
+)  # fmt: skip
 class PreviewRow(NamedTuple):
     """The previewed result of one imported request.
 
@@ -50,6 +54,10 @@ class PreviewRow(NamedTuple):
     seq: The event that decided its request, if `result` is final and there is no need to send it.
     changes, conflict, corrections, postponed, hand_bookings, other_lists: See `RowComparison`.
     times: The meetings that its request has, if it was ever corrected.
+    effects: For a changed row, what happens to the meetings of each of its `former` bookings.
+    exceptions: The corrections that give its new request the cancelled and moved meetings of the one it replaces.
+    is_room_unsuitable: Whether it could not have the room that it names even if that were free.
+    has_other_room: Whether it names another room than its last import kept, while this import does not keep rooms.
     """
 
     wish: ImportedRequest
@@ -74,6 +82,10 @@ class PreviewRow(NamedTuple):
     hand_bookings: Sequence[SupersededAllocation] = ()
     times: Hours = ()
     other_lists: Sequence[SupersededAllocation] = ()
+    effects: Sequence[BookingEffect] = ()
+    exceptions: Sequence[CorrectPlacements] = ()
+    is_room_unsuitable: bool = False
+    has_other_room: bool = False
 
     @property
     def request(self) -> ImportedRequest:
@@ -102,14 +114,16 @@ class PreviewMove(NamedTuple):
     fit: Requirements
 
 
-@added_fields("missing", "unlisted", "unclear", "seq")
+@added_fields("missing", "unlisted", "unclear", "seq", later=[("room_changes",)])
 class ListPreview(NamedTuple):
     """The previewed result of a whole import, and the steps that produce it.
 
     `rows` is in file order; the other sequences of numbers are indexes into it. Send the import in these steps, each
-    after the previous one has finished: `withdrawn`, `amendments`, `replacements`, `first`, `moves`, `planned`, `last`.
+    after the previous one has finished: `withdrawn`, `amendments`, `room_changes`, `replacements`, `first`, `moves`,
+    `planned`, `last`.
 
     amendments: The amendments of each correction.
+    room_changes: The corrections that move bookings to the new rooms that their rows name.
     replacements: The changed rows to request one by one, each with the allocations to release once it has its rooms.
     first: The other requests that are not part of `plan`; without a plan, all of them.
     planned: The sections with a planned room, and the requests that were sent before.
@@ -140,6 +154,12 @@ class ListPreview(NamedTuple):
     unlisted: Sequence[UnpairedBooking] = ()
     unclear: Sequence[tuple[tuple[int | None, str], UnpairedBooking]] = ()
     seq: int = 0
+    room_changes: Sequence[CorrectPlacements] = ()
+
+    @property
+    def is_term_over(self) -> bool:
+        """Whether the term has ended, so that the import leaves its bookings alone."""
+        return is_term_over(self.calendar, self.options.since)
 
     @property
     def withdrawn(self) -> Sequence[UnpairedBooking]:

@@ -82,13 +82,16 @@ class RowPreparer:
         original = ImportedRequest(row.line, *booking.request[1:])
         if row.key != original.key:
             row = row._replace(transaction_id=original.transaction_id, faculty_id=original.faculty_id)
-        is_amended, result = comparison.amendment is not None, self._dry_run.stored_result(original, outcome)
+        is_amended = comparison.amendment is not None or comparison.room_amendment is not None
+        result = self._dry_run.stored_result(original, outcome)
+        has_other_room = not row.keeps_room and bool(row.room) and booking.origin.room not in ("", row.room)
         return PreviewRow(
             _with_dates(row, row.fit, self._term.calendar), result, not is_amended, 0, (),
             former=self._allocations(comparison.former), is_released=booking.is_released, original=original,
             is_amended=is_amended, has_other_features=self._has_other_features(row, booking),
             seq=0 if is_amended else outcome.seq, changes=comparison.changes, conflict=comparison.conflict,
             corrections=comparison.corrections, postponed=comparison.postponed,
+            has_other_room=has_other_room and booking.is_active,
         )  # fmt: skip
 
     def _has_other_features(self, row: ImportedRequest, booking: TermBooking) -> bool:
@@ -96,8 +99,10 @@ class RowPreparer:
         if requirements[1:3] == current[1:3] or not booking.is_active or requirements.also != current.also:
             return False
         room_mask = sum(1 << room for room in booking.outcome.positions)
-        preferences = (spelling(label) for label in requirements.wishes if label not in current.wishes)
-        has_other_needs = row.states("needs") and set(requirements.needs) != set(current.needs)
+        applied = (*current.wishes, row.room) if booking.origin.room else current.wishes
+        preferences = (spelling(label) for label in requirements.wishes if label not in applied)
+        can_amend_needs = self._dry_run.state.directory.is_active
+        has_other_needs = not can_amend_needs and row.states("needs") and set(requirements.needs) != set(current.needs)
         return has_other_needs or any(room_mask & ~self._labelled.get(label, room_mask) for label in preferences)
 
     def _by_id(self, index: int, row: PreviewRow) -> PreviewRow:

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from projections.rooms.commands import Amendment
-from projections.rooms.domain.meeting_times import Hours
+from projections.rooms.domain.meeting_times import Hours, do_meet
 from projections.rooms.domain.origin import Origin, stated_times
 from projections.rooms.domain.periods import Times
 from projections.rooms.domain.requested_dates import counting_calendar, resolve_dates
@@ -20,10 +20,16 @@ from projections.rooms.policies.best_fit import suited
 from projections.rooms.state.term import Term
 
 SEATS, HOURS, DATES, ROOMS, NEEDS = "seats", "hours", "dates", "rooms", "needs"
+ROOM: Final = "room"
+"""The room that a row names. `ROOMS` is its numbers of classrooms and labs."""
+
+SECTIONS: Final = "sections"
+"""The section's name, and those of cross-listed sections."""
+
 DETAILS: Final = "details."
 """Precedes the name of a detail in the name of its field."""
 
-TIMES, SECTIONS, LIST = "times", "sections", "list"
+TIMES, LIST = "times", "list"
 """Further fields of a `FieldChange`. Hours and dates are merged separately, but shown together as times."""
 
 
@@ -41,10 +47,13 @@ class RowMerger:
 
     Earlier releases stored no details and rounded dates to weeks. Unless `completes_details` or `corrects_rounding` is
     set, that alone does not make a row a changed row, so that a list that is sent again needs no operator's key.
+    `is_activated` means that the servers can amend names and features.
     """
 
-    def __init__(self, term: Term, since: str, *, completes_details: bool, corrects_rounding: bool) -> None:
-        self._term, self._since = term, since
+    def __init__(
+        self, term: Term, since: str, *, completes_details: bool, corrects_rounding: bool, is_activated: bool = False
+    ) -> None:
+        self._term, self._since, self._is_activated = term, since, is_activated
         self._completes_details, self._corrects_rounding = completes_details, corrects_rounding
 
     def is_unchanged(self, row: ListRow, booking: TermBooking) -> bool:
@@ -61,7 +70,8 @@ class RowMerger:
         """Return false for an event that is over and a row for a later one, such as a midterm and the final."""
         if not is_event(booking.origin.times) or self.meetings(stated_times(booking.outcome.fit), booking):
             return True
-        return not self.meetings(row.origin.times, booking)
+        is_extended = do_meet(row.origin.times.times, booking.origin.times.times)
+        return is_extended or not self.meetings(row.origin.times, booking)
 
     def meetings(self, times: Requirements, booking: TermBooking) -> Times:
         return remaining_meetings(times, booking.outcome.fit, self._term.calendar, self._since)
@@ -69,6 +79,10 @@ class RowMerger:
     def changed_fields(self, row: ListRow, booking: TermBooking) -> list[str]:
         """Return the fields in which a row differs from its last import."""
         fields = self._differing_fields(row, booking, booking.origin)
+        if row.names[0] != booking.names[0]:
+            fields.append(SECTIONS)
+        if row.origin.room and booking.origin.room not in ("", row.origin.room):
+            fields.append(ROOM)
         if fields and booking.is_imported and not booking.has_origin:
             if not self._corrects_rounding and was_rounded(row.origin.times, booking.origin.times):
                 fields = [field for field in fields if field != DATES]
@@ -83,13 +97,14 @@ class RowMerger:
 
     def _differing_fields(self, row: ListRow, booking: TermBooking, old: Origin) -> list[str]:
         request, new, fields = row.request, row.origin, list[str]()
-        if new[:4] == old[:4] and request.room_counts == booking.request.room_counts:
+        room_counts = old.room_counts or booking.request.room_counts
+        if new[:4] == old[:4] and request.room_counts == room_counts:
             return fields
         if new.seats != old.seats and request.states(SEATS):
             fields.append(SEATS)
         if new.times != old.times:
             fields += self._differing_times(self._row_times(row, old.times), old.times, booking)
-        if request.room_counts != booking.request.room_counts and request.states(ROOMS):
+        if request.room_counts != room_counts and request.states(ROOMS):
             fields.append(ROOMS)
         if new.needs != old.needs and request.states(NEEDS):
             fields.append(NEEDS)
@@ -118,7 +133,8 @@ class RowMerger:
 
     def corrected_fields(self, booking: TermBooking) -> set[str]:
         """Return the fields that were changed by hand since the last import."""
-        if booking.outcome.now is None:
+        is_requested_by_hand = bool(booking.origin.room_counts)
+        if booking.outcome.now is None and not is_requested_by_hand:
             return set()
         current, imported = Origin.of(booking.outcome.fit), booking.origin
         fields = set(self._differing_times(current.times, imported.times, booking))
@@ -126,6 +142,16 @@ class RowMerger:
             fields.add(HOURS)
         if current.seats != imported.seats:
             fields.add(SEATS)
+        # Until features could be amended, an import recorded new ones only in the origin.
+        is_amended = booking.outcome.fit.needs != (booking.request.fit or ANY).needs
+        if current.needs != imported.needs and (is_amended or is_requested_by_hand):
+            fields.add(NEEDS)
+        if booking.room_counts != booking.request.room_counts:
+            fields.add(ROOMS)
+        if booking.displayed_name != booking.names[0]:
+            fields.add(SECTIONS)
+        if booking.is_moved_by_hand and imported.room and imported.room not in self._rooms(booking):
+            fields.add(ROOM)
         return fields | {DETAILS + name for name, _ in set(current.details) ^ set(imported.details)}
 
     def pending_fields(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> list[str]:
@@ -133,17 +159,31 @@ class RowMerger:
         differing = self._differing_fields(row, booking, Origin.of(booking.outcome.fit))
         if DATES in differing and not _is_series(stated_times(booking.outcome.fit)):
             differing.append(HOURS)
+        if row.names[0] != booking.displayed_name:
+            differing.append(SECTIONS)
+        if ROOM in fields and row.origin.room and self._rooms(booking) != (row.origin.room,):
+            differing.append(ROOM)
         return [field for field in fields if field in differing]
 
+    def _rooms(self, booking: TermBooking) -> tuple[str, ...]:
+        return booking.rooms(self._term, self._since)
+
     def needs_new_request(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> bool:
-        """Return whether no amendment can make a change, because it cannot set the number of rooms or features."""
-        if ROOMS in fields:
+        """Return whether no amendment can make a change, which needs a new request instead."""
+        if ROOMS in fields or (SECTIONS in fields and not self._is_activated):
             return True
-        if set((row.request.fit or ANY).needs) <= set(booking.outcome.fit.needs):
+        if self._is_activated or set(self._merged_needs(row, booking, fields)) <= set(booking.outcome.fit.needs):
             return False
         if HOURS in fields or DATES in fields:  # the section might get a room without the new features
             return True
         return (NEEDS in fields or SEATS in fields) and not self._rooms_suit(row, booking, has_grown=SEATS in fields)
+
+    def _merged_needs(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> tuple[str, ...]:
+        """Return the row's features, unless the list has no such column or they were changed by hand."""
+        is_imported = row.request.states(NEEDS) and row.origin.needs == booking.origin.needs
+        if NEEDS in fields or (is_imported and NEEDS not in self.corrected_fields(booking)):
+            return (row.request.fit or ANY).needs
+        return booking.outcome.fit.needs
 
     def _rooms_suit(self, row: ListRow, booking: TermBooking, *, has_grown: bool = False) -> bool:
         requirements = row.request.fit or ANY
@@ -164,13 +204,19 @@ class RowMerger:
         old, new = booking.origin, row.origin
         details = {name: text for name, text in old.details if booking.is_imported and DETAILS + name not in fields}
         details |= {name: text for name, text in new.details if DETAILS + name in fields}
+        times = self.merged_times(row, old.times, fields)
+        is_short_class = is_event(times) and (old.is_beside_classes or not is_event(old.times))
         return new._replace(
-            times=self.merged_times(row, old.times, fields),
+            times=times,
             seats=new.seats if SEATS in fields else old.seats,
             needs=new.needs if NEEDS in fields else old.needs,
             details=tuple(sorted(details.items())),
             row_id=new.row_id or old.row_id,
             replaces=old.replaces,
+            is_beside_classes=new.is_beside_classes or is_short_class,
+            name=row.names[0] if SECTIONS in fields else old.name,
+            room=new.room if ROOM in fields else old.room or new.room,
+            room_counts=row.request.room_counts if old.room_counts and ROOMS in fields else old.room_counts,
         )
 
     def amendment(self, row: ListRow, booking: TermBooking, fields: Sequence[str], origin: Origin) -> Amendment:
@@ -182,6 +228,10 @@ class RowMerger:
             details=tuple(_row_details(row, fields)) or None,
             origin=origin.stored(),
         )
+        if SECTIONS in fields:
+            amendment = amendment._replace(name="" if row.names[0] == booking.request.names[0] else row.names[0])
+        if self._is_activated and set(needs := self._merged_needs(row, booking, fields)) != set(current.needs):
+            amendment = amendment._replace(needs=needs)
         if HOURS not in fields and DATES not in fields:
             return amendment
         times = self.merged_times(row, stated_times(current), fields)
@@ -198,7 +248,7 @@ class RowMerger:
         details = dict(current.details) | dict(_row_details(row, fields))
         return times._replace(
             seats=requirements.seats if SEATS in fields else current.seats,
-            needs=requirements.needs if row.request.states(NEEDS) else current.needs,
+            needs=self._merged_needs(row, booking, fields),
             wishes=requirements.wishes if row.request.states("wishes") else requirements.wishes or current.wishes,
             group=requirements.group,
             also=requirements.also,
@@ -211,6 +261,8 @@ class RowMerger:
     ) -> Iterator[FieldChange]:
         """Yield the booking's and the row's value of each field."""
         requirements, current = row.request.fit or ANY, booking.outcome.fit
+        if SECTIONS in fields:
+            yield FieldChange(SECTIONS, (booking.displayed_name, *booking.names[1:]), row.names, SECTIONS in conflicts)
         if SEATS in fields:
             yield FieldChange(SEATS, current.seats, requirements.seats, SEATS in conflicts)
         if HOURS in fields or DATES in fields:
@@ -218,9 +270,11 @@ class RowMerger:
             before, after = (self._resolved(times, current) for times in (old, self.merged_times(row, old, fields)))
             yield FieldChange(TIMES, before, after, HOURS in conflicts or DATES in conflicts)
         if ROOMS in fields:
-            yield FieldChange(ROOMS, booking.request.room_counts, row.request.room_counts)
+            yield FieldChange(ROOMS, booking.request.room_counts, row.request.room_counts, ROOMS in conflicts)
         if NEEDS in fields:
-            yield FieldChange(NEEDS, current.needs, requirements.needs)
+            yield FieldChange(NEEDS, current.needs, requirements.needs, NEEDS in conflicts)
+        if ROOM in fields:
+            yield FieldChange(ROOM, self._rooms(booking), (row.origin.room,), ROOM in conflicts)
         for name, text in _row_details(row, fields):
             yield FieldChange(DETAILS + name, dict(current.details).get(name, ""), text, DETAILS + name in conflicts)
 

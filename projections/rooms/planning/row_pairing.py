@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import TypeAlias
+from itertools import product
+from typing import Final, TypeAlias
 
 from projections.rooms.domain.meeting_times import do_meet, meetings
+from projections.rooms.domain.name_matching import course_key
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.row_dates import is_event
+from projections.rooms.planning.row_identity import RowIds, is_renamed, is_resized
 from projections.rooms.planning.term_bookings import TermBooking
+
+_CANDIDATES_MAX: Final = 50
+"""A key that more bookings share, such as an id column with one value, identifies none of them."""
 
 
 @dataclass(slots=True, eq=False)
@@ -20,7 +26,7 @@ class ListRow:
     """A row with meeting times, its values, and what `RowPairing` found for it.
 
     - `booking`: the booking that it stands for. If that is a cross-listed class, `classmates` are all its rows
-    - `former`: the bookings that only a new request can replace, because their sections or names differ
+    - `former`: the bookings that only a new request can replace, because their sections differ
     - `candidates`: the bookings of which it is unclear whether the row stands for one
     - `misread_as`: the request, under a shorter name, with which an earlier release gave it no room of its own
     """
@@ -50,7 +56,8 @@ def section_key(item: _Item) -> Hashable:
 
 
 def room_kind(item: _Item) -> Hashable:
-    return item.request.classrooms > 0, item.request.labs > 0
+    counts = item.request.room_counts if isinstance(item, ListRow) else item.room_counts
+    return tuple(count > 0 for count in counts)
 
 
 class RowPairing:
@@ -69,7 +76,7 @@ class RowPairing:
         self.paired: set[TermBooking] = set()
 
     def run(self) -> None:
-        own = [booking for booking in self._bookings if self.is_own(booking)]
+        all_rows, own = self._rows, [booking for booking in self._bookings if self.is_own(booking)]
         active = [booking for booking in own if booking.is_active]
         # The latest request explains why a row has no room.
         ended = [booking for booking in reversed(own) if not booking.is_active]
@@ -78,16 +85,20 @@ class RowPairing:
         self._pair_equal(active, _weekly_key, self._is_unchanged)
         self._pair_equal([*active, *others], _name_key, self._has_values)
         self._pair_equal([booking for booking in ended if booking.has_origin], _weekly_key, self._is_unchanged)
+        ids = RowIds(all_rows, active) if self._open_rows() else RowIds((), ())
         for bookings in (active, ended):
             if bookings is ended:
                 self._pair_equal(ended, _weekly_key, self._is_unchanged)
+            self._pair_by_id(bookings, ids, includes_row_numbers=False)
             self._pair_unique(bookings, _id_key)
             self._pair_unique(bookings, _times_key)
             if bookings is active:
                 self._pair_cross_listed(active)
+            self._pair_matching(bookings, _weekly_key, _is_resized)
             self._pair_remaining(bookings)
-        self._pair_resized(active)
-        self._pair_renamed(active)
+        for bookings in (active, ended):
+            self._pair_by_id(bookings, ids, includes_row_numbers=True)
+            self._pair_by_other_names(bookings, ids)
         self._pair_regrouped(own)
 
     def pair_misread_exams(self) -> None:
@@ -159,27 +170,58 @@ class RowPairing:
                 for row in rows:
                     row.candidates = candidates
 
-    def _pair_resized(self, bookings: Iterable[TermBooking]) -> None:
-        """Pair a short course that has become so short that it counts as an event, or the reverse.
-
-        At least half of the weeks must remain, because an exam can take place at the hours of its class.
-        """
-        for rows, candidates in self._groups(bookings, lambda item: (_weekly_key(item), room_kind(item))):
-            if len(rows) == len(candidates) == 1 and self._may_change(rows[0], candidates[0]):
-                new_weeks, old_weeks = rows[0].origin.times.weeks, candidates[0].origin.times.weeks
-                if 2 * (new_weeks & old_weeks).bit_count() >= (new_weeks | old_weeks).bit_count() > 0:
-                    self._pair(rows[0], candidates[0])
-
-    def _pair_renamed(self, bookings: Iterable[TermBooking]) -> None:
-        """Pair rows whose section got another name. Their times must be the same, as an id may be a row number."""
-
-        def key(item: _Item) -> Hashable:
-            row_id = item.origin.row_id
-            return (item.request.course, row_id, room_kind(item), item.origin.times) if row_id else None
-
+    def _pair_matching(self, bookings: Iterable[TermBooking], key: Callable[[_Item], Hashable], test: _Test) -> None:
+        """Pair a row with a booking that has its key if they pass the test, and neither passes it with another."""
         for rows, candidates in self._groups(bookings, key):
-            if len(rows) == len(candidates) == len(candidates[0].names) == 1:
-                self._replace(rows, candidates[0])
+            pairs = [
+                (row, booking)
+                for row, booking in product(rows, candidates if len(candidates) <= _CANDIDATES_MAX else ())
+                if row.names[1:] == booking.names[1:]
+                and (room_kind(row) == room_kind(booking) or row.origin.times.hours == booking.origin.times.hours)
+                and test(row, booking)
+                and self._may_change(row, booking)
+            ]
+            counts = Counter[_Item](item for pair in pairs for item in pair)
+            for row, booking in pairs:
+                if counts[row] == counts[booking] == 1:
+                    self._pair(row, booking)
+
+    def _pair_by_id(self, bookings: Sequence[TermBooking], ids: RowIds, *, includes_row_numbers: bool) -> None:
+        """Pair rows that have a booking's id, but another name or a very different length."""
+
+        def test(row: ListRow, booking: TermBooking) -> bool:
+            is_same_activity, is_stable = _is_same_activity(row, booking), ids.is_stable(row.origin.row_id)
+            if not is_same_activity and not is_resized(row, booking, has_same_id=True):
+                return False
+            if row.names == booking.names:
+                return not is_same_activity
+            return (is_stable or includes_row_numbers) and is_renamed(row, booking, has_stable_id=is_stable)
+
+        def id_key(item: _Item) -> Hashable:
+            return (item.request.faculty_id, item.origin.row_id) if item.origin.row_id else None
+
+        self._pair_matching(bookings, id_key, test)
+        # The rows of a section that meets in several rooms share its id.
+        self._pair_matching(bookings, lambda item: id_key(item) and (id_key(item), item.origin.times), test)
+
+    def _pair_by_other_names(self, bookings: Sequence[TermBooking], ids: RowIds) -> None:
+        """Pair rows with a booking's displayed or first name, or with its course code, section and times."""
+
+        def test(row: ListRow, booking: TermBooking) -> bool:
+            row_id, old_id = row.origin.row_id, booking.origin.row_id
+            has_other_id = row_id != old_id and ids.is_stable(row_id) and ids.is_stable(old_id)
+            return row.names != booking.names and _is_same_activity(row, booking) and not has_other_id
+
+        def displayed_name_key(item: _Item) -> Hashable:
+            return item.request.faculty_id, item.names[0] if isinstance(item, ListRow) else item.displayed_name
+
+        def code_key(item: _Item) -> Hashable:
+            request = item.request
+            return request.faculty_id, course_key(request.program), (request.fit or ANY).group, item.origin.times
+
+        self._pair_matching(bookings, displayed_name_key, test)
+        self._pair_matching(bookings, lambda item: (item.request.faculty_id, item.request.names[0]), test)
+        self._pair_matching([booking for booking in bookings if booking.has_origin], code_key, test)
 
     def _replace(self, rows: Iterable[ListRow], booking: TermBooking) -> None:
         self.paired.add(booking)
@@ -213,7 +255,7 @@ class RowPairing:
                 for row in rows_by_name.get(name, ())
                 if row.names != booking.names
                 and row.booking is None
-                and is_event(row.origin.times) == is_event(booking.origin.times)
+                and _is_same_activity(row, booking)
                 and (len(row.names) > 1 or booking.belongs_to(name, row.request.faculty_id))
                 and (room_kind(row) == room_kind(booking) or not row.request.states("rooms"))
             ]
@@ -293,8 +335,16 @@ class _Successors:
         has_name = row.request.program == program if booking.request.course in self.listed_courses else has_words
         # A row's enrollment may now be the larger of two columns.
         has_size = row.origin.seats >= booking.origin.seats and room_kind(row) == room_kind(booking)
-        is_same_activity = is_event(row.origin.times) == is_event(booking.origin.times)
-        return has_name and has_size and is_same_activity and do_meet(booking.outcome.hours, row.origin.times.times)
+        overlaps = _is_same_activity(row, booking) and do_meet(booking.outcome.hours, row.origin.times.times)
+        return has_name and has_size and overlaps
+
+
+def _is_resized(row: ListRow, booking: TermBooking) -> bool:
+    return not _is_same_activity(row, booking) and is_resized(row, booking, has_same_id=False)
+
+
+def _is_same_activity(row: ListRow, booking: TermBooking) -> bool:
+    return is_event(row.origin.times) == is_event(booking.origin.times)
 
 
 def _name_key(item: _Item) -> Hashable:

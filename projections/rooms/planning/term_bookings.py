@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple, TypeAlias
 
 from projections.rooms.domain.date_scope import date_scope
 from projections.rooms.domain.meeting_times import Hours, is_weekly
 from projections.rooms.domain.origin import Origin
-from projections.rooms.domain.requirements import ANY, Requirements
+from projections.rooms.domain.requirements import ANY, Requirements, display_name
 from projections.rooms.domain.term_calendar import occupied
 from projections.rooms.domain.transaction_ids import request_id_of, transaction_id_of
+from projections.rooms.domain.tuple_compatibility import added_fields
 from projections.rooms.planning.import_ids import TransactionIds, next_id
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.state.outcomes import CONFIRMED, TransactionOutcome
@@ -23,6 +24,7 @@ Outcomes: TypeAlias = Sequence[tuple[TransactionKey, TransactionOutcome]]
 """The result of `WriteModel.finished_in`, which is too slow to repeat for a large term."""
 
 
+@added_fields("moved")
 class ImportHistory(NamedTuple):
     """What only the history knows about a term's requests, each named by the event that confirmed or denied it.
 
@@ -31,12 +33,14 @@ class ImportHistory(NamedTuple):
     - `amended`: for requests without an origin that an import amended, the values that it last imported. None if
       that is unknown; all their amendments then count as imported
     - `open_denials`: the denials that still need a decision; None if that is unknown
+    - `moved`: someone gave them another room, for some or all meetings
     """
 
     withdrawn: Collection[int] = frozenset()
     dismissed: Collection[int] = frozenset()
     amended: Mapping[int, Requirements] | None = None
     open_denials: Collection[int] | None = None
+    moved: Collection[int] = frozenset()
 
 
 class SupersededAllocation(NamedTuple):
@@ -53,7 +57,7 @@ class SupersededAllocation(NamedTuple):
 class TermBooking:
     """A request that has a result. `request` is as it was first sent.
 
-    `origin` has the values of its row, or its current values if it was made by hand.
+    `names` and `origin` have the values of its row, or its current values if it was made by hand.
     """
 
     request: ImportedRequest
@@ -62,6 +66,19 @@ class TermBooking:
     origin: Origin
     is_imported: bool
     has_origin: bool = False
+    is_moved_by_hand: bool = False
+
+    @property
+    def displayed_name(self) -> str:
+        return display_name(self.request.program, self.outcome.fit)
+
+    @property
+    def room_counts(self) -> tuple[int, ...]:
+        """The numbers of classrooms and labs in its row."""
+        return self.origin.room_counts or self.request.room_counts
+
+    def with_outcome(self, outcome: TransactionOutcome) -> TermBooking:
+        return replace(self, outcome=outcome)
 
     @property
     def is_active(self) -> bool:
@@ -110,7 +127,9 @@ def term_bookings(
             outcome.asked_classrooms, outcome.asked_labs, original if any(original) else None,
         )  # fmt: skip
         if (origin := Origin.from_stored(outcome.fit.origin)) is not None:
-            bookings.append(TermBooking(request, outcome, request.names, origin, is_imported=True, has_origin=True))
+            names = (origin.name, *original.also) if origin.name else request.names
+            bookings.append(TermBooking(request, outcome, names, origin, is_imported=True, has_origin=True))
+            bookings[-1].is_moved_by_hand = outcome.seq in history.moved
         elif outcome.seq in amended or recognizer.made(request):
             origin = Origin.of(outcome.fit if history.amended is None else amended.get(outcome.seq, original))
             bookings.append(TermBooking(request, outcome, request.names, origin, is_imported=True))

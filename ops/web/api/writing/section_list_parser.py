@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 from functools import lru_cache
@@ -13,11 +13,14 @@ import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
 from es.name_validation import TEXT_CHARS_MAX, clean_text, without_invisible
+from nodes.imports.cells import is_placeholder
 from nodes.imports.details import fitted_details
 from nodes.imports.faculty_lookup import FacultyResolver
 from nodes.imports.files.diagnostics import WARNINGS, Diagnostic, Diagnostics, InvalidImportFile
 from nodes.imports.files.tables import DecodedFile, Row, Table
 from nodes.imports.files.workbook import ROWS_MAX
+from nodes.imports.named_rooms import RoomFinder
+from nodes.imports.request_import import with_first_preference, with_named_room
 from nodes.imports.request_rows import DATES
 from nodes.imports.requests import RequestImport, TermDetails, read_requests
 from nodes.imports.sections import SkippedRow
@@ -72,6 +75,7 @@ class Section(Input):
         dict[str, str | int | float | None] | None,
         Meta(description="Texts such as `title` and `instructor`. An empty text or null removes one."),
     ] = None
+    room: Annotated[_Integer | _Cell | None, Meta(description="The room that the section keeps if it fits.")] = None
 
 
 class SectionList(Input):
@@ -125,13 +129,14 @@ def parse_list(rows: Sequence[Section], term: str, faculties: Mapping[int, str],
                 notes[line - 1].append(str(note._replace(lines=())))
     request_of, requests = dict[int, int](), []
     list_fields = frozenset(_list_fields(rows))
-    detail_notes = Diagnostics()
+    detail_notes, room_finder = Diagnostics(), RoomFinder(details.catalog)
     for request in parsed_file.requests:
         own_rows = {
             source.line - 1: rows[source.line - 1] for source in parsed_file.source_rows[request.transaction_id]
         }
         try:
-            requests.append(_completed(request, own_rows, list_fields, details.calendar, detail_notes))
+            request = _completed(request, own_rows, list_fields, details.calendar, detail_notes)
+            requests.append(_with_room(request, own_rows.values(), room_finder))
         except _InvalidField as error:
             field_errors |= dict.fromkeys(own_rows, (error.diagnostic,))
         else:
@@ -192,6 +197,20 @@ def _completed(
         requirements = _with_dates(requirements, rows, calendar)
     row_id = next((cell_text(row.id) for row in own_rows.values()), "")
     return ImportedRequest(*request[:6], requirements, row_id, _shared(frozenset(stated)), request.members)
+
+
+def _with_room(request: ImportedRequest, rows: Iterable[Section], room_finder: RoomFinder) -> ImportedRequest:
+    """Let a request keep the room that its rows name, or prefer them if they name several. Raises _InvalidField."""
+    rooms: dict[str, None] = {}
+    for name in (cell_text(row.room) for row in rows):
+        found = room_finder.rooms_in(name) if name else ()
+        if name and not found and not is_placeholder(name):
+            raise _InvalidField("room", f"the term has no room {name}")
+        rooms.update((room.id, None) for room in found)
+    if not rooms:
+        return request
+    request = with_named_room(with_first_preference(request, list(rooms)), list(rooms))
+    return request._replace(keeps_room=bool(request.room))
 
 
 def _clean_details(index: int, row: Section, notes: Diagnostics) -> dict[str, str]:

@@ -33,7 +33,10 @@ _Status = Literal["ACCEPTED", "DENIED", "CANCELED", "INVALID", "UNCLEAR"]
 class ChangedValue(msgspec.Struct):
     """A value in which a row differs from its booking, in words."""
 
-    field: Annotated[str, Meta(description="`seats`, `times`, `rooms`, `needs`, `sections`, `list` or `details.NAME`.")]
+    field: Annotated[
+        str,
+        Meta(description="`seats`, `times`, `rooms`, `room`, `needs`, `sections` (names), `list` or `details.NAME`."),
+    ]
     before: str
     after: str
     conflict: Annotated[bool, Meta(description="Whether the booking keeps its value.")]
@@ -52,6 +55,7 @@ class SectionResult(msgspec.Struct):
     dates: Annotated[str | None, Meta(description="The section's meetings in words, if the term has dates.")] = None
     change: Annotated[RowKind, Meta(description="What the import does with the row.")] = RowKind.UNCLEAR
     changes: list[ChangedValue] = []
+    meetings: Annotated[list[str], Meta(description="In words, the meetings that are removed, added or moved.")] = []
 
 
 class MissingSection(msgspec.Struct):
@@ -93,8 +97,8 @@ def import_result(
             SectionResult(
                 row.id, cast(_Status, result.status), result.transaction_id, list(result.rooms), result.reason or None,
                 receipt_of(receipt) if result.kind != RowKind.CONFLICTING and result.status != CANCELED else None,
-                [*parsed_list.notes.get(index, ()), *result.notes], dates,
-                result.kind, [ChangedValue(**change.fields()) for change in result.changes],
+                [*parsed_list.notes.get(index, ()), *filter(None, (result.room_problem, *result.notes))], dates,
+                result.kind, [ChangedValue(**change.fields()) for change in result.changes], list(result.meetings),
             )
         )  # fmt: skip
     missing = [

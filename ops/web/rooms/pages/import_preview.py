@@ -119,6 +119,7 @@ class ImportView:
         changes = [*rows[RowKind.CONFLICTING], *refused, *rows[RowKind.CHANGED], *rows[RowKind.MISSING]]
         unplaced = sorted(rows[RowKind.UNPLACED], key=attrgetter("is_repeated"))
         return {
+            "displaced": self._group(self._report.displaced, SHOWN_MAX),
             "changes": self._group(changes, SHOWN_MAX),
             "unclear": self._group(rows[RowKind.UNCLEAR], SHOWN_MAX),
             "unplaced": self._group(unplaced, SHOWN_MAX),

@@ -22,6 +22,7 @@ from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from ops.rooms.services.new_requests import with_days
 from ops.rooms.services.server_requests import hold_request, known_program_id
 from ops.rooms.services.submit import lacks_hours
+from ops.rooms.services.term_for_import import origin_for_retry
 from ops.text.dates import requested_in_words
 from ops.text.placements import closures_in_words
 from ops.text.refusals import in_words
@@ -57,11 +58,11 @@ FIT: Final = ("puestos", "necesita", "prefiere")
 
 FIELDS: Final = (
     "programa", "facultad", "salones", "laboratorios", "cuando", "semanas", "grupo", *FIT, "menos", "periodo", "id",
-    "entendido", "tambien", "desde", "hasta", "detalles",
+    "entendido", "tambien", "desde", "hasta", "detalles", "repite",
 )  # fmt: skip
 """`entendido` holds the parsed meeting times that were shown to the user for confirmation. When a denied request is
 repeated, `tambien` has the names of its cross-listed sections, separated by tabs, `desde` and `hasta` its days,
-and `detalles` the name and text of each detail, also separated by tabs."""
+and `detalles` the name and text of each detail, also separated by tabs. `repite` is its number, if a list made it."""
 
 VALUE_CHARS_MAX: Final = 3_000
 """The maximum length of a form value, enough for the longest list of dates; longer input is truncated."""
@@ -85,6 +86,14 @@ def routes(
         except InvalidDates as error:
             return time_input._replace(problem=in_words(str(error), translate))
         return time_input
+
+    def request_in(values: Mapping[str, str], time_input: TimeInput, term: str | None) -> ProgramRequest:
+        """Return the form's request. If it repeats a denied row of a list, it stays that row's request."""
+        request = _request(values, time_input, term, map_builder.calendar(term_in(values)))
+        if request.fit is None or not values["repite"] or not _is_count(values["repite"], follower.history.seq):
+            return request
+        origin = origin_for_retry(follower.history, int(values["repite"]), int(values["facultad"]), request)
+        return request._replace(fit=request.fit._replace(origin=origin))
 
     async def form(request: Request) -> Response:
         """Show the form. The URL carries the transaction id, so submitting twice creates only one request."""
@@ -137,7 +146,7 @@ def routes(
         if person is None or not person.may_be(principal):
             raise HTTPException(403)
         faculty_id = int(values["facultad"])
-        program_request = _request(values, time_input, values["periodo"] or None, map_builder.calendar(term_in(values)))
+        program_request = request_in(values, time_input, values["periodo"] or None)
         sessions: UserSessions = request.state.people
         note = partial(sessions.note, person, "asked for rooms", faculty=faculty_id, transaction=values["id"])
         response = await command_sender.ask(faculty_id, program_request, note, person)
@@ -164,7 +173,7 @@ def routes(
         if any(_errors(values).values()) or time_input.problem or _understood(time_input) != values["entendido"]:
             return _redirect(PATH, values | {"revisar": "1"})
         faculty_id, term = int(values["facultad"]), values["periodo"] or map_builder.default_term
-        program_request = _request(values, time_input, term, map_builder.calendar(term_in(values)))
+        program_request = request_in(values, time_input, term)
         program_id = known_program_id(follower.history, faculty_id, program_request.program)
         if person is None or not person.may_be(principals.faculty(faculty_id)):
             raise HTTPException(403)

@@ -90,6 +90,7 @@ def prefilled_form_url(lifecycle: RequestLifecycle) -> str:
     params |= {"puestos": seats or "", "necesita": ", ".join(needs), "prefiere": ", ".join(wishes)}
     params |= {"cuando": ", ".join(hour_texts(hours)), "semanas": ", ".join(week_texts(weeks)), "grupo": group}
     params |= {"tambien": "\t".join(requirements.also), "desde": requirements.first, "hasta": requirements.last}
+    params |= {"repite": lifecycle.number if requirements.origin else ""}
     params |= {"detalles": "\t".join(part for detail in requirements.details for part in detail)}
     if requirements.dates:
         params |= {"cuando": ", ".join(map(dated_span_text, requirements.dates)), "semanas": ""}

@@ -2,21 +2,30 @@
 
 from __future__ import annotations
 
+from contextlib import contextmanager
+from unittest.mock import patch
 from uuid import uuid4
 
+from es.replication.fold import Fold
 from nodes.imports.requests import read_requests
+from nodes.rooms.wire.schema import ProgramRequest
 from ops.rooms.services.import_preview import unclear_names
 from ops.rooms.services.import_results import ImportReport
-from ops.rooms.services.term_for_import import import_history, term_details
+from ops.rooms.services.import_undo import plan_undo
+from ops.rooms.services.term_for_import import import_history, origin_for_retry, term_details
 from ops.text.reasons import ROW_CHANGED, ROW_MISSING
 from ops.text.translations import texts_of
 from projections.rooms.commands import Amendment, CorrectPlacements, Proposal, Release, SetTermDates, TermChangeResult
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import DirectoryActivated
+from projections.rooms.domain.attribution import Attribution
 from projections.rooms.domain.meeting_times import hours_in_short, hours_of
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.planning.dry_run import as_sent
 from projections.rooms.planning.import_options import ListContext
 from projections.rooms.planning.preview import ImportOptions, ImportPreview
+from projections.rooms.queries.import_changes import import_changes
 from projections.rooms.queries.placements import PlacementQuery
 from tests.unit.rooms.planning.campus import TERM, campus
 
@@ -30,8 +39,10 @@ class Registrar:
     `report` has the results of the latest preview.
     """
 
-    def __init__(self, *, has_dates=False):
-        self.driver, self.programs = campus(), {}
+    def __init__(self, *, has_dates=False, is_activated=False):
+        self.driver, self.programs, self.import_id = campus(), {}, ""
+        if is_activated:
+            self.driver.do(ChangeDirectory("activate", DirectoryActivated(), OPERATOR))
         if has_dates:
             exams = ("2026-12-14", "2026-12-18", "Exams")
             self.driver.do(SetTermDates("dates", TERM, OPERATOR, "2026-08-31", "2026-12-18", (exams,)))
@@ -65,6 +76,41 @@ class Registrar:
     def send(self, rows, header=HEADER, *, releases=True, **options):
         """Send the steps of an import preview, checking that no section that had a room is ever left without one."""
         preview = self.preview(rows, header, **options)
+        self.import_id = f"import after {self.seq}"
+        with self._attributed(Attribution(import_id=self.import_id)):
+            self._send_steps(preview, releases)
+        return preview
+
+    @contextmanager
+    def _attributed(self, attribution):
+        def decide_attributed(command, **options):
+            return decide(command._replace(attribution=attribution), **options)
+
+        decide = self.driver.decide
+        with patch.object(self.driver, "decide", decide_attributed):
+            yield
+
+    def undo(self):
+        """Undo the latest import, and return the changes that are left alone."""
+        state = Fold([self.driver.machine.fresh()])
+        for batch in self.driver.batches:
+            state.apply(batch)
+        plan = plan_undo(state, import_changes(self.history, self.import_id), dict.fromkeys(FACULTIES, OPERATOR))
+        with self._attributed(Attribution(undone_import_id=self.import_id)):
+            for step in plan.steps:
+                assert step.refused(self.driver.do(step.command)) == []
+        return plan.left_alone
+
+    def place_by_hand(self, transaction_id, *, classrooms=1, since="", **values):
+        """Request a denied row again with other values, as the form does. Return the result."""
+        history = self.history
+        [row] = history.rows_with(transaction_id)
+        requirements = history.wish_of(row).fit._replace(origin=(), since=since, **values)
+        request = ProgramRequest(history.program_of(row), classrooms, 0, TERM, fit=requirements)
+        requirements = requirements._replace(origin=origin_for_retry(history, history.decided[row], 1, request))
+        return self._reserve(f"by hand {self.seq}", (0, "", 1, request.program, classrooms, 0), requirements)
+
+    def _send_steps(self, preview, releases):
         for transaction_id, faculty_id, *_, is_denied in preview.withdrawn:
             if is_denied:
                 self.correct(ROW_MISSING, dismisses=((faculty_id, transaction_id),))
@@ -73,8 +119,12 @@ class Registrar:
         names_before = self.names()
         for batch in preview.amendments:
             self.correct(ROW_CHANGED, amendments=tuple(batch), since=preview.since)
+        for correction in preview.room_changes:
+            self.apply(correction, preview.since)
         for index, released in preview.replacements:
             self.request(preview.rows[index], preview.since)
+            for correction in preview.rows[index].exceptions:
+                self.apply(correction, preview.since)
             for old in released if releases else ():
                 self.driver.do(Release(old.transaction_id, old.faculty_id, OPERATOR, ROW_CHANGED, preview.since))
         if changes := tuple(move.change for move in preview.moves):
@@ -83,7 +133,6 @@ class Registrar:
             assert self.request(preview.rows[index], preview.since) == preview.rows[index].result
         is_renamed = any(change.field == "sections" for row in preview.rows for change in row.changes)
         assert names_before <= self.names() or is_renamed
-        return preview
 
     def request(self, row, since=""):
         request = row.request
@@ -113,6 +162,10 @@ class Registrar:
     def correct(self, reason, **fields):
         answer = self.driver.do(CorrectPlacements(str(uuid4()), TERM, OPERATOR, reason, **fields))
         assert isinstance(answer, TermChangeResult), answer
+
+    def apply(self, correction, since):
+        fields = {name: getattr(correction, name) for name in ("changes", "amendments", "at", "exact")}
+        self.correct(ROW_CHANGED, since=since, **fields)
 
     def amend(self, index, **values):
         """Change the booking of a row of the latest import by hand."""

@@ -1,0 +1,49 @@
+"""Give a booking that replaces another the cancelled and moved meetings of its predecessor."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from datetime import date
+
+from projections.rooms.commands import Amendment, CorrectPlacements
+from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.periods import ALWAYS, Period, Times
+from projections.rooms.domain.requested_dates import merged_spans, span_on
+from projections.rooms.domain.requirements import display_name
+from projections.rooms.domain.series import Series, dated_span_of
+from projections.rooms.domain.term_calendar import Occurrence, TermCalendar
+from projections.rooms.planning.dry_run import NO_CORRECTION
+
+
+def carrying_corrections(
+    old: Booking, new: Booking, first_day: date | None, *, keeps_name: bool
+) -> Iterator[CorrectPlacements]:
+    """Yield a correction for the name, one for the cancellations, and one for each move, which may find no room."""
+    amendment = Amendment(new.faculty_id, new.transaction_id)
+    name = display_name(old.program, old.requirements)
+    if keeps_name and old.requirements.name and name != display_name(new.program, new.requirements):
+        yield NO_CORRECTION._replace(amendments=(amendment._replace(name=name),))
+    if (calendar := new.calendar) is None:
+        return
+    series, booked = Series.of(old.requirements, calendar), Series.of(new.requirements, calendar)
+    if not (series.pattern and booked.pattern):  # a request for single dates already lists the remaining ones
+        return
+    if new.requirements.hours != old.requirements.hours:
+        series = series.with_hours(new.requirements.hours, ALWAYS)
+    series = series.without_days(series.days - booked.days).with_days(booked.days)
+    wanted, actual = (
+        {meeting for meeting in version.meetings if first_day is None or meeting.day >= first_day}
+        for version in (series, booked)
+    )
+    originals = {meeting: series.moved.get(meeting) for meeting in sorted(wanted - actual)}
+    cancelled = sorted(actual - wanted - set(originals.values()))
+    if cancelled:
+        yield NO_CORRECTION._replace(amendments=(amendment._replace(cancels=True),), at=_periods(cancelled, calendar))
+    for meeting, original in originals.items():
+        replaced = original if original is not None and original in actual - wanted else meeting
+        move = amendment._replace(dates=(dated_span_of(meeting),))
+        yield NO_CORRECTION._replace(amendments=(move,), at=_periods([replaced], calendar))
+
+
+def _periods(meetings: Iterable[Occurrence], calendar: TermCalendar) -> tuple[Period, ...]:
+    return Times.of_spans(merged_spans(span_on(*meeting, calendar) for meeting in meetings)).periods()

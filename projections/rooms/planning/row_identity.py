@@ -1,0 +1,83 @@
+"""Decide whether a row with another name, or with much fewer or more weeks, is still the same section."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Hashable, Sequence
+from difflib import SequenceMatcher
+from typing import Final, Protocol
+
+from projections.rooms.domain.meeting_times import ALL_WEEKS
+from projections.rooms.domain.name_matching import course_key, spelling
+from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.requirements import ANY
+from projections.rooms.planning.imported_request import ImportedRequest
+
+_LAST_NUMBER: Final = re.compile(r"(?<!\d)\d{1,9}$")
+_LEVELS: Final = re.compile(r"\d+|\b(?:[ivx]+|\w)\b")
+"""The parts of a name in which one character makes another course: Physics 2, Physics II, Physics B."""
+
+_TYPO_SIMILARITY_MIN: Final = 0.85
+
+
+class Listed(Protocol):
+    """A row, or the booking that an earlier row made."""
+
+    request: ImportedRequest
+    names: tuple[str, ...]
+    origin: Origin
+
+
+class RowIds:
+    """Tell stable ids, such as registration numbers, from row numbers, which pass to other sections."""
+
+    def __init__(self, rows: Sequence[Listed], bookings: Sequence[Listed]) -> None:
+        # Row numbers also count titles and the rows that need no room.
+        self._row_number_max = 2 * max(len(rows), len(bookings)) + 100
+        ids_by_section = defaultdict[Hashable, set[str]](set)
+        for booking in bookings:
+            ids_by_section[booking.names, booking.origin.times.hours].add(booking.origin.row_id)
+        known_ids = {booking.origin.row_id for booking in bookings} - {""}
+        self._have_shifted = False
+        for row in rows:
+            own_ids = ids_by_section.get((row.names, row.origin.times.hours))
+            if own_ids and row.origin.row_id in known_ids and row.origin.row_id not in own_ids:
+                self._have_shifted = True
+
+    def is_stable(self, row_id: str) -> bool:
+        number = _LAST_NUMBER.search(row_id)
+        is_row_number = number is not None and len(row_id) < 16 and int(number.group()) <= self._row_number_max
+        return bool(row_id) and not is_row_number and not self._have_shifted
+
+
+def is_renamed(row: Listed, booking: Listed, *, has_stable_id: bool) -> bool:
+    """Return whether anything besides their common id shows that a row is a booking's section under a new name."""
+    old, new = booking.request, row.request
+    has_same_hours = row.origin.times.hours == booking.origin.times.hours
+    is_same_course = course_key(new.program) == course_key(old.program)
+    is_related = is_same_course or _is_typo(new.program, old.program) or _is_typo(row.names[0], booking.names[0])
+    if has_stable_id:
+        return is_related or has_same_hours
+    return (is_related and has_same_hours) or (is_same_course and (new.fit or ANY).group == (old.fit or ANY).group)
+
+
+def _is_typo(name: str, other: str) -> bool:
+    name, other = spelling(name), spelling(other)
+    has_same_level = _LEVELS.findall(name) == _LEVELS.findall(other)
+    return has_same_level and SequenceMatcher(None, name, other).ratio() >= _TYPO_SIMILARITY_MIN
+
+
+def is_resized(row: Listed, booking: Listed, *, has_same_id: bool) -> bool:
+    """Return whether a course has become so short that it looks like an exam, or the reverse.
+
+    An exam can have the hours and the id of its class, but it takes place neither in the first week nor weekly.
+    """
+    weeks = (item.origin.times.weeks or ALL_WEEKS for item in (row, booking))
+    short, long = sorted(weeks, key=int.bit_count)
+    has_same_hours = row.origin.times.hours == booking.origin.times.hours
+    has_same_start = short & -short == long & -long
+    has_consecutive_weeks = bool(short & long & (short >> 1))
+    if has_same_id and has_consecutive_weeks:
+        return has_same_hours or has_same_start
+    return has_same_hours and (has_same_start or 2 * (short & long).bit_count() >= (short | long).bit_count())
