@@ -268,3 +268,25 @@ def test_faculty_sends_its_own_rows_of_a_class_that_belongs_to_another_faculty(a
     assert writer.send_list([history, botany], token=token)["counts"] == {"ACCEPTED": 2}
     changed, _ = writer.send_list([history | {"seats": 16}, botany], token=token)["sections"]
     assert (changed["change"], "another faculty" in changed["reason"]) == ("conflicting", True)
+
+
+def test_rows_keep_their_rooms_and_exceptions_through_successive_lists(api, writer):
+    art = {"id": 50123, "faculty": 1, "program": "Atr", "seats": 20, "hours": "Mo 8-10", "room": "A-2"}
+    law = {"id": 50124, "faculty": 1, "program": "Law", "seats": 35, "hours": "Mo 8-10", "room": "A-1"}
+    first = writer.send_list([law, art, law | {"id": 50125, "program": "Bio", "room": "Z-9"}], "?whole_term=true")
+    assert [row["rooms"] for row in first["sections"]] == [["A-3"], ["A-2"], []]
+    assert first["sections"][0]["notes"] == ["A-1 does not suit it"]
+    assert "no room Z-9" in first["sections"][2]["reason"]
+    transaction_id = first["sections"][1]["transaction_id"]
+    writer.call("DELETE", f"/faculties/1/requests/{transaction_id}?on=2026-09-14&reason=ill")
+
+    art |= {"program": "Art", "room": "A-3"}
+    swapped = writer.send_list([law | {"room": "A-2"}, art], "?whole_term=true")["sections"]
+    assert [row["rooms"] for row in swapped] == [["A-2"], ["A-3"]]
+    assert swapped[1]["transaction_id"] == transaction_id and "A-3 instead of A-2" in swapped[1]["meetings"][0]
+
+    [replaced] = writer.send_list([art | {"classrooms": 2, "hours": "Tu 8-10"}], "?whole_term=true")["sections"]
+    assert (replaced["status"], len(replaced["rooms"])) == ("ACCEPTED", 2)
+    days = ("2026-09-08", "2026-09-15")
+    assert [bool(api.get("/day", term=writer.term, date=day)["classes"]) for day in days] == [True, False]
+    api.run("audit", "check")

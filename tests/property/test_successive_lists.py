@@ -1,26 +1,36 @@
-"""Generated lists are sent one after another, with bookings and corrections made by hand in between.
+"""Generated lists are sent one after another, with bookings, corrections and undos by hand in between.
 
 The expected meetings are plain sets of dates and hours, computed here without the importer's date arithmetic.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from datetime import date, timedelta
 from random import Random
 from typing import NamedTuple
 
 import pytest
 
-from projections.rooms.commands import ACCEPTED, Amendment, CorrectPlacements, Release, TermChangeResult
+from projections.rooms.commands import ACCEPTED, DENIED, Amendment, CorrectPlacements, Release, TermChangeResult
 from projections.rooms.domain.meeting_times import hours_of, weeks_of
+from projections.rooms.domain.origin import Origin
 from tests.unit.rooms.planning.campus import TERM
 from tests.unit.rooms.planning.registrar import OPERATOR, Registrar
 
 FIRST_DAY, EXAM_WEEK = date(2026, 8, 31), 16
 DAYS = ("MO", "TU", "WE")
 SECTIONS = [f"{course} {group}" for course in ("Art", "Law", "Bio") for group in "AB"]
-HEADER = "Course,Section,Students,Hours,Weeks,Title,Needs\n"
+HEADER = "CRN,Course,Section,Students,Hours,Weeks,Title,Needs,Classrooms,Room\n"
 SERIES_WEEKS = ((1, 16), (1, 7), (5, 12), (9, 16))
+OPERATIONS = {
+    "rename", "shorten", "add feature", "change room", "replace", "carry exception", "cancel", "reschedule",
+    "place by hand", "undo",
+}  # fmt: skip
+
+
+def crn_of(section):
+    return str(50_100 + SECTIONS.index(section))
 
 
 class Row(NamedTuple):
@@ -29,6 +39,12 @@ class Row(NamedTuple):
     weeks: tuple[int, int]
     title: str
     needs: str
+    suffix: str
+    classrooms: int
+    room: str
+
+    def name(self, section):
+        return section.replace(" ", f"{self.suffix} ")
 
     @property
     def hours(self):
@@ -36,7 +52,8 @@ class Row(NamedTuple):
 
     def line(self, name):
         weeks = "" if self.weeks == (1, 16) else "-".join(map(str, self.weeks))
-        return f"{name.replace(' ', ',')},{self.seats},{self.hours},{weeks},{self.title},{self.needs}"
+        cells = crn_of(name), *self.name(name).split(), self.seats, self.hours, weeks, self.title, self.needs
+        return ",".join(map(str, (*cells, self.classrooms, self.room)))
 
     def meetings(self, today):
         first, last = self.weeks
@@ -46,21 +63,28 @@ class Row(NamedTuple):
 
 
 class Story:
-    """`rows` is the list, and `corrected` has the fields of each transaction that were changed by hand."""
+    """`rows` is the list, and `corrected` has the fields of each transaction that were changed by hand.
+
+    Every third story takes place before the cluster's activation. `done` counts the operations that had an effect.
+    """
 
     def __init__(self, seed):
-        self.random, self.registrar = Random(seed), Registrar(has_dates=True)
+        self.is_activated, self.done = bool(seed % 3), Counter()
+        self.random, self.registrar = Random(seed), Registrar(has_dates=True, is_activated=self.is_activated)
         self.today = FIRST_DAY - timedelta(days=self.random.choice((30, 3)))
-        self.rows, self.hand_ids, self.corrected, self.sent = {}, set(), {}, {}
+        self.rows, self.hand_ids, self.corrected, self.sent, self.denials = {}, set(), {}, {}, {}
 
     def value(self, field, name):
         is_exam = name.startswith("Bio")
         choices = {
-            "seats": (20, 28, 35, 60, 200),
+            "seats": (20, 20, 28, 28, 35, 60, 200),
             "slot": [(day, hour) for day in range(3) for hour in (8, 9, 12)],
             "weeks": ((8, 8), (12, 12), (16, 16)) if is_exam else SERIES_WEEKS,
             "title": ("", "One", "Two"),
             "needs": ("", "", "", "pc"),
+            "suffix": ("", "s", "ology"),
+            "classrooms": (1, 1, 2),
+            "room": ("", "computers", "plain", "large"),
         }
         return self.random.choice(choices[field])
 
@@ -73,10 +97,44 @@ class Story:
                 self.rows[name] = self.row(name)
             elif self.random.random() < 0.2 and len(self.rows) > 2:
                 del self.rows[name]
+            elif self.random.random() < 0.15 and not name.startswith("Bio"):
+                first = self.rows[name].weeks[0]
+                self.rows[name] = self.rows[name]._replace(weeks=(first, first + self.random.randint(1, 2)))
             else:
                 fields = self.random.sample(Row._fields, self.random.randint(1, 2))
-                self.rows[name] = self.rows[name]._replace(**{field: self.value(field, name) for field in fields})
+                self.rows[name] = self.changed(self.rows[name], {field: self.value(field, name) for field in fields})
+        # Independent changes would seldom meet a booking with exceptions.
+        for name, row in self.rows.items():
+            transaction_id = (self.sent.get(name) or (None, None))[1]
+            if self.corrected.get(transaction_id, set()) & {"cancel", "reschedule"} and self.random.random() < 0.6:
+                field = self.random.choice(("classrooms", "classrooms", "needs", "room"))
+                values = {"classrooms": 3 - row.classrooms, "needs": "pc", "room": self.value("room", name)}
+                self.rows[name] = row._replace(**{field: values[field]})
         self.rows = dict(self.random.sample(sorted(self.rows.items()), len(self.rows)))
+
+    def changed(self, row, values):
+        """Return a row with new values. A short course keeps its start and hours, or it could be an exam."""
+        if 0 < row.weeks[1] - row.weeks[0] < 3 and "weeks" in values:
+            values = {"weeks": (row.weeks[0], 16)}
+        return row._replace(**values)
+
+    def place_by_hand(self):
+        denied = [row for row in self.registrar.report.rows if row.status == DENIED and not row.former_rooms]
+        denied = [row for row in denied if row.kind == "unplaced" and self.denials.pop(row.transaction_id, None)]
+        if denied:
+            result = self.registrar.place_by_hand(denied[0].transaction_id, seats=10, needs=(), since=str(self.today))
+            self.corrected[result.transaction_id] = {"seats", "needs", "classrooms"}
+            self.done["place by hand"] += result.status == ACCEPTED
+
+    def undo(self, before):
+        """Undo the import that was just sent, which restores every booking."""
+        assert not (left_alone := self.registrar.undo()), [(change.name, change.obstacle) for change in left_alone]
+        after = self.bookings()
+        assert after.keys() == before.keys()
+        for transaction_id, section in before.items():
+            assert (after[transaction_id].fit, after[transaction_id].placements) == (section.fit, section.placements)
+        self.sent, self.denials = {}, {}
+        self.done["undo"] += 1
 
     def book_by_hand(self):
         name = self.random.choice(SECTIONS)
@@ -88,23 +146,26 @@ class Story:
         if not (sections := self.bookings()):
             return
         section = self.random.choice(list(sections.values()))
-        row, field = self.row(section.name), self.random.choice(("seats", "slot", "title", "meeting", "release"))
+        row = self.row(section.name)
+        field = self.random.choice(("seats", "slot", "title", "cancel", "cancel", "reschedule", "release"))
         if field == "release":
             self.registrar.driver.do(Release(section.transaction_id, 1, OPERATOR, "by hand", str(self.today)))
             return
-        days = [str(day) for day, _ in sorted(self.meetings(section))] if field == "meeting" else []
+        is_exception = field in ("cancel", "reschedule")
+        days = [str(day) for day, _ in sorted(self.meetings(section))] if is_exception else []
         day = self.random.choice(days) if days else ""
         values = {
-            "seats": {"seats": row.seats}, "slot": {"hours": hours_of([row.hours])}, "meeting": {"cancels": True},
-            "title": {"details": (("title", row.title),)},
+            "seats": {"seats": row.seats}, "slot": {"hours": hours_of([row.hours])}, "cancel": {"cancels": True},
+            "title": {"details": (("title", row.title),)}, "reschedule": {"dates": ((day, 18 * 60, 20 * 60),)},
         }  # fmt: skip
         amendments = (Amendment(1, section.transaction_id, **values[field]),)
         command = CorrectPlacements(
             f"hand-{self.registrar.seq}", TERM, OPERATOR, "by hand", amendments=amendments, since=str(self.today),
             first=day, last=day,
         )  # fmt: skip
-        if (day or field != "meeting") and isinstance(self.registrar.driver.do(command), TermChangeResult):
+        if (day or not is_exception) and isinstance(self.registrar.driver.do(command), TermChangeResult):
             self.corrected.setdefault(section.transaction_id, set()).add(field)
+            self.done[field] += 1
 
     def bookings(self):
         return {section.transaction_id: section for section in self.registrar.sections()}
@@ -118,27 +179,63 @@ class Story:
         text = "\n".join(row.line(name) for name, row in self.rows.items())
         options = {
             "replaces": self.random.choice((None, True)), "releases_missing": self.random.random() < 0.3,
-            "again": True, "since": str(self.today),
+            "again": True, "since": str(self.today), "keeps_rooms": self.random.random() < 0.7,
         }  # fmt: skip
-        preview = registrar.send(text, HEADER, **options)
+        first_seq, preview = registrar.seq, registrar.send(text, HEADER, **options)
         after, report = self.bookings(), registrar.report
         for transaction_id in self.hand_ids & before.keys():
             assert after[transaction_id] == before[transaction_id], "a booking made by hand has changed"
-        for (name, row), result in zip(self.rows.items(), report.rows, strict=True):
-            self.check_row(row, result, before, after, is_unchanged=self.sent.get(name) == (row, result.transaction_id))
-            self.sent[name] = (row, result.transaction_id) if result.status == ACCEPTED else None
+        self.check_one_booking_each(after)
+        self.denials = {result.transaction_id: True for result in report.rows}
+        for (name, row), result, previewed in zip(self.rows.items(), report.rows, preview.rows, strict=True):
+            sent = row, result.transaction_id, options["keeps_rooms"]
+            self.check_row(name, row, result, before, after, is_unchanged=self.sent.get(name) == sent)
+            self.check_exceptions(result, previewed, before, after)
+            self.sent[name] = sent if result.status == ACCEPTED else None
         reported = {result.transaction_id for result in (*report.rows, *report.missing)}
         reported |= {booking.transaction_id for row in preview.rows if row.conflict for booking in row.former}
         reported |= {booking.transaction_id for booking in preview.unlisted}
         for transaction_id, section in after.items():
             assert transaction_id in reported | self.hand_ids or not self.meetings(section), "a stale booking is hidden"
+        if self.is_activated and registrar.seq > first_seq and self.random.random() < 0.25:
+            self.undo(before)
         # A change that found no room may find one that the same import freed.
-        if not any(row.is_refused and not row.conflict for row in preview.rows):
+        elif not any(
+            row.conflict == "room_unavailable" or (row.is_refused and not row.conflict) for row in preview.rows
+        ):
             seq = registrar.seq
             registrar.send(text, HEADER, **options)
             assert registrar.seq == seq, "an unchanged list has written an event"
 
-    def check_row(self, row, result, before, after, *, is_unchanged):
+    def check_one_booking_each(self, bookings):
+        origins = (Origin.from_stored(section.fit.origin) for section in bookings.values() if self.meetings(section))
+        crns = [origin.row_id for origin in origins if origin]
+        assert len(crns) == len(set(crns)), "a row has two bookings"
+
+    def check_exceptions(self, result, previewed, before, after):
+        """Assert that only new times change a row's meetings, and that the result names each that changes."""
+        if result.kind != "changed" or not previewed.former:
+            return
+        old, new = before[previewed.former[0].transaction_id], after[result.transaction_id]
+        changes = {change.field: change for change in previewed.changes}
+        named = {
+            (meeting.day, meeting.start)
+            for effect in previewed.effects
+            for _, when in (*effect.removed, *effect.added)
+            for meeting in when.occurrences()
+        }
+        differing = self.meetings(old) ^ self.meetings(new)
+        assert differing <= named and (result.meetings or not differing), "a meeting has changed unnamed"
+        has_no_room_for_move = previewed.replaced and "reschedule" in self.corrected.get(old.transaction_id, ())
+        assert not differing or "times" in changes or has_no_room_for_move, "an exception is lost"
+        self.done["rename"] += "sections" in changes
+        self.done["shorten"] += old.fit.weeks.bit_count() > 3 >= new.fit.weeks.bit_count() > 0
+        self.done["add feature"] += "needs" in changes and bool(new.fit.needs)
+        self.done["change room"] += "room" in changes and changes["room"].after[0] in result.rooms
+        self.done["replace"] += bool(previewed.replaced)
+        self.done["carry exception"] += bool(previewed.exceptions)
+
+    def check_row(self, name, row, result, before, after, *, is_unchanged):
         transaction_id = result.transaction_id
         if is_unchanged and transaction_id in before:
             assert after[transaction_id] == before[transaction_id], "an unchanged row has changed its booking"
@@ -150,7 +247,10 @@ class Story:
             corrected.update(*(self.corrected.get(old_id, ()) for old_id in before.keys() - after.keys()))
         assert section.fit.seats == row.seats or "seats" in corrected
         assert section.fit.title == row.title or "title" in corrected or transaction_id in self.hand_ids
-        if not corrected & {"slot", "meeting"}:
+        assert section.name == row.name(name)
+        if self.is_activated and transaction_id not in self.hand_ids:
+            assert section.fit.needs == tuple(row.needs.split()) or "needs" in corrected
+        if not corrected & {"slot", "cancel", "reschedule"}:
             assert self.meetings(section) == row.meetings(self.today)
         assert {
             room for room, when in section.placements if self.meetings(section._replace(placements=[(room, when)]))
@@ -161,13 +261,14 @@ class Story:
             self.edit_list()
             self.send()
             for _ in range(self.random.randint(0, 3)):
-                self.random.choice((self.book_by_hand, self.correct_by_hand, self.correct_by_hand))()
+                self.random.choice((self.book_by_hand, self.place_by_hand, *[self.correct_by_hand] * 3))()
             self.today += timedelta(days=self.random.choice((0, 1, 9, 16)))
+        return self.done
 
 
-@pytest.mark.parametrize("seed", range(30))
-def test_bookings_follow_the_list_and_nothing_made_by_hand_is_lost(seed):
-    Story(seed).run()
+def test_bookings_follow_the_list_and_nothing_made_by_hand_is_lost():
+    done = sum((Story(seed).run() for seed in range(30)), Counter())
+    assert done.keys() >= OPERATIONS
 
 
 @pytest.mark.prove

@@ -77,7 +77,7 @@ def is_resized(row: Listed, booking: Listed, *, has_same_id: bool) -> bool:
     short, long = sorted(weeks, key=int.bit_count)
     has_same_hours = row.origin.times.hours == booking.origin.times.hours
     has_same_start = short & -short == long & -long
-    has_consecutive_weeks = bool(short & long & (short >> 1))
+    has_consecutive_weeks = bool(short & (short >> 1))
     if has_same_id and has_consecutive_weeks:
         return has_same_hours or has_same_start
     return has_same_hours and (has_same_start or 2 * (short & long).bit_count() >= (short | long).bit_count())

@@ -100,6 +100,7 @@ class RowPairing:
             self._pair_by_id(bookings, ids, includes_row_numbers=True)
             self._pair_by_other_names(bookings, ids)
         self._pair_regrouped(own)
+        self._mark_reused_ids(active, ids)
 
     def pair_misread_exams(self) -> None:
         """Pair the exams whose dates an earlier release dropped with the weekly bookings that it made of them."""
@@ -197,12 +198,19 @@ class RowPairing:
                 return not is_same_activity
             return (is_stable or includes_row_numbers) and is_renamed(row, booking, has_stable_id=is_stable)
 
-        def id_key(item: _Item) -> Hashable:
-            return (item.request.faculty_id, item.origin.row_id) if item.origin.row_id else None
-
-        self._pair_matching(bookings, id_key, test)
+        self._pair_matching(bookings, _row_id_key, test)
         # The rows of a section that meets in several rooms share its id.
-        self._pair_matching(bookings, lambda item: id_key(item) and (id_key(item), item.origin.times), test)
+        self._pair_matching(bookings, lambda item: _row_id_key(item) and (_row_id_key(item), item.origin.times), test)
+
+    def _mark_reused_ids(self, bookings: Sequence[TermBooking], ids: RowIds) -> None:
+        """Leave it to a person if a row shares nothing with a booking but a stable id."""
+        for rows, candidates in self._groups(bookings, _row_id_key):
+            if len(rows) == len(candidates) == 1 and ids.is_stable(rows[0].origin.row_id):
+                row, booking = rows[0], candidates[0]
+                is_comparable = _is_same_activity(row, booking) and room_kind(row) == room_kind(booking)
+                if is_comparable and self._may_change(row, booking):
+                    self.paired.add(booking)
+                    row.candidates = candidates
 
     def _pair_by_other_names(self, bookings: Sequence[TermBooking], ids: RowIds) -> None:
         """Pair rows with a booking's displayed or first name, or with its course code, section and times."""
@@ -355,6 +363,10 @@ def _name_key(item: _Item) -> Hashable:
 
 def _weekly_key(item: _Item) -> Hashable:
     return item.request.faculty_id, item.names, item.origin.times.hours
+
+
+def _row_id_key(item: _Item) -> Hashable:
+    return (item.request.faculty_id, item.origin.row_id) if item.origin.row_id else None
 
 
 def _id_key(item: _Item) -> Hashable:

@@ -126,7 +126,9 @@ class Registrar:
             for correction in preview.rows[index].exceptions:
                 self.apply(correction, preview.since)
             for old in released if releases else ():
-                self.driver.do(Release(old.transaction_id, old.faculty_id, OPERATOR, ROW_CHANGED, preview.since))
+                self.driver.do(
+                    Release(old.transaction_id, old.faculty_id, OPERATOR, ROW_CHANGED, preview.since, "", True)
+                )
         if changes := tuple(move.change for move in preview.moves):
             self.correct("list", changes=changes, since=preview.since)
         for index in (*preview.first, *preview.planned, *preview.last):

@@ -67,7 +67,6 @@ def test_renamed_row_keeps_its_meetings_and_exceptions(old, new, is_activated):
         ("1,Art,A,20,Mo 8-10,", "1,Law,A,20,Mo 8-10,"),
         ("row-1,Physics I,A,20,Mo 8-10,", "row-1,Physics II,A,20,Mo 8-10,"),
         ("1,Art,A,20,Mo 8-10,", "1,Art,B,20,Tu 8-10,"),
-        ("50123,Art,A,20,Mo 8-10,", "50123,Law,B,20,Tu 8-10,"),
         ("50123,CS590 Games,A,20,Mo 8-10,", "50124,CS590 Robots,A,20,Mo 8-10,"),
     ],
 )
@@ -75,6 +74,14 @@ def test_id_alone_renames_no_course(registrar, old, new):
     registrar.send(old, IDS)
     registrar.send(new, IDS)
     assert registrar.kinds() == ["new", " ".join(old.split(",")[1:3])]
+
+
+def test_row_that_keeps_only_its_registration_number_is_a_conflict(registrar):
+    registrar.send("50123,Art,A,20,Mo 8-10,", IDS)
+    assert registrar.send("50123,Law,B,20,Tu 8-10,", IDS).rows[0].conflict == Conflict.AMBIGUOUS
+    registrar.release(0)
+    registrar.send("50123,Law,B,20,Tu 8-10,", IDS)
+    assert registrar.names() == {"Law B"}
 
 
 def test_large_row_numbers_are_recognized_when_they_shift(registrar):
