@@ -192,6 +192,21 @@ def test_other_time_is_booked_and_stays_when_the_list_is_imported_again(site, br
     assert site.rows("allocations", "--term", term) == before
 
 
+def test_row_that_is_requested_again_with_fewer_seats_stays_in_its_list(browse, term, import_list):
+    content = "Faculty,Course,Students,Hours\n1,Algebra,90,Tu 10-12\n1,Biology,80,Tu 10-12\n"
+    import_list(content, code=1)
+    page = browse(f"/solicitudes?periodo={term}", language="en")
+    page.click(page.find("#requests tbody tr", "Biology").find("a"))
+    page.click("Request again")
+    page.fill("#puestos", "30")
+    page.submit()
+    if page.count("#puestos"):  # the form first shows how it understood the times
+        page.submit()
+    assert page.text("h1") == f"Biology in {term}-1"
+    assert "2 unchanged" in import_list(content)
+    assert "1 missing" in import_list(content.replace("1,Biology,80,Tu 10-12\n", ""))
+
+
 def test_remaining_dates_of_a_denied_event_are_booked_once(site, book, browse, term):
     book("Rival", "Oct 6 10-12", "--seats", 90)
     page = book("Workshop", "Oct 6 10-12, Oct 20 10-12, Oct 28 10-12", "--seats", 90, code=1)

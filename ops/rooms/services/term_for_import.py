@@ -15,7 +15,7 @@ from nodes.rooms.wire.schema import ProgramRequest
 from ops.terminal.time_zone import configured_zone
 from ops.text.reasons import HOURS_CHANGED, IMPORT_UNDONE, MOVED_FOR_LIST, ROW_CHANGED, ROW_MISSING
 from projections.rooms.domain.origin import Origin
-from projections.rooms.domain.requirements import ANY, NamedTexts, Requirements, section_name
+from projections.rooms.domain.requirements import ANY, Requirements, section_name
 from projections.rooms.history.store import CONFIRMED, DENIED, NOTE, RELEASED, RESULTS, RequestHistory
 from projections.rooms.planning.preview_results import ListPreview
 from projections.rooms.planning.row_dates import is_event
@@ -74,28 +74,33 @@ def _ending_reason(history: RequestHistory, row: int) -> str | None:
     return _reason(history, history.dismissed[row]) if row in history.dismissed else None
 
 
-def origin_for_retry(history: RequestHistory, number: int, faculty_id: int, request: ProgramRequest) -> NamedTexts:
-    """Return the origin with which a request made by hand takes the place of the denied row `number`.
+def retry_of_row(history: RequestHistory, number: int, faculty_id: int, request: ProgramRequest) -> ProgramRequest:
+    """Give a request that repeats the denied request `number` by hand the origin of that request's row, if it has one.
 
-    It is empty if the request is for another section, or if the row has left its list or has a booking by now.
+    The next import then finds the row's booking, and treats the differences as changes made by hand.
     """
-    denial, requirements = history.row_of(number), request.fit or ANY
-    if denial is None or history.result_of(denial) != DENIED or not requirements.hours:
-        return ()
-    section = request.term, faculty_id, (section_name(request.program, requirements.group), *requirements.also)
-    origin, attempts = None, list[int]()
-    for row in range(denial, len(history.result)):  # later imports and attempts have replaced the denial
+    denial, requirements, origin = history.row_of(number), request.fit or ANY, None
+    if denial is not None and history.result_of(denial) == DENIED:
+        names = section_name(request.program, requirements.group), *requirements.also
+        origin = _origin_of_open_row(history, denial, (request.term, faculty_id, names))
+    return request._replace(fit=request.fit and request.fit._replace(origin=origin.stored() if origin else ()))
+
+
+def _origin_of_open_row(history: RequestHistory, denial: int, section: tuple[object, ...]) -> Origin | None:
+    """Return None if the denial is another section's, or if its row has left the list or has a booking by now."""
+    origin, attempts = None, set[int]()
+    for row in range(denial, len(history.result)):  # later imports and attempts may have replaced the denial
         if (history.term_of(row), history.asker_of(row).faculty_id, names_of_row(history, row)) != section:
             continue
         parameters = history.wish_at(row, 0)
         own = Origin.from_stored((parameters.fit or ANY).origin)
-        if own is None or (row != denial and set(own.replaces).isdisjoint(attempts)):
+        if own is None or (row != denial and attempts.isdisjoint(own.replaces)):
             continue
         if history.result_of(row) == CONFIRMED or _ending_reason(history, row) in _IMPORT_REASONS:
-            return ()
+            return None
         origin = own._replace(room_counts=own.room_counts or (parameters.classrooms, parameters.labs))
-        attempts.append(history.answered[row])
-    return () if origin is None else origin._replace(replaces=tuple(sorted({*origin.replaces, *attempts}))).stored()
+        attempts.add(history.answered[row])
+    return origin and origin._replace(replaces=tuple(sorted(attempts.union(origin.replaces))))
 
 
 def import_history(history: RequestHistory | None, term: str) -> ImportHistory:

@@ -22,7 +22,7 @@ from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, Res
 from ops.rooms.services.new_requests import with_days
 from ops.rooms.services.server_requests import hold_request, known_program_id
 from ops.rooms.services.submit import lacks_hours
-from ops.rooms.services.term_for_import import origin_for_retry
+from ops.rooms.services.term_for_import import retry_of_row
 from ops.text.dates import requested_in_words
 from ops.text.placements import closures_in_words
 from ops.text.refusals import in_words
@@ -90,10 +90,9 @@ def routes(
     def request_in(values: Mapping[str, str], time_input: TimeInput, term: str | None) -> ProgramRequest:
         """Return the form's request. If it repeats a denied row of a list, it stays that row's request."""
         request = _request(values, time_input, term, map_builder.calendar(term_in(values)))
-        if request.fit is None or not values["repite"] or not _is_count(values["repite"], follower.history.seq):
+        if not values["repite"] or not _is_count(values["repite"], follower.history.seq):
             return request
-        origin = origin_for_retry(follower.history, int(values["repite"]), int(values["facultad"]), request)
-        return request._replace(fit=request.fit._replace(origin=origin))
+        return retry_of_row(follower.history, int(values["repite"]), int(values["facultad"]), request)
 
     async def form(request: Request) -> Response:
         """Show the form. The URL carries the transaction id, so submitting twice creates only one request."""

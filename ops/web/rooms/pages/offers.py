@@ -13,6 +13,7 @@ from starlette.routing import BaseRoute, Route
 from nodes.rooms import principals
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest
 from ops.rooms.services.term_dates import calendar_of
+from ops.rooms.services.term_for_import import retry_of_row
 from ops.terminal.time_zone import today
 from ops.web.forms import form_of
 from ops.web.rooms.actions.commands import CommandSender, wait_for_number
@@ -24,7 +25,6 @@ from ops.web.rooms.views.selected_meeting import requested_lifecycle
 from ops.web.server import page, site_of, texts_in
 from ops.web.sessions import person_of
 from projections.rooms.commands import ACCEPTED, DENIED
-from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.queries.explanations import reason_of
 from projections.rooms.queries.requests import RequestLifecycle
@@ -52,6 +52,7 @@ def routes(follower: LogFollower, sender: CommandSender) -> Sequence[BaseRoute]:
             if remedy is None:
                 return RedirectResponse(f"{url}?rechazo=OFFER_GONE", 303)
             new_request = _request(denied, remedy, calendar_of(history, denied.term, {}), transaction_id)
+            new_request = retry_of_row(history, denied.number, denied.faculty_id, new_request)
             people = site_of(request).people
             note = partial(
                 people.note, person, "asked for rooms", faculty=denied.faculty_id, transaction=transaction_id
@@ -74,9 +75,6 @@ def _request(
     requirements = remedy.applied_to(remaining_request(denied.requirements, calendar, today()))._replace(schedule=())
     if requirements.dates:  # the servers derive the hours and weeks of a list of dates
         requirements = requirements._replace(hours=(), weeks=0)
-    if origin := Origin.from_stored(requirements.origin):
-        # The next import then finds the row's booking, and treats the remedy as a change made by hand.
-        requirements = requirements._replace(origin=origin._replace(replaces=(denied.number,)).stored())
     request = ProgramRequest(
         denied.program,
         denied.asked_classrooms,

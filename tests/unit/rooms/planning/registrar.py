@@ -12,7 +12,7 @@ from nodes.rooms.wire.schema import ProgramRequest
 from ops.rooms.services.import_preview import unclear_names
 from ops.rooms.services.import_results import ImportReport
 from ops.rooms.services.import_undo import plan_undo
-from ops.rooms.services.term_for_import import import_history, origin_for_retry, term_details
+from ops.rooms.services.term_for_import import import_history, retry_of_row, term_details
 from ops.text.reasons import ROW_CHANGED, ROW_MISSING
 from ops.text.translations import texts_of
 from projections.rooms.commands import Amendment, CorrectPlacements, Proposal, Release, SetTermDates, TermChangeResult
@@ -107,7 +107,7 @@ class Registrar:
         [row] = history.rows_with(transaction_id)
         requirements = history.wish_of(row).fit._replace(origin=(), since=since, **values)
         request = ProgramRequest(history.program_of(row), classrooms, 0, TERM, fit=requirements)
-        requirements = requirements._replace(origin=origin_for_retry(history, history.decided[row], 1, request))
+        requirements = retry_of_row(history, history.decided[row], 1, request).fit
         return self._reserve(f"by hand {self.seq}", (0, "", 1, request.program, classrooms, 0), requirements)
 
     def _send_steps(self, preview, releases):
