@@ -1,4 +1,4 @@
-"""Give a booking that replaces another the cancelled and moved meetings of its predecessor."""
+"""Give a booking that replaces another the cancelled and moved meetings of its predecessor. Internal."""
 
 from __future__ import annotations
 

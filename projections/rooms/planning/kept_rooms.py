@@ -1,4 +1,4 @@
-"""Give sections the rooms that their rows name."""
+"""Give sections the rooms that their rows name. Internal."""
 
 from __future__ import annotations
 

@@ -146,7 +146,7 @@ class RowPairing:
         for booking in self._unpaired(bookings):
             groups[key(booking)][1].append(booking)
         groups.pop(None, None)
-        for row in self._rows:
+        for row in self._rows if groups else ():
             if group := groups.get(key(row)):
                 group[0].append(row)
         return [group for group in groups.values() if group[0]]
