@@ -95,7 +95,7 @@ class BookingEditor:
             return amendment
         if amendment.cancels or scope.last is not None:
             selected = self.booking.dated(self.require_meetings(scope)).occurrences()
-            if scope.first == scope.last:
+            if selected and scope.first is not None and scope.first == scope.last:
                 self._require_one_for_each(selected, amendment)
         if amendment.dates:
             return self._in_oldest_form(amendment, scope)

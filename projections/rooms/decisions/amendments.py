@@ -201,7 +201,7 @@ def _with_changed_series(
 ) -> Requirements:
     """Change the weekly hours, the weeks, or the first or last day."""
     values = amendment.values
-    range_fields = {name: values[name] for name in ("weeks", "first", "last") if name in values}
+    range_fields: dict[str, Any] = {name: value for name, value in values.items() if name in ("weeks", "first", "last")}
     range_fields = {name: value for name, value in range_fields.items() if value != getattr(old, name)}
     calendar = counting_calendar(old, term_calendar)
     if calendar is None or not old.hours or amendment.hours == ():

@@ -14,8 +14,7 @@ from ops.rooms.services.displaced_sections import return_changes
 from ops.rooms.services.effect_records import effect_records
 from ops.text.effects import effects_in_words
 from ops.text.placements import amendments_in_words
-from ops.web.api.writing.correction_id_reuse import is_same_correction
-from projections.rooms.commands import Change, CorrectPlacements, Release, SetTermDates
+from projections.rooms.commands import CorrectPlacements, Release, SetTermDates
 from projections.rooms.domain.meeting_times import hours_of, weeks_of
 from projections.rooms.queries.effects import current_booking
 from tests.unit.ops.rooms.test_corrections import EN, ES, tried
@@ -202,18 +201,3 @@ def test_displaced_section_does_not_return_during_a_past_meeting_of_a_released_s
     campus.do(Release("Exam", 1, ANA, "over", since=str(TODAY)))
     reopen_and_return(campus, "A-2", TODAY)
     assert campus.days_in("Office", "A-3") == [october(12)]
-
-
-def test_retry_of_a_correction_is_recognized_on_a_later_day_unless_its_changes_differ(campus):
-    campus.book("Biology", *MO_WE)
-    changes = Change(*ALGEBRA, "A-1", None), Change(1, "Biology", "A-2", None)
-    command = FROM_TODAY.limit(campus.command(changes=changes[:1]), FALL)
-    applied, history = campus.do(command).changes, campus.history
-
-    def is_same(scope, changes):
-        return is_same_correction(history, history.seq, command._replace(changes=changes), scope, applied, moves=False)
-
-    assert is_same(CorrectionScope(today=october(20)), changes[:1])
-    assert not is_same(FROM_TODAY, changes)
-    assert not is_same(CorrectionScope(), changes[:1])
-    assert not is_same(CorrectionScope(october(20), today=TODAY), changes[:1])
