@@ -3,31 +3,28 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import islice
 from typing import Final, NamedTuple
 
 from nodes.imports.columns import ColumnVocabulary, cell_at, header_of, shortened
 from nodes.imports.files.tables import read_source
-from nodes.imports.table_detection import first_full_row, select_tables
+from nodes.imports.table_detection import first_full_row, has_values, select_tables
 
 COLUMNS_MAX: Final = 200
-_EXAMPLES: Final = 3
+_SHOWN_ROWS: Final = 5
 _SAMPLE_ROWS: Final = 100
-
-
-class ColumnSample(NamedTuple):
-    """A column's title (its first cell, if the file has no recognized header) and a few of its values."""
-
-    title: str
-    examples: Sequence[str]
+"""The rows that decide how many columns there are, since the first ones may omit empty cells at their end."""
 
 
 class FileOutline(NamedTuple):
-    """A file's sheets, those of them that are selected, and the columns of the first selected one."""
+    """A file's sheets, those of them that are selected, and the titles and first rows of the first selected one.
+
+    The titles are empty if the file begins with data.
+    """
 
     sheets: Sequence[str]
     selected: Sequence[str]
-    columns: Sequence[ColumnSample]
+    titles: Sequence[str]
+    rows: Sequence[Sequence[str]]
 
 
 def outline_of(data: bytes, vocabularies: Sequence[ColumnVocabulary], sheets: Sequence[str]) -> FileOutline:
@@ -38,12 +35,11 @@ def outline_of(data: bytes, vocabularies: Sequence[ColumnVocabulary], sheets: Se
         if (header := header_of(tables[0], vocabulary)) is not None:
             break
     start = first_full_row(tables[0].rows) if header is None else header.row_index
-    titles, *rows = tables[0].rows[start : start + _SAMPLE_ROWS]
-    columns = []
-    for index in range(min(max(len(row.cells) for row in (titles, *rows)), COLUMNS_MAX)):
-        cells = dict.fromkeys(shortened(cell) for row in rows if (cell := cell_at(row, index)))
-        columns.append(ColumnSample(shortened(cell_at(titles, index)), list(islice(cells, _EXAMPLES))))
+    sample = tables[0].rows[start : start + _SAMPLE_ROWS]
+    width = min(max(len(row.cells) for row in sample), COLUMNS_MAX)
+    rows = [[shortened(cell_at(row, index)) for index in range(width)] for row in sample[: _SHOWN_ROWS + 1]]
+    titles = [""] * width if header is None and has_values(rows[0]) else rows.pop(0)
     names, selected_sheets = (
         [table.sheet for table in group if table.sheet is not None] for group in (source.tables, tables)
     )
-    return FileOutline(names, selected_sheets, columns)
+    return FileOutline(names, selected_sheets, titles, rows[:_SHOWN_ROWS])

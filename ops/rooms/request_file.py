@@ -58,7 +58,7 @@ from ops.terminal.listing import print_listing
 from ops.terminal.options import ClusterOptions, pasteable_command
 from ops.terminal.output import JSON, count, print_table, printable
 from ops.terminal.wrapping import echo
-from ops.text.import_plans import section_name
+from ops.text.import_plans import section_name, unrelated_list_warning
 from ops.text.room_ranges import room_list, shortened
 from ops.text.translations import texts_of
 from projections.rooms.domain.meeting_times import hours_in_short, week_texts, weeks_in
@@ -115,6 +115,9 @@ def request_all(
     terminal = _Terminal(parsed_file, target, ListContext(history, unclear_names(parsed_file)), yes=assume_yes)
     is_previewable = parsed_file.requests and not parsed_file.problems
     preview = terminal.preview(_import_options(options, target)) if is_previewable else None
+    mismatch = "" if preview is None else printable(unrelated_list_warning(preview, target.term, _SAY))
+    if mismatch:
+        echo(f"warning: {mismatch}", err=True)
     if output != JSON:
         _print_preview(file, parsed_file, preview, target.config.faculty_names(), keeps_rooms=options.keep_rooms)
     elif preview is not None:
@@ -127,6 +130,8 @@ def request_all(
     if preview is None or preview.pending or preview.withdrawn:
         requests = count(len(parsed_file.requests if preview is None else preview.pending), "request")
         consequences = _consequences(preview) if parsed_file.has_hours else ""
+        if mismatch and not assume_yes:  # a long preview has scrolled it away
+            echo(f"warning: {mismatch}", err=True)
         confirmed(f"{new_faculties.question} {requests} for term {printable(target.term)}{consequences}?", assume_yes)
         if preview is not None and not assume_yes:
             _require_current(preview, target)

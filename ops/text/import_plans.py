@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ops.text.dates import date_in_words, requested_in_words
 from ops.text.meeting_times import days_in_words, listed
@@ -13,6 +13,9 @@ from projections.rooms.domain.requirements import ANY, Requirements, display_nam
 from projections.rooms.domain.term_calendar import TermCalendar
 from projections.rooms.planning.planner import Cause, Plan, Unassigned
 from projections.rooms.planning.preview import ListPreview, PreviewRow
+
+_MISSING_MIN: Final = 10
+"""With fewer missing sections, the preview shows at a glance what a list lacks."""
 
 
 class FullSlotText(NamedTuple):
@@ -33,6 +36,22 @@ def outcome_in_words(preview: ListPreview, translate: Translations) -> str:
     if preview.assigned == total:
         return translate("plan.all_assigned", count=total)
     return translate("plan.assigned", count=preview.assigned, total=total)
+
+
+def unrelated_list_warning(preview: ListPreview, term: str, translate: Translations) -> str:
+    """Return a warning if a list matches almost none of the sections that were imported earlier, or else "".
+
+    Changed rows are no match, because another term's list has many of the same courses at other times.
+    """
+    unchanged = sum(row.is_known and not row.former for row in preview.rows)
+    paired = sum(row.is_known or bool(row.former) for row in preview.rows)
+    missing = len(preview.missing)
+    total = paired + missing
+    matches_little = missing >= max(_MISSING_MIN, total / 4) and unchanged <= total / 10
+    is_excerpt = paired == len(preview.rows) and not preview.withdrawn  # such as a few corrected rows
+    if not matches_little or is_excerpt:
+        return ""
+    return translate("imports.unrelated_list", count=unchanged, total=total, term=term, missing=missing)
 
 
 def first_day_in_words(preview: ListPreview, translate: Translations) -> str:

@@ -67,6 +67,26 @@ def test_command_undoes_a_wrong_list_so_that_the_right_one_changes_nothing(api, 
     api.run("audit", "check")
 
 
+def test_list_that_matches_almost_nothing_gets_a_warning_and_is_still_sent(writer, import_file):
+    def rows(course, count, day="Mo"):
+        return [{"faculty": 1, "program": f"{course} {n}", "hours": f"{day} {n + 7}:00-{n + 8}:00"} for n in range(count)]
+
+    def warning(sections, options=""):
+        path = f"/terms/{writer.term}/sections?plan=true{options}"
+        return writer.call("PUT", path, {"sections": sections})["warning"]
+
+    assert writer.send_list(rows("Fall", 14))["warning"] is None
+    assert "none of the 14 sections" in warning(rows("Spring", 9) + rows("Fall", 4, "Tu"))
+    assert warning(rows("Fall", 14, "Tu")) is None, "every row has changed"
+    assert warning(rows("Fall", 3) + rows("Spring", 9)) is None, "a fifth is unchanged"
+    assert warning(rows("Fall", 1, "Tu")) is None, "one corrected row"
+    assert "lacks 13" in warning(rows("Fall", 1), "&release_missing=true")
+    assert warning(rows("Spring", 9), "&list=tutorials") is None
+    assert "warning: This list may be for another term" in import_file(HEADER + "1,Drawing,01,20,Fr 8-10\n").stderr
+    result = writer.send_list(rows("Spring", 2, "We"))
+    assert (result["counts"], "another term" in result["warning"]) == ({"ACCEPTED": 2}, True)
+
+
 def test_event_without_an_import_id_cannot_be_undone(api, writer):
     result = aulario("undo-import", writer.request("a")["receipt"]["seq"], "--yes", "--dir", api.directory)
     assert (result.returncode, "cannot be undone" in result.stderr) == (1, True)

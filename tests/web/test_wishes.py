@@ -86,7 +86,7 @@ def test_retry_form_of_a_denied_request_keeps_its_details(browse):
 
 def test_resubmitting_a_file_creates_no_duplicate_requests(site, visit, browse):
     page = visit("/pedir")
-    page.get_by_role("link", name="Importar solicitudes desde una hoja de cálculo").click()
+    page.get_by_role("link", name="Importar cursos desde una hoja de cálculo").click()
     file = {"name": "deseos.csv", "mimeType": "text/csv", "buffer": WISHES.encode("utf-8-sig")}
     page.locator("#archivo").set_input_files(file)
     page.get_by_role("button", name="Vista previa").click()
@@ -216,6 +216,42 @@ def test_missing_columns_are_chosen_without_uploading_the_file_again(browse, che
     assert page.count("#warnings") == 0
 
 
+@pytest.mark.parametrize("header", ["Wat;Wie;Wanneer;Hoeveel\n", ""])
+def test_first_rows_are_shown_if_the_header_is_not_recognized(browse, check_look, header):
+    rows = [[f"Sueco {number}", "Vega", f"Sábado {number + 13}:00-{number + 14}:00", "25"] for number in range(1, 8)]
+    page = browse("/pedir/lista")
+    preview(page, header + "\n".join(map(";".join, rows)))
+    titles = header.strip().split(";") if header else [f"Columna {number}" for number in range(1, 5)]
+    assert page.texts("#first-rows label") == titles
+    assert page.texts("#first-rows td") == [cell for row in rows[:5] for cell in row]
+    check_look(page, "first-rows")
+    page.select("#facultad", "Ciencias")
+    for title, field in zip(titles, ("program", "instructor", "hours", "seats"), strict=True):
+        page.select(title, field)
+    page.click("Vista previa")
+    assert page.text("#counts .new") == "7 nuevas"
+    assert re.search("Sueco 1.*14:00.*25 estudiantes", page.text("#new tbody tr"))
+
+
+def test_list_of_another_term_gets_a_warning_before_it_can_be_sent(browse, check_look):
+    def timetable(course):
+        return "Asignatura;Horario\n" + "".join(f"{course} {number};Lu 8-10\n" for number in range(12))
+
+    page = browse("/pedir/lista")
+    preview(page, timetable("Otoño"), term="ajena")
+    assert page.count("#unrelated-list") == 0
+    send(page, "Enviar 12 solicitudes")
+    preview(page, timetable("Primavera"), term="ajena")
+    assert "ninguno de los 12 grupos importados en ajena" in page.text("#unrelated-list")
+    assert page.texts("#progress .main") == ["Elegir otro periodo u otro archivo"]
+    check_look(page, "unrelated-list")
+    send(page, "Enviar 12 solicitudes")
+    page.click("Deshacer la importación")
+    check_look(page, "undo-import")
+    page.click("Deshacer la importación")
+    assert "se deshizo la importación" in page.text("#undo-state")
+
+
 def test_duration_is_asked_for_if_the_rows_have_no_end(browse):
     page = browse("/pedir/lista")
     preview(page, "Facultad;Asignatura;Día;Inicio;Docente\nCiencias;Óptica;Sábado;6:00;Vega\n")
@@ -249,6 +285,12 @@ def test_upload_form_keeps_its_values_when_the_file_is_refused(browse):
     assert "vacio.csv" in page.text("[role=alert]")
     assert page.text("#facultad option[selected]") == "Ingeniería"
     assert page.is_checked("[name=aparte]")
+
+
+def test_each_option_of_the_upload_form_has_its_own_line(visit):
+    page = visit("/pedir/lista")
+    first, second = (page.locator(f"[name={name}]").bounding_box() for name in ("aparte", "todo"))
+    assert first["x"] == second["x"] and first["y"] < second["y"]
 
 
 @pytest.mark.prove
@@ -318,6 +360,10 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
         return {row["program"]: row for row in site.rows("allocations", "--term", "lista")}
 
     upload("Arte;A;20;Lu 8-10;Norte;102", "Coro;A;20;Ma 8-10;Norte;102", "Latín;A;20;Mi 8-10;Norte;101")
+    assert "Enviar" not in page.text("#progress")
+    check_look(page, "rooms-question")
+    page.click("Ignorar estas aulas")
+    assert "Enviar 3 solicitudes" in page.text("#progress")
     page.click("Conservar estas aulas")
     assert "3 conservan su aula" in page.text("#named-rooms")
     send(page, "Enviar 3 solicitudes")
@@ -328,6 +374,7 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
     assert page.texts("#changes .kind") == ["conflicto", "conflicto", "ausente"]
     assert "No hay nada que enviar" in page.text("#progress")
     check_look(page, "conflicts")
+    page.click("Ignorar estas aulas")
     page.check("Usar los valores de la lista (Coro A)")
     page.click("Liberar también la que falta")
     send(page, "Enviar una solicitud y liberar una reserva")

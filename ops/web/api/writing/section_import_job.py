@@ -15,6 +15,7 @@ from ops.rooms.services.submit import FOR_WHOLE_WEEK
 from ops.rooms.services.term_for_import import stored_receipts, term_details
 from ops.terminal.exit_codes import CommandExit
 from ops.terminal.options import ClusterOptions
+from ops.text.import_plans import unrelated_list_warning
 from ops.text.translations import texts_of
 from ops.web.api.handler_context import Call
 from ops.web.api.problems import ApiError, forbidden, unauthorized, unavailable
@@ -64,7 +65,7 @@ class SectionImport(NamedTuple):
         return await run_in_threadpool(
             lambda: import_result(
                 self.rows, parsed_list, ImportReport(job.parsed_file, preview, texts_of("en"), job.submission), preview,
-                receipts, import_id,
+                receipts, import_id, unrelated_list_warning(preview, self.term, texts_of("en")) or None,
             )
         )  # fmt: skip
 

@@ -76,11 +76,12 @@ class ImportResult(msgspec.Struct):
     sections: list[SectionResult]
     changes: Annotated[dict[str, int], Meta(description="The number of rows with each `change`, and of missing ones.")]
     import_id: Annotated[str | None, Meta(description="The id to undo it with; null if it sent nothing.")] = None
+    warning: Annotated[str | None, Meta(description="Set if the list matches almost nothing in a filled term.")] = None
 
 
 def import_result(
     rows: Sequence[Section], parsed_list: ParsedList, report: ImportReport, preview: ListPreview,
-    receipts: Mapping[str, messages.Receipt], import_id: str | None = None,
+    receipts: Mapping[str, messages.Receipt], import_id: str | None = None, warning: str | None = None,
 ) -> ImportResult:  # fmt: skip
     """Return an entry for each row. `receipts` are those of the requests that were not sent again."""
     unclear = {result.line - 1: result for result in report.unclear}
@@ -109,7 +110,8 @@ def import_result(
     changes = dict.fromkeys(map(str, RowKind), 0) | Counter(str(entry.change) for entry in entries)
     changes[RowKind.MISSING] = len(missing)
     missing += [_missing(booking, is_imported=False, is_released=False) for booking in preview.unlisted]
-    return ImportResult(dict(Counter(entry.status for entry in entries)), missing, entries, changes, import_id)
+    counts = dict(Counter(entry.status for entry in entries))
+    return ImportResult(counts, missing, entries, changes, import_id, warning)
 
 
 def _dates_in_words(times: Hours, calendar: TermCalendar) -> str:

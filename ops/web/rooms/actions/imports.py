@@ -63,6 +63,7 @@ class ImportJob:
     - `planning`: set while a preview is being computed
     - `file_as_read`: the file before the user chose to combine its cross-listed sections (`combines`) or to keep its
       rooms (`keeps_rooms`)
+    - `has_chosen_rooms`: whether the user has answered the question about keeping rooms, which precedes sending
     - `differences`: the results that differ from the preview, each with its cause
     - `submission`: set once sending has started
     - `refusal`: why the servers refused the changes of an earlier preview
@@ -83,6 +84,7 @@ class ImportJob:
     file_as_read: RequestImport | None = None
     combines: bool = False
     keeps_rooms: bool = False
+    has_chosen_rooms: bool = False
     context: ListContext = field(default_factory=ListContext)
     is_sending: bool = False
     differences: list[tuple[PreviewMismatch, MismatchCause]] = field(default_factory=list)

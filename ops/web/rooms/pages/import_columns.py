@@ -160,7 +160,7 @@ class ColumnChooser:
         translate = texts_in(request)
         sheets = [error.diagnostic.sheet] if error and error.diagnostic.sheet and not file.sheets else file.sheets
         outline = await run_in_threadpool(outline_of, file.data, self._kind.vocabularies, sheets)
-        preselected_fields = list(islice(chain(file.preselected_fields, repeat(IGNORED)), len(outline.columns)))
+        preselected_fields = list(islice(chain(file.preselected_fields, repeat(IGNORED)), len(outline.titles)))
         file = file._replace(sheets=outline.selected, preselected_fields=preselected_fields)
         names = dict(translate.table("lists.holds"))
         names |= {field: translate(f"days.{day}") for field, day in zip(request_rows.WEEKDAYS, DAYS, strict=True)}

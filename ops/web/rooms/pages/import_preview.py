@@ -20,6 +20,7 @@ from ops.text.import_plans import (
     outcome_in_words,
     quality_in_words,
     section_name,
+    unrelated_list_warning,
 )
 from ops.text.meeting_times import unbroken
 from ops.text.refusals import in_words
@@ -188,6 +189,7 @@ class ImportView:
     def _plan(self, preview: ListPreview) -> Mapping[str, object]:
         translate = self._translate
         return {
+            "warning": unrelated_list_warning(preview, self._job.term, translate),
             "outcome": outcome_in_words(preview, translate),
             "quality": " ".join(quality_in_words(preview, translate)),
             "first_day": first_day_in_words(preview, translate) if self._job.parsed_file.has_hours else "",

@@ -282,7 +282,7 @@ def _apply_choices(job: ImportJob, fields: FormData, person: SignedInUser) -> bo
         job.combines = choice == "1"
         job.apply_file_choices()
     elif choice := fields.get("aulas"):
-        job.keeps_rooms = choice == "conservar"
+        job.keeps_rooms, job.has_chosen_rooms = choice == "conservar", True
         job.apply_file_choices()
     else:
         return False
