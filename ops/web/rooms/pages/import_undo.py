@@ -43,13 +43,13 @@ def routes(config: ClusterConfig, follower: LogFollower, sender: CommandSender) 
             await send_undo(sender, plan, import_id, note, person)
             return RedirectResponse(f"{request.url.path}?enviado=1", 303)
         # After sending, the new plan has what is left: nothing but obstacles, unless the undo was interrupted.
-        changes, state = plan.outcome(), "preview" if plan.steps else "nothing"
+        changes, stage = plan.outcome(), "preview" if plan.steps else "nothing"
         if "enviado" in request.query_params:
-            state = "incomplete" if plan.steps else "done"
+            stage = "incomplete" if plan.steps else "done"
         return page(
             request,
             "rooms/import_undo.html",
-            stage=state,  # the layout has its own `state`
+            stage=stage,
             term=imported.term,
             imported_us=history.ts_us(imported.first_seq),
             importer=person_in_words(history, imported.first_seq, translate),
