@@ -15,6 +15,7 @@ _CAPITAL: Final = re.compile(r"(?<=[a-z])(?=[A-Z])")
 
 _NUMBER: Final = re.compile(r"([0-9]{1,6})([.,]0{1,2})?")
 _PLACEHOLDERS: Final = frozenset(("", "-", "?", "n/a", "na", "n.a.", "s/d", "nd", "n/d"))
+_DITTO_MARKS: Final = frozenset(('"', '""', "''", "“", "”", "〃"))
 _NO: Final = _PLACEHOLDERS | {"0", "no", "n", "false", "falso", "nao", "nein", "non"}
 _DATE: Final = re.compile(r"\d{4}-\d\d-\d\d|\d{1,2}([./])\d{1,2}\1\d{4}|\d{1,2}[-/. ]{1,2}(?P<month>[^\W\d_]{3,4})\.?")
 _SCIENTIFIC: Final = re.compile(r"\d([.,]\d+)?E\+\d+")
@@ -42,6 +43,11 @@ _LABEL_SEPARATORS: Final = re.compile(r"[,;|\r\n]")
 def is_placeholder(text: str) -> bool:
     """Return whether a cell is empty or holds a placeholder such as `N/A`."""
     return text.casefold() in _PLACEHOLDERS
+
+
+def is_ditto_mark(text: str) -> bool:
+    """Return whether a cell stands for the one above it."""
+    return text.strip("- ") in _DITTO_MARKS
 
 
 def means_no(text: str) -> bool:

@@ -11,7 +11,7 @@ from functools import cache, reduce
 from typing import Final, NamedTuple
 
 from es.name_validation import clean_text, name_fault
-from nodes.imports.cells import labels_in, whole_number
+from nodes.imports.cells import is_ditto_mark, labels_in, whole_number
 from nodes.imports.columns import (
     BUILDING,
     DAYS,
@@ -185,6 +185,9 @@ class RequestRowParser:
             return None
         if cell_errors := self._table.damaged_cells(row, FACULTY, CODE, PROGRAM, CLASSROOMS, LABS, SEATS):
             problems.extend(cell_errors)
+            return None
+        if any(is_ditto_mark(cell_at(row, index)) for index in self._table.column_indexes(CODE, PROGRAM, GROUP)):
+            problems.add("ditto", rows=[row])
             return None
         if not any(map(str.isalnum, program)):  # a separator such as `-----`
             self.notes.add("no_program", rows=[row])

@@ -7,6 +7,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
+from ops.rooms.services.bulk_submit import AT_ONCE_MAX
 from tests.web.client import Upload
 
 WISHES = """Facultad;Programa;Salones;Laboratorios;Puestos
@@ -58,8 +59,8 @@ def test_cross_listed_sections_get_one_room_and_keep_it_when_they_grow(site, bro
     send(page, "Enviar una solicitud")
     allocations = site.run("allocations", "-o", "csv")
     assert sum("Botánica" in line or "Ecología" in line for line in allocations.splitlines()) == 1, allocations
-    page.click("Deshacer los cambios")
-    assert "22 estudiantes" in page.texts("#placed td")[0]
+    page.click("Deshacer la importación")
+    assert page.text("#undo-counts") == "Una reserva devuelta a su estado anterior"
 
 
 def test_retry_form_of_a_denied_request_keeps_its_cross_listed_names(browse):
@@ -175,13 +176,14 @@ def test_import_pauses_when_a_row_gets_another_room_than_previewed(site, browse,
     request = "request", "Coro", 1, 0, "--new", "--faculty", 1, "--term", "coros"
     site.run(*request)
     page = browse("/pedir/lista")
-    preview(page, "Programa;Salones\nDanza;1\nPiano;1\nCanto;1\n", term="coros")
+    others = "".join(f"Canto {number};1\n" for number in range(AT_ONCE_MAX + 9))  # more than are in flight at once
+    preview(page, f"Programa;Salones\nDanza;1\n{others}", term="coros")
     site.run(*request)
-    page.click("Enviar 3 solicitudes")
+    page.click(f"Enviar {AT_ONCE_MAX + 10} solicitudes")
     assert "se planificaron de nuevo" in page.text("#progress")
     assert "Fila 2, Danza: recibió" in page.text("#progress")
     check_look(page, "halted")
-    send(page, "Enviar 2 solicitudes")
+    send(page, page.text("#progress button.main"))
 
 
 def test_dates_in_a_list_determine_the_booked_weeks(browse, visit):

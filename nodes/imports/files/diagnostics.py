@@ -110,6 +110,7 @@ SENTENCES: Final[Mapping[str, str]] = {
     "no_year": "{0} has no year: write the date as in 2026-08-03",
     "other_year": "{0} falls on another day of the week in {1}: correct the date, or write its year",
     "reversed_dates": "the last day in {0} is before the first day",
+    "ditto": "a ditto mark stands for the course or section: write its name in every row",
     "open_range": "{0} is not a complete range of dates: write both the first and the last day",
     "serial": "{0} is a spreadsheet's number for a date or time: format the column as dates or times, and save it "
               "again",

@@ -7,6 +7,7 @@ from datetime import date
 import pytest
 
 from nodes.imports.files.diagnostics import InvalidImportFile
+from nodes.imports.requests import read_requests
 from projections.rooms.domain.meeting_times import hours_in_short
 from projections.rooms.domain.term_calendar import TermCalendar
 from tests.unit.imports.test_exam_lists import read, results, warnings
@@ -176,3 +177,10 @@ def test_part_of_the_term_gets_a_warning_unless_its_row_has_weeks(title, whole_t
 @pytest.mark.parametrize(("title", "cell"), [("Ptrm", "1"), ("Title", "The Second Half of Life"), ("Session", "Lab")])
 def test_other_columns_are_not_taken_for_parts_of_the_term(title, cell):
     assert warnings(read(f"Hours;{title}", f"Mo 8-10;{cell}")) == []
+
+
+@pytest.mark.parametrize("cells", ["〃;〃;〃", "'';Lab;02", "EE;Circuits;\N{RIGHT DOUBLE QUOTATION MARK}", '"""";"""";01'])
+def test_ditto_mark_makes_its_row_unclear(cells):
+    text = f"Subject;Course;Section;Hours\nEE;Fields;01;Tu 10-12\n{cells};Th 10-12\n"
+    imported = read_requests(text.encode(), "2030-2", {1: "Engineering"}, faculty_id=1)
+    assert hours_or_errors(imported) == ["TU 10:00-12:00", "ditto"]
