@@ -69,7 +69,9 @@ def test_command_undoes_a_wrong_list_so_that_the_right_one_changes_nothing(api, 
 
 def test_list_that_matches_almost_nothing_gets_a_warning_and_is_still_sent(writer, import_file):
     def rows(course, count, day="Mo"):
-        return [{"faculty": 1, "program": f"{course} {n}", "hours": f"{day} {n + 7}:00-{n + 8}:00"} for n in range(count)]
+        return [
+            {"faculty": 1, "program": f"{course} {n}", "hours": f"{day} {n + 7}:00-{n + 8}:00"} for n in range(count)
+        ]
 
     def warning(sections, options=""):
         path = f"/terms/{writer.term}/sections?plan=true{options}"
