@@ -377,7 +377,6 @@ def test_conflicts_and_missing_rows_are_decided_on_the_preview(site, browse, che
     assert page.texts("#changes .kind") == ["conflicto", "conflicto", "ausente"]
     assert "No hay nada que enviar" in page.text("#progress")
     check_look(page, "conflicts")
-    page.click("Ignorar estas aulas")
     page.check("Usar los valores de la lista (Coro A)")
     page.click("Liberar también la que falta")
     send(page, "Enviar una solicitud y liberar una reserva")

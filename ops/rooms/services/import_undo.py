@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 from uuid import uuid4
 
@@ -13,6 +14,7 @@ from nodes.rooms.wire.schema import ReinstateRequest, ReleaseRequest, Res
 from ops.text.reasons import IMPORT_UNDONE
 from projections.rooms.commands import NOT_FREE, OVERTAKEN, RELEASED, CorrectPlacements, Reinstate, Release, Result
 from projections.rooms.domain.attribution import Attribution
+from projections.rooms.domain.periods import Times
 from projections.rooms.machine import NAME, RoomsMachine
 from projections.rooms.planning.dry_run import DryRun
 from projections.rooms.queries.import_changes import ImportChange, ImportChanges, Obstacle, UndoAction
@@ -89,6 +91,22 @@ def _find_broken_replacements(plan: UndoPlan) -> dict[tuple[UndoAction, int], Ob
     return obstacles
 
 
+def _with_blockers(change: ImportChange, candidates: Iterable[ImportChange]) -> list[ImportChange]:
+    """Return a change, the candidates that occupy its former rooms, those that occupy theirs, and so on."""
+    occupants = defaultdict[int, list[tuple[Times, ImportChange]]](list)
+    for candidate in candidates:
+        for room, times, _ in candidate.current:
+            occupants[room].append((times, candidate))
+    group, requests = [change], {change.request}
+    for member in group:  # it grows during the loop
+        for room, times, _ in member.former:
+            for occupied_times, occupant in occupants[room]:
+                if occupant.request not in requests and occupied_times.overlaps(times):
+                    group.append(occupant)
+                    requests.add(occupant.request)
+    return group
+
+
 class _Attempt:
     """Apply as many changes as possible to a dry run."""
 
@@ -108,20 +126,39 @@ class _Attempt:
                     size = BOOKINGS_PER_CORRECTION if action in (UndoAction.DISMISS, UndoAction.REVERSE) else 1
                     for start in range(0, len(own), size):
                         refused += self._try(own[start : start + size], actor)
+            if len(refused) == len(pending):
+                refused = self._try_swaps(refused)
             is_stuck, pending = len(refused) == len(pending), refused
             if is_stuck:
                 break
         return UndoPlan(self._steps, left_alone + pending)
 
+    def _try_swaps(self, refused: list[ImportChange]) -> list[ImportChange]:
+        """Reverse together the corrections that need each other's rooms. Return the changes that remain refused."""
+        remaining = {change[:2]: change for change in refused}
+        for change in refused:
+            if change[:2] not in remaining:
+                continue
+            group = _with_blockers(change, remaining.values())
+            actors = {self._actors[member.faculty_id] for member in group}
+            if group[1:] and len(actors) == 1 and not self._try_together(group, actors.pop()):
+                for member in group:
+                    del remaining[member[:2]]
+        return list(remaining.values())
+
     def _try(self, changes: Sequence[ImportChange], actor: str) -> list[ImportChange]:
-        """Apply changes in one step, as a swap of rooms needs, or else one by one. Return those that were refused."""
+        """Apply changes in one step, or else one by one. Return those that were refused."""
+        refused = self._try_together(changes, actor)
+        if refused and len(changes) > 1:
+            return [refusal for change in changes for refusal in self._try_together([change], actor)]
+        return refused
+
+    def _try_together(self, changes: Sequence[ImportChange], actor: str) -> list[ImportChange]:
         changes = [change._replace(obstacle=None) for change in changes]
         step = UndoStep(self._command(changes, actor), changes)
         refused = step.refused(self._dry_run.execute(step.command))
         if not refused:
             self._steps.append(step)
-        elif len(changes) > 1:
-            return [refusal for change in changes for refusal in self._try([change], actor)]
         return refused
 
     def _command(self, changes: Sequence[ImportChange], actor: str) -> Release | Reinstate | CorrectPlacements:

@@ -121,7 +121,8 @@ def import_history(history: RequestHistory | None, term: str) -> ImportHistory:
         if parameters.term == term and _was_moved_by_hand(history, row):
             moved.add(history.answered[row])
     denials = {history.decided[row] for row in open_denials(history, term)}
-    return ImportHistory(withdrawn, dismissed, amended, denials, moved)
+    undone = {history.answered[row] for row in history.rows_of_term(term) if history.is_undone(row)}
+    return ImportHistory(withdrawn, dismissed, amended, denials, moved, undone)
 
 
 def _was_moved_by_hand(history: RequestHistory, row: int) -> bool:

@@ -208,7 +208,10 @@ class RequestHistory:
         record = record_of(entry)
         if entry.version > events.ATTRIBUTED:
             self._attributed_seqs.append(self.seq)
-            self._attribution_numbers.append(self.attributions.number(Attribution(*entry.body[-1])))
+            attribution, known_count = Attribution(*entry.body[-1]), len(self.attributions.values)
+            self._attribution_numbers.append(self.attributions.number(attribution))
+            if attribution.undone_import_id and len(self.attributions.values) > known_count:  # the undo's first event
+                self._reopen_denials(attribution.undone_import_id)
         if kind := _KIND_NUMBERS.get(entry.type):
             if type(record) is events.Reinstated:
                 return kind, self._reinstate(entry, record)
@@ -717,6 +720,16 @@ class RequestHistory:
         if index < 0 or self._attributed_seqs[index] != seq:
             return None
         return self.attributions.values[self._attribution_numbers[index]]
+
+    def _reopen_denials(self, import_id: str) -> None:
+        for row, seq in list(self.dismissed.items()):
+            if (attribution := self.attribution(seq)) and attribution.import_id == import_id:
+                del self.dismissed[row]
+
+    def is_undone(self, row: int) -> bool:
+        """Return whether the undo of an import withdrew or dismissed a request."""
+        attribution = self.attribution(self.dismissed.get(row) or self.ended[row])
+        return attribution is not None and bool(attribution.undone_import_id)
 
     def attributed_events(self) -> Iterator[tuple[int, Attribution]]:
         """Yield the sequence number and attribution of each event that has one, oldest first."""

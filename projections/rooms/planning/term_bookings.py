@@ -24,7 +24,7 @@ Outcomes: TypeAlias = Sequence[tuple[TransactionKey, TransactionOutcome]]
 """The result of `WriteModel.finished_in`, which is too slow to repeat for a large term."""
 
 
-@added_fields("moved")
+@added_fields("moved", "undone")
 class ImportHistory(NamedTuple):
     """What only the history knows about a term's requests, each named by the event that confirmed or denied it.
 
@@ -34,6 +34,7 @@ class ImportHistory(NamedTuple):
       that is unknown; all their amendments then count as imported
     - `open_denials`: the denials that still need a decision; None if that is unknown
     - `moved`: someone gave them another room, for some or all meetings
+    - `undone`: the undo of an import withdrew or dismissed them, so they replace no earlier request
     """
 
     withdrawn: Collection[int] = frozenset()
@@ -41,6 +42,7 @@ class ImportHistory(NamedTuple):
     amended: Mapping[int, Requirements] | None = None
     open_denials: Collection[int] | None = None
     moved: Collection[int] = frozenset()
+    undone: Collection[int] = frozenset()
 
 
 class SupersededAllocation(NamedTuple):
@@ -135,6 +137,7 @@ def term_bookings(
             bookings.append(TermBooking(request, outcome, request.names, origin, is_imported=True))
         elif outcome.fit.hours and outcome.ending == CONFIRMED:
             bookings.append(TermBooking(request, outcome, request.names, Origin.of(outcome.fit), is_imported=False))
+    bookings = [booking for booking in bookings if booking.outcome.seq not in history.undone]
     confirmed = {booking.outcome.seq: booking for booking in bookings if booking.outcome.ending == CONFIRMED}
     bookings = [booking for booking in bookings if not _is_failed_change(booking, confirmed)]
     replaced = {seq for booking in bookings for seq in booking.origin.replaces}.union(history.withdrawn)

@@ -7,7 +7,9 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from projections.rooms.commands import Amendment, Change, PlacementChange
+from projections.rooms.domain.limits import EXAM_WEEKS_MAX
 from projections.rooms.domain.origin import Origin
+from projections.rooms.domain.placements import Placements
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.history.store import CONFIRMED, DENIED, KINDS, RELEASED, RESULTS, RequestHistory
 from projections.rooms.queries.pending_decisions import names_of_row
@@ -42,6 +44,7 @@ class ImportChange(NamedTuple):
     - `replaces`: for a new booking, the numbers of the bookings that the import released in its favor
     - `released_seq`: the release to reverse
     - `amendment`, `moves`: the correction that reverses the import's corrections
+    - `current`, `former`: the placements before and after that correction
     """
 
     action: UndoAction
@@ -54,6 +57,8 @@ class ImportChange(NamedTuple):
     released_seq: int = 0
     amendment: Amendment | None = None
     moves: tuple[Change | PlacementChange, ...] = ()
+    current: Placements = ()
+    former: Placements = ()
 
 
 class ImportChanges(NamedTuple):
@@ -110,7 +115,7 @@ class _ImportReader:
                 self.seqs.add(seq)
             elif attribution.undone_import_id == import_id:
                 self._undo_seqs.add(seq)
-        self._later_sections: set[tuple[str, int, str]] = set()
+        self._later_sections: set[tuple[str, int, str, bool]] = set()
         """The sections that others have booked since the import began."""
         for row in range(history.rows_until(min(self.seqs, default=history.seq)), len(history.decided)):
             if history.result_of(row) == CONFIRMED and history.decided[row] not in self.seqs:
@@ -138,13 +143,25 @@ class _ImportReader:
         first_seq = next((seq for seq in version_seqs if seq in self.seqs), None)
         if first_seq is None or not self._undo_seqs.isdisjoint(version_seqs):
             return
-        later_seqs = {seq for seq in (*version_seqs, ended_seq) if seq >= first_seq}
-        if not later_seqs <= self.seqs:
+        if (ended_seq and ended_seq not in self.seqs) or self._is_changed_since(row):
             yield self._change(UndoAction.REVERSE, row, Obstacle.CHANGED_SINCE)
             return
         amendment, moves = reversal_to(history, row, first_seq - 1)
         if amendment is not None or moves:
-            yield self._change(UndoAction.REVERSE, row)._replace(amendment=amendment, moves=moves)
+            current, former = history.placements(row, history.seq), history.placements(row, first_seq - 1)
+            change = self._change(UndoAction.REVERSE, row)
+            yield change._replace(amendment=amendment, moves=moves, current=current, former=former)
+
+    def _is_changed_since(self, row: int) -> bool:
+        """Return whether a booking differs from how the import left it. A change that was undone does not count."""
+        history = self._history
+        version_seqs = [version.seq for version in history.versions.get(row, ())]
+        own_seqs = [seq for seq in (history.decided[row], *version_seqs) if seq in self.seqs]
+        if any(own_seqs[0] < seq < own_seqs[-1] and seq not in self.seqs for seq in version_seqs):
+            return True
+        if history.wish_at(row, own_seqs[-1]) != history.wish_of(row):
+            return True
+        return set(history.placements(row, own_seqs[-1])) != set(history.placements(row, history.seq))
 
     def _new_request(self, row: int) -> Iterator[ImportChange]:
         history = self._history
@@ -153,8 +170,8 @@ class _ImportReader:
             yield self._change(UndoAction.DISMISS, row)
         if result not in (CONFIRMED, RELEASED) or ended_seq in self._undo_seqs or ended_seq in self.seqs:
             return
-        is_corrected = any(version.seq not in self.seqs for version in history.versions.get(row, ()))
-        change = self._change(UndoAction.WITHDRAW, row, Obstacle.CHANGED_SINCE if is_corrected or ended_seq else None)
+        is_changed = ended_seq or self._is_changed_since(row)
+        change = self._change(UndoAction.WITHDRAW, row, Obstacle.CHANGED_SINCE if is_changed else None)
         origin = Origin.from_stored((history.wish_at(row, 0).fit or ANY).origin)
         # An origin names each earlier request by the event that confirmed it.
         confirmations = [seq for seq in (origin.replaces if origin else ()) if 0 < seq <= history.seq]
@@ -166,7 +183,9 @@ class _ImportReader:
         faculty_id, name = history.asker_of(row).faculty_id, " / ".join(names_of_row(history, row))
         return ImportChange(action, history.decided[row], faculty_id, history.transaction_id(row), name, obstacle)
 
-    def _sections(self, row: int) -> set[tuple[str, int, str]]:
+    def _sections(self, row: int) -> set[tuple[str, int, str, bool]]:
         history = self._history
         term, faculty_id = history.term_of(row), history.asker_of(row).faculty_id
-        return {(term, faculty_id, name) for name in names_of_row(history, row)}
+        # A section's exam is no new booking of its classes.
+        is_exam = 0 < (history.wish_at(row, 0).fit or ANY).weeks.bit_count() <= EXAM_WEEKS_MAX
+        return {(term, faculty_id, name, is_exam) for name in names_of_row(history, row)}

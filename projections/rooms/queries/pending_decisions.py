@@ -148,7 +148,7 @@ def open_denials(history: RequestHistory, term: str) -> list[int]:
     replaced_seqs = set[int]()
     for row in _rows_that_may_replace_denials(history, term):
         result, parameters = history.result[row], history.wish_at(row, 0)
-        if result != _DENIED and result not in _GRANTED_RESULTS:
+        if (result != _DENIED and result not in _GRANTED_RESULTS) or history.is_undone(row):
             continue
         requirements, faculty_id = parameters.fit or ANY, history.asker_of(row).faculty_id
         if origin := Origin.from_stored(requirements.origin):

@@ -179,7 +179,7 @@ def test_other_columns_are_not_taken_for_parts_of_the_term(title, cell):
     assert warnings(read(f"Hours;{title}", f"Mo 8-10;{cell}")) == []
 
 
-@pytest.mark.parametrize("cells", ["〃;〃;〃", "'';Lab;02", "EE;Circuits;\N{RIGHT DOUBLE QUOTATION MARK}", '"""";"""";01'])
+@pytest.mark.parametrize("cells", ["〃;〃;〃", "'';Lab;02", "EE;Circuits;”", '"""";"""";01'])
 def test_ditto_mark_makes_its_row_unclear(cells):
     text = f"Subject;Course;Section;Hours\nEE;Fields;01;Tu 10-12\n{cells};Th 10-12\n"
     imported = read_requests(text.encode(), "2030-2", {1: "Engineering"}, faculty_id=1)

@@ -99,6 +99,7 @@ class ImportView:
             "may_release": all(
                 may_change_faculty(self._person, row.faculty_id) for row in (preview.missing if preview else ())
             ),
+            "offers_rooms": report.offers_rooms,
             "kept_rooms": sum(self._preference(row) == "" for row in report.rows) if job.keeps_rooms else 0,
             "halted": self._why_halted(),
             "differing": list(self._differences()),

@@ -15,9 +15,9 @@ from ops.text.requests import steps
 from ops.text.translations import texts_of
 from projections.rooms import events
 from projections.rooms.audit.checker import check_rooms
-from projections.rooms.commands import NOT_FREE, OVERTAKEN, CloseTerm, Reinstate, Release
+from projections.rooms.commands import NOT_FREE, OVERTAKEN, Change, CloseTerm, CorrectPlacements, Reinstate, Release
 from projections.rooms.domain.attribution import Attribution
-from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.meeting_times import hours_of, week_set
 from projections.rooms.domain.origin import Origin
 from projections.rooms.domain.requirements import Requirements
 from projections.rooms.history.export import EventExporter
@@ -25,6 +25,7 @@ from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.allocations import AllocationHistory
 from projections.rooms.queries.allocations_from_export import AllocationsFromExport
 from projections.rooms.queries.import_changes import import_changes
+from projections.rooms.queries.pending_decisions import open_denials
 from projections.rooms.queries.placements import PlacementQuery
 from projections.rooms.queries.requests import RequestQuery
 from projections.rooms.queries.undo import UndoRefused
@@ -32,7 +33,6 @@ from tests.unit.rooms.attributed_campus import AttributedCampus
 from tests.unit.rooms.decisions.test_dated_bookings import FROM_TODAY, MONDAY, OPERATOR, TERM, TODAY, on
 
 IMPORT = Attribution(import_id="wrong list")
-UNDO = Attribution(undone_import_id="wrong list")
 TUESDAY = hours_of(["TU 08:00-10:00"])
 
 
@@ -51,17 +51,17 @@ def release(campus, name):
     return campus.batches[-1].last_seq
 
 
-def plan(campus):
+def plan(campus, import_id=IMPORT.import_id):
     state = Fold([campus.machine.fresh()])
     for batch in campus.batches:
         state.apply(batch)
-    return plan_undo(state, import_changes(campus.history(), IMPORT.import_id), {1: OPERATOR})
+    return plan_undo(state, import_changes(campus.history(), import_id), {1: OPERATOR})
 
 
-def undo(campus, step_count=None):
+def undo(campus, step_count=None, import_id=IMPORT.import_id):
     """Undo the import, or only take its first steps. Return the action or obstacle by transaction id."""
-    undo_plan = plan(campus)
-    with campus.acting_as(UNDO):
+    undo_plan = plan(campus, import_id)
+    with campus.acting_as(Attribution(undone_import_id=import_id)):
         for step in undo_plan.steps[:step_count]:
             assert step.refused(campus.do(step.command)) == []
     assert check_rooms(campus.batches) == []
@@ -208,6 +208,52 @@ def test_replaced_section_ends_up_with_exactly_one_booking(campus, later_change,
         release(campus, "algebra")
     later_change(campus)
     assert undo(campus) == outcome
+
+
+def test_two_imports_are_undone_one_after_the_other(campus):
+    campus.book("choir", hours=TUESDAY, seats=15)
+    before = campus.meetings("choir")
+    import_wrong_list(campus)
+    with campus.acting_as(Attribution(import_id="second")):
+        campus.amend("choir", FROM_TODAY, seats=19)
+        campus.amend("ethics", FROM_TODAY, hours=hours_of(["FR 08:00-10:00"]))
+    assert undo(campus, import_id="second") == {"choir": "reverse", "ethics": "reverse"}
+    assert set(undo(campus).values()) == {"withdraw", "dismiss", "reverse", "reinstate"}
+    assert (campus.meetings("choir"), campus.meetings("ethics")) == (before, [])
+
+
+def test_swap_of_rooms_is_reversed_although_another_booking_cannot_return(campus):
+    for name in ("choir", "dance"):
+        campus.book(name, hours=TUESDAY, seats=15)
+    before = campus.meetings("choir"), campus.meetings("dance")
+    with campus.acting_as(IMPORT):
+        swap = Change(1, "choir", "A1", "A2"), Change(1, "dance", "A2", "A1")
+        campus.do(CorrectPlacements("swap", TERM, OPERATOR, "list", changes=swap))
+        campus.move("algebra", "A1", "A3", FROM_TODAY)
+    campus.book("guest", seats=15, **FROM_TODAY)
+    assert undo(campus) == {"algebra": "room_taken", "choir": "reverse", "dance": "reverse"}
+    assert (campus.meetings("choir"), campus.meetings("dance")) == before
+
+
+def test_denials_that_the_import_dismissed_or_replaced_need_a_decision_again(campus):
+    for name in ("huge", "vast"):
+        campus.book(name, seats=900, origin=Origin.of(Requirements(900)).stored())
+    before = open_denials(campus.history(), TERM)
+    with campus.acting_as(IMPORT):
+        campus.do(CorrectPlacements("missing", TERM, OPERATOR, ROW_MISSING, dismisses=((1, "huge"),)))
+        origin = Origin.of(Requirements(15))._replace(replaces=(campus.history().decided[before[1]],))
+        campus.book("smaller", seats=15, origin=origin.stored())
+    assert (len(before), open_denials(campus.history(), TERM)) == (2, [])
+    undo(campus)
+    assert open_denials(campus.history(), TERM) == before
+
+
+def test_later_exam_does_not_keep_a_section_from_being_reinstated(campus):
+    with campus.acting_as(IMPORT):
+        release(campus, "algebra")
+    exam = Requirements(50, hours=TUESDAY, group="algebra", weeks=week_set([6]))
+    assert campus.reserve("exam", 1, 0, term=TERM, accept=True, fit=exam).status == "ACCEPTED"
+    assert undo(campus) == {"algebra": "reinstate"}
 
 
 def test_only_the_named_release_of_an_import_can_be_reversed(campus):
