@@ -27,7 +27,8 @@ def exceptions_in_words(effect: BookingEffect, translate: Translations) -> Itera
     meetings = set(new.meetings)
     for original, successor in old.successors(new).items():
         actual = old.exceptions[original]
-        if successor == original or not old.meets_on((actual or original).day):
+        is_unaffected = successor == original and (actual is None or actual in meetings)
+        if is_unaffected or not old.meets_on((actual or original).day):
             continue
         if actual is None and successor is not None and successor not in meetings:
             yield phrase("stays_cancelled", meeting=successor)

@@ -1,0 +1,120 @@
+"""A later change keeps a series' exceptions, and its answer says what became of them."""
+
+from __future__ import annotations
+
+import pytest
+
+from ops.rooms.services.booking_editor import BookingEditor
+from ops.rooms.services.correction_scope import CorrectionScope, InvalidCorrection
+from ops.text.amendments import times_by_pattern
+from projections.rooms.commands import NOT_FREE, Amendment
+from projections.rooms.directory.commands import ChangeDirectory
+from projections.rooms.directory.events import DirectoryActivated
+from projections.rooms.domain.meeting_times import hours_of
+from projections.rooms.domain.term_calendar import Occurrence
+from tests.unit.ops.rooms.test_corrections import EN, tried
+from tests.unit.ops.rooms.test_dated_changes import ALGEBRA, FROM_TODAY, TODAY, amend, apply, booking, on, release
+from tests.unit.rooms.decisions.test_dates import ANA, FALL, MO_WE, Campus, october
+
+TU_TH = hours_of(["TU 08:00-10:00", "TH 08:00-10:00"])
+FRIDAY = Occurrence(october(30), 600, 720)
+
+
+@pytest.fixture
+def campus():
+    campus = Campus(40, 70)
+    campus.do(ChangeDirectory("upgrade", DirectoryActivated(), ANA))
+    campus.book("Algebra", *MO_WE)
+    return campus
+
+
+def editor(campus):
+    return BookingEditor(booking(campus), campus.command())
+
+
+def late_october(campus):
+    return [meeting.day.day for meeting in editor(campus).meetings if october(19) <= meeting.day <= october(31)]
+
+
+@pytest.fixture
+def with_exceptions(campus):
+    """Cancel Wednesday, October 21, and move Wednesday, October 28 to Friday."""
+    apply(campus, editor(campus).meeting(october(21)).cancel())
+    apply(campus, editor(campus).meeting(october(28)).reschedule(FRIDAY))
+    return campus
+
+
+def test_exceptions_follow_their_meetings_to_new_weekdays(with_exceptions):
+    campus = with_exceptions
+    cancelled, moved = apply(campus, amend(campus, hours=TU_TH))[-2:]
+    assert "October 22" in cancelled and "stays cancelled" in cancelled
+    assert "October 30" in moved and "in place of Thursday, October 29" in moved
+    assert late_october(campus) == [20, 27, 30]
+    apply(campus, editor(campus).restore(october(29)))
+    assert late_october(campus) == [20, 27, 29]
+
+
+def test_exceptions_without_a_partner_are_named(with_exceptions):
+    campus = with_exceptions
+    cancelled, moved = apply(campus, amend(campus, hours=hours_of(MO_WE[:1])))[-2:]
+    assert "cancellation of Wednesday, October 21" in cancelled and "no longer applies" in cancelled
+    assert "October 30" in moved and "in addition" in moved
+    assert late_october(campus) == [19, 26, 30]
+
+
+def test_moved_meeting_that_new_hours_overlap_is_named_as_dropped(with_exceptions):
+    campus = with_exceptions
+    dropped = apply(campus, amend(campus, hours=hours_of([*MO_WE, "FR 11:00-13:00"])))[-1]
+    assert "October 30, 10:00" in dropped and "is dropped" in dropped
+
+
+def test_new_weekday_names_the_room_move_that_it_drops(campus):
+    apply(campus, editor(campus).meeting(october(21), room="A-1").move("A-2"))
+    assert apply(campus, amend(campus, hours=TU_TH))[-1] == "the move to A-2 no longer applies: October 21"
+
+
+def test_cancelled_range_holds_on_new_weekdays(campus):
+    apply(campus, release(campus, CorrectionScope(october(19), october(23), today=TODAY)))
+    apply(campus, amend(campus, hours=TU_TH))
+    assert late_october(campus) == [27, 29]
+
+
+def test_restoring_is_refused_outside_the_range_in_a_break_and_without_a_room(with_exceptions):
+    campus = with_exceptions
+    campus.book("Physics", "WE 08:00-10:00", seats=70)
+    campus.do(campus.command(closes=("A-1",), first="2026-10-21", last="2026-10-21"))
+    assert tried(campus, editor(campus).restore(october(21)), TODAY).refusal.code == NOT_FREE
+    with pytest.raises(InvalidCorrection, match="in_break"):
+        editor(campus).restore(FALL.breaks[0].first)
+    apply(campus, editor(campus).change_range(FROM_TODAY._replace(last=october(20))))
+    with pytest.raises(InvalidCorrection, match="not_cancelled"):
+        editor(campus).restore(october(21))
+
+
+def test_exact_change_of_times_discards_the_series(with_exceptions):
+    campus = with_exceptions
+    assert booking(campus).requirements.series
+    amendment = Amendment(*ALGEBRA, hours=TU_TH, schedule=(), dates=(), cancelled=())
+    campus.do(campus.command(amendments=(amendment,), exact=True))
+    assert booking(campus).requirements.series == ()
+
+
+@pytest.mark.parametrize("day", [FALL.first, october(19)])
+@pytest.mark.parametrize(("hour", "expected_start"), [(9, 17 * 60), (10, 8 * 60)])
+def test_new_hours_leave_a_meeting_that_has_ended_today(campus, day, hour, expected_start):
+    scope = CorrectionScope(today=day, minute=hour * 60)
+    campus.do(amend(campus, scope, hours=hours_of(["MO 17:00-19:00", "WE 17:00-19:00"])))
+    meetings = [meeting for meeting in editor(campus).meetings if meeting.day >= day]
+    assert [(meeting.day == day, meeting.start) for meeting in meetings[:2]] == [(True, expected_start), (False, 1020)]
+
+
+def test_a_change_of_weekday_is_not_described_as_two_meetings_a_week(campus):
+    apply(campus, amend(campus, hours=TU_TH))
+    before, after = times_by_pattern(booking(campus).dated(booking(campus).meetings), EN)
+    assert (before[:7], after[:7]) == ("Mon Wed", "Tue Thu")
+
+
+@pytest.mark.parametrize("values", [{"name": "Exam"}, {"needs": ("pc",)}, {"details": (("title", "Exam"),)}])
+def test_name_features_and_details_cannot_be_limited_to_a_date(campus, values):
+    with pytest.raises(InvalidCorrection, match="dated_details"):
+        amend(campus, on(october(21)), seats=35, **values)
