@@ -9,12 +9,14 @@ from starlette.routing import Route
 
 from ops.config.directory import config_in_force
 from ops.web import process, server, sessions
+from ops.web.rooms.live.log_follower import LogFollower
 
 PARAMETER = re.compile(r"\{(\w+)(?::\w+)?\}")
 
 
 def page_routes(directory):
-    return routes_of(process._parts(directory, config_in_force(directory)))
+    config = config_in_force(directory)
+    return routes_of(process._parts(directory, config, LogFollower(config)))
 
 
 def routes_of(parts):

@@ -77,6 +77,7 @@ FOR_OPERATORS = {
     "import rooms": Attempt("POST", "/periodos/lista", "periodo={term}", "Room,Seats\nA-1,30\nA-2,40\nA-3,60\nB-1,10"),
     "send an operator's rooms": Attempt("POST", "/periodos/lista/{rooms_key}"),
     "set dates": Attempt("POST", "/periodos/fechas?periodo={term}", "desde=2026-08-31&hasta=2026-12-11"),
+    "choose the current term": Attempt("POST", "/periodos/actual", "periodo={term}"),
     "close the term": Attempt("POST", "/periodos/cerrar", "periodo={term}&nombre={term}"),
 }  # fmt: skip
 
@@ -84,7 +85,7 @@ WITHOUT_BOOKINGS = {
     "/entrar", "/salir", "/idioma", "/registro/comprobar", "/sistema/accesos", "/sistema/programas",
     "/aulas/calendario", "/pedir/lista/{key}/facultades",
 }  # fmt: skip
-"""The forms that send no booking command. The test of every route still submits them."""
+"""The forms that send no booking command. The test of every route still submits them, except the sign-out."""
 
 
 @pytest.fixture(scope="module")
@@ -289,7 +290,7 @@ def test_every_form_has_an_attempt(api):
 def test_no_route_lets_a_coordinator_change_another_facultys_booking(api, writer, coordinator, scenes):
     """Send every route the fields of all attempts, since a link can lead to a preview too."""
     _, scene = scenes
-    fields = {}
+    fields = {"oferta": scene["offer"]}  # before the other attempts close the rooms that it offers
     for attempt in (*FOR_OPERATORS.values(), *FOR_OWN_FACULTY.values()):
         fields |= fields_of(attempt, scene)
     parameters = {
@@ -300,6 +301,8 @@ def test_no_route_lets_a_coordinator_change_another_facultys_booking(api, writer
     }
     seq, any_values = writer.last_seq(), {"code": ["x"], "name": ["x"], "format": ["csv"]}
     for method, path in page_routes(api.directory):
+        if path == "/salir":
+            continue  # the remaining routes would be tried without a session
         for url in urls_of(path, any_values | parameters):
             if method == "GET":
                 reply = coordinator.get(f"{url}?{urlencode(fields)}")

@@ -255,12 +255,6 @@ def test_missing_sections_are_released_only_on_request_and_never_those_booked_by
     assert [section["change"] for section in writer.send_list(rows)["sections"]] == ["unchanged", "new"]
 
 
-def test_token_of_a_faculty_without_its_programs_imports_a_list_that_only_amends(api, writer):
-    writer.send_list([row("Algebra", "Mo 8-10")])
-    reply = writer.send_list([row("Algebra", "Mo 8-10", 50)], token=api.token("faculty:1"))
-    assert results(reply) == [("ACCEPTED", "A-3")]
-
-
 def test_faculty_sends_its_own_rows_of_a_class_that_belongs_to_another_faculty(api, writer):
     history = row("History", "Tu 8-10", 15, faculty=2, cross_list="X1")
     writer.send_list([row("Art", "Tu 8-10", cross_list="X1"), history])

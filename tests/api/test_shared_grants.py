@@ -22,6 +22,12 @@ from tests.process.running_cluster import aulario, wait_for
 TOKENS = "/sistema/programas"
 
 
+@pytest.fixture(scope="module", autouse=True)
+def open_term(api):
+    """The first request opens the configured term, which gives the log its rooms."""
+    api.run("request", "Algebra", 1, 0, "--faculty", 1)
+
+
 @pytest.fixture(scope="module")
 def other(api, tmp_path_factory):
     with second_interface(api, tmp_path_factory.mktemp("b")) as client:
@@ -40,7 +46,8 @@ def new_link(browser, name, role="lector", faculty=""):
 
 
 def new_token(browser, name):
-    return re.search(r"aulario_[\w-]{32}", browser.post(TOKENS, nombre=name, como="auditor:local").content.decode())[0]
+    page = browser.post(TOKENS, nombre=name, como="operator:local").content.decode()
+    return re.search(r"aulario_[\w-]{32}", page)[0]
 
 
 def new_feed(browser):
@@ -100,7 +107,7 @@ def test_interface_that_has_not_seen_a_redemption_gives_no_second_session(api, o
 
 def test_revoked_token_cannot_write_through_an_interface_that_has_not_seen_the_revocation(api, other, term):
     def book(name):
-        return other.call("PUT", f"/faculties/1/requests/{term}-{name}", {"program": name, "term": term}, token=token)
+        return other.call("PUT", f"/faculties/1/requests/{term}-{name}", {"program": name}, token=token)
 
     token = api.token("program:1/*", name=term)
     other.wait_for_newest_event()

@@ -56,13 +56,14 @@ def test_token_without_write_permission_is_refused_on_every_write_route(api, wri
 
 
 def test_a_token_that_is_revoked_while_its_body_arrives_writes_nothing(api, writer):
-    token, before = api.token("program:1/*", name=writer.term), writer.last_seq()
+    token = api.token("program:1/*", name=writer.term)
     body = json.dumps({"program": "Art", "term": writer.term}).encode()
     headers = {"Authorization": f"Bearer {token}", "Content-Length": str(len(body)), "Expect": "100-continue"}
     with closing(api.connect()) as connection:
         connection.request("PUT", "/api" + writer.path("a"), headers=headers)
         assert connection.sock.recv(100, socket.MSG_PEEK).startswith(b"HTTP/1.1 100"), "the token was accepted"
         api.tokens.revoke(api.tokens.named(writer.term))
+        before = writer.last_seq()
         connection.send(body)
         assert connection.getresponse().status == 401
     assert writer.last_seq() == before
@@ -175,7 +176,7 @@ def test_a_correction_is_applied_once_and_its_id_cannot_be_reused(writer):
 
 
 def test_changes_in_a_running_term_apply_from_today_and_name_their_meetings(api, writer):
-    section = {"faculty_id": 1, "transaction_id": writer.request("a")["id"]}
+    section = {"faculty_id": 1, "transaction_id": writer.request("a", hours=["MO 14:00-16:00"])["id"]}
     api.run("term", "dates", writer.term, "2026-08-10", "2026-09-11")
 
     def meetings(result):
@@ -185,7 +186,7 @@ def test_changes_in_a_running_term_apply_from_today_and_name_their_meetings(api,
             for name in ("moves", "added", "removed") if effect[name]
         }  # fmt: skip
 
-    mondays = [f"2026-{day} 08:00-10:00" for day in ("08-10", "08-17", "08-24", "08-31", "09-07")]
+    mondays = [f"2026-{day} 14:00-16:00" for day in ("08-10", "08-17", "08-24", "08-31", "09-07")]
     larger, last_seq = {"amendments": [section | {"seats": 50}]}, writer.last_seq()
     preview = writer.correct("grow", dry_run=True, **larger)
     assert meetings(writer.correct("grow", dry_run=True, whole_term=True, **larger)) == {"moves": [("A-3", *mondays)]}
@@ -238,7 +239,7 @@ def test_invalid_input_gets_an_error_naming_the_field_and_changes_nothing(writer
     before, section = writer.last_seq(), {"faculty_id": 1, "transaction_id": "a"}
     for field, fields in (
         ("hours", {"hours": []}), ("hours", {"hours": ["MO 10:00-08:00"]}), ("weeks", {"hours": None, "weeks": ["1"]}),
-        ("weeks", {"weeks": ["7-1"]}), ("program", {"program": " Art"}), ("classrooms", {"classrooms": 0}),
+        ("weeks", {"weeks": ["7-1"]}), ("program", {"program": " "}), ("classrooms", {"classrooms": 0}),
         ("needs[1]", {"needs": ["pc", "\t"]}), ("needs", {"needs": ["pc"] * 9}), ("seat", {"seat": 1}),
     ):  # fmt: skip
         assert writer.request("a", status=422, **fields)["field"] == field

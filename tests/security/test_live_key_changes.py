@@ -69,7 +69,7 @@ def test_revoking_a_key_ends_only_its_own_session(
             "the revoked client's reconnection to be refused",
         )
         revoked_client.send(ack(revoked_request))
-        assert askers_after(running, seq) == []
+        assert askers_after(running, seq) == ["web:a"], "only the revocation, which the command logs"
         assert journal.saw(501, other_client.ask(ack(other_request)))["status"] == "ACCEPTED"
         assert not revoked_client.everything()
         assert not disconnects.poll(0), "the other client must stay connected"

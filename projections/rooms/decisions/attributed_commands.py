@@ -68,9 +68,8 @@ def _is_within_scope(grant: Grant, role: str, command: Any) -> bool:
     if change is not None and not isinstance(change, ImportStarted):
         return grant.is_for_operator
     if change is not None and not role:
-        # An import may only request rooms or only change bookings, so either permission is enough to start it.
-        principals = set(grant.principals)
-        return all(principals & {f"faculty:{number}", f"program:{number}/*"} for number in change.faculty_ids)
+        # Whoever may request rooms for each of the faculties may import for them.
+        return all(f"program:{faculty_id}/*" in grant.principals for faculty_id in change.faculty_ids)
     if role in grant.principals:
         return True
     if is_operator(role):
