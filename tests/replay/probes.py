@@ -180,7 +180,7 @@ def _quota_probes(history, open_terms, random):
         is_opened_by_request = requesters[name] and not is_operator(history.note(each.opened_seq).actor)
         openers[name] = requesters[name][0] if is_opened_by_request else (None, None)
 
-    request = _request(term.name, faculty_id, program_id)
+    request = _request(term.name, faculty_id, program_id, program=history.programs[program])
     in_new_term, of_new_program = request._replace(term="new term"), request._replace(program_id=999, program="new")
     quotas = (
         ("holds_max", request, faculty_usage(holders)),
@@ -201,11 +201,6 @@ def _quota_probes(history, open_terms, random):
 
 def _is_held(history, exchange):
     return isinstance(exchange.answer, Proposal) and not history.answered[history.subjects[exchange.seq - 1]]
-
-
-def _has_moved_week_one(term, history, command, seq):
-    is_by_date = isinstance(command, Reserve) and command.fit and command.fit.dates
-    return is_by_date and term.calendar_at(seq).week_one != term.calendar_at(history.seq).week_one
 
 
 def _retry_probes(history, exchange):
@@ -231,8 +226,6 @@ def _retry_probes(history, exchange):
         assert history.deadline_us(row) == deadline_us, "the read model has the wrong deadline"
         yield Probe(command, {"answer": answer._replace(deadline_us=deadline_us), "seq": seq}, deadline_us - 1)
         yield Probe(command, {"events": ["Expired"]}, deadline_us)
-    elif _has_moved_week_one(term, history, command, seq):
-        yield Probe(command, {"events": []})  # its dates now fall in other weeks, so it counts as another request
     else:
         result = RESULTS[history.result[row]]
         status, code = ENDINGS.get(result) or (answer.status, answer.code)

@@ -303,6 +303,9 @@ def as_retry_of(stored: Requirements, requested: Requirements, calendar: TermCal
     """
     if not stored.is_extended and not requested.is_extended:
         return requested
+    if requested.dates and requested.dates == stored.dates and not (requested.hours or stored.skips_breaks):
+        # The term's dates may have changed since, so these dates cannot be converted to weeks again.
+        return requested._replace(hours=stored.hours, weeks=stored.weeks)
     try:
         if requested.dates:
             requested = resolve_dates(requested, calendar)
