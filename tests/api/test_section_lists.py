@@ -282,5 +282,6 @@ def test_rows_keep_their_rooms_and_exceptions_through_successive_lists(api, writ
     [replaced] = writer.send_list([art | {"classrooms": 2, "hours": "Tu 8-10"}], "?whole_term=true")["sections"]
     assert (replaced["status"], len(replaced["rooms"])) == ("ACCEPTED", 2)
     days = ("2026-09-08", "2026-09-15")
-    assert [bool(api.get("/day", term=writer.term, date=day)["classes"]) for day in days] == [True, False]
+    classes = [api.get("/day", term=writer.term, date=day, room=replaced["rooms"][0])["classes"] for day in days]
+    assert list(map(len, classes)) == [1, 0], "the cancellation follows its meeting to Tuesday"
     api.run("audit", "check")
