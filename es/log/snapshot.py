@@ -101,7 +101,8 @@ def state_digest(projection: Projection) -> bytes:
     return sha256(msgpack.packb(projection.to_plain())).digest()
 
 
-def _encode_state(projection: Projection) -> bytes:
+def encode_state(projection: Projection) -> bytes:
+    """Return the body of the projection's snapshot. Raises SnapshotUnusable."""
     try:
         body: bytes = msgpack.packb(projection.to_plain())
     except Exception as error:  # noqa: BLE001 - application code can raise anything
@@ -114,15 +115,19 @@ def restore_copy(projection: Projection, fresh: Projection) -> None:
 
     Raise SnapshotUnusable if that fails or results in a different state.
     """
-    _restore_and_compare(fresh, Snapshot(projection.seq, b"", _encode_state(projection)))
+    restore_and_compare(fresh, Snapshot(projection.seq, b"", encode_state(projection)))
 
 
-def _restore_and_compare(empty_projection: Projection, snapshot: Snapshot) -> None:
+def restore_and_compare(empty_projection: Projection, snapshot: Snapshot) -> None:
+    """Load a snapshot, and check that saving the result gives the same snapshot.
+
+    Raise SnapshotUnusable if not, after which the projection must be discarded.
+    """
     try:
         restore(empty_projection, snapshot)
     except RestoreFailed as error:
         raise SnapshotUnusable(str(error)) from None
-    if _encode_state(empty_projection) != snapshot.body:
+    if encode_state(empty_projection) != snapshot.body:
         raise SnapshotUnusable(
             f"restoring the state at event {snapshot.seq} ({empty_projection.layout}) gives a different state; "
             "check that `restore` reads everything that `to_plain` returns, and that `to_plain` sorts sets"
@@ -138,17 +143,21 @@ def encode(projection: Projection, log: EventLog, seed: bytes | None, fresh: Pro
     """
     batch_stamp = log.stamp_at(projection.seq)
     assert batch_stamp is not None and batch_stamp.last_seq == projection.seq, "a snapshot must end at a batch boundary"
-    body = _encode_state(projection)
-    digest = sha256(body).digest()
-    header = msgpack.packb((FORMAT, projection.layout, batch_stamp.last_seq, batch_stamp.hash, digest))
+    snapshot = Snapshot(batch_stamp.last_seq, batch_stamp.hash, encode_state(projection))
     if fresh is not None:
-        _restore_and_compare(fresh, Snapshot(batch_stamp.last_seq, batch_stamp.hash, body))
+        restore_and_compare(fresh, snapshot)
+    return encode_snapshot(snapshot, projection.layout, seed)
+
+
+def encode_snapshot(snapshot: Snapshot, layout: str, seed: bytes | None) -> bytes:
+    """Add the header to a snapshot, and sign it with the Ed25519 key `seed` unless that is None."""
+    header = msgpack.packb((FORMAT, layout, snapshot.seq, snapshot.hash, sha256(snapshot.body).digest()))
     signature = b""
     if seed is not None:
         from es.log.signature import signature_of  # imported late: commands that only read do not need it
 
         signature = signature_of(header, _DOMAIN, seed)
-    encoded_bytes: bytes = msgpack.packb((header, signature, body))
+    encoded_bytes: bytes = msgpack.packb((header, signature, snapshot.body))
     return encoded_bytes
 
 
@@ -181,7 +190,7 @@ def is_replayed(snapshot: Snapshot, projection: Projection, log: EventLog) -> bo
     Raises LogDamaged or UnknownEvent.
     """
     catch_up(projection, log, snapshot.seq)
-    body = _encode_state(projection)
+    body = encode_state(projection)
     if body == snapshot.body:
         return True
     try:  # another build of zlib may have compressed the same values differently

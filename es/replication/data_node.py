@@ -13,7 +13,7 @@ from es.log.base import EventLog, LogHead, LogWrite
 from es.machine import Machine
 from es.replication.batch_chain import BatchChain
 from es.replication.clock_reading import ClockReading
-from es.replication.digests import interval_us
+from es.replication.digests import SNAPSHOT_INTERVAL_US, interval_us, is_snapshot_due
 from es.replication.effects import WITNESS, Committed, Effect, PersistWrite, SendMessage
 from es.replication.fold import Fold
 from es.replication.messages import CompareAndSwap, Member, Message, Register, unpack_register
@@ -81,6 +81,7 @@ class DataNode:
         """Called with the last batch's hash and the log time when `fold` is at a digest point. This is a callback
         rather than an effect because the state changes again before effects are carried out."""
         self._fold_time_us = 0
+        self._seq_at_snapshot_interval = self.commit_seq
         self._serial = 0
         self._register_serial = 0
         self._persisting: deque[tuple[int, int, LogHead]] = deque()
@@ -278,6 +279,10 @@ class DataNode:
         if self.on_digest_point is None or not before_us or not self.fold.seq:
             return
         interval = interval_us(self.fold.seq)
+        if ts_us // SNAPSHOT_INTERVAL_US > before_us // SNAPSHOT_INTERVAL_US:
+            if is_snapshot_due(self.fold.seq, self._seq_at_snapshot_interval):
+                interval = min(interval, SNAPSHOT_INTERVAL_US)
+            self._seq_at_snapshot_interval = self.fold.seq
         if ts_us // interval > before_us // interval and ts_us + interval > self.last_ts_us:
             batch_hash = self.chain.hash_at(self.fold.seq)
             assert batch_hash is not None, "the state must be at the end of a batch"

@@ -19,6 +19,12 @@ SMALL_LOG_EVENTS: Final = 10_000
 SMALL_LOG_INTERVAL_US: Final = 10_000_000
 """The state of a short log is cheap to hash, so it is compared more often."""
 
+SNAPSHOT_EVENTS: Final = 10_000
+"""A snapshot is due at each multiple of this many events. Replaying that many at startup takes less than a second."""
+
+SNAPSHOT_INTERVAL_US: Final = 10_000_000
+"""A snapshot is written from a state that the servers have compared, so the digest comes sooner if one is due."""
+
 DIGESTS_KEPT: Final = 8
 """Digests kept per server, so that a slow server can still be compared with a fast one."""
 
@@ -26,6 +32,11 @@ DIGESTS_KEPT: Final = 8
 def interval_us(seq: int) -> int:
     """Return the interval between state digests, in µs of log time, for a log of `seq` events."""
     return SMALL_LOG_INTERVAL_US if seq < SMALL_LOG_EVENTS else INTERVAL_US
+
+
+def is_snapshot_due(seq: int, previous_seq: int) -> bool:
+    """Return whether the log has passed a multiple of SNAPSHOT_EVENTS between `previous_seq` and `seq`."""
+    return seq // SNAPSHOT_EVENTS > previous_seq // SNAPSHOT_EVENTS
 
 
 class DigestComparison(NamedTuple):

@@ -108,7 +108,7 @@ class Server:
             )  # the link sets the true count
             self.replica, self._links = replica, JetStreamLink(config, server_config, loop, replica, self._on_message)
         self.metrics = ReplicaMetrics(server_config.name, self.replica, log.bytes_used, server_config.data, now)
-        self._digests = DigestManager(self.replica.node, [server.name for server in config.servers])
+        self._digests = DigestManager(self.replica.node, [server.name for server in config.servers], snapshots.fork)
         self.digest_metrics = DigestMetrics(server_config.name, self._digests)
         self.failures = FailureReporter()
         self._replaced_states = ReplacedStateCollector(self.replica.node)
@@ -224,6 +224,7 @@ class Server:
                     self.metrics.recent_failovers.on_committed(batches, now)
                     self.status.recent_epochs.on_committed(batches)
                     self._checkpoints.on_committed(batches, now)
+                    self._snapshots.on_committed(batches)
                 case SendMessage():
                     self._links.tell(effect)
                 case EmitBeacon():

@@ -16,7 +16,7 @@ from pathlib import Path
 from threading import Thread
 from typing import Final
 
-from es.log.snapshot import Projection, state_digest
+from es.log.snapshot import Projection, encode_state
 from es.replication import digests
 from nodes.replication.digests import hashing_process
 from nodes.replication.digests.manager import DigestManager
@@ -55,14 +55,14 @@ def _install(file: Path) -> None:
             _report(file, fork_ms=(time.perf_counter() - began_s) * 1_000)
         return pid
 
-    def measured_digest(state: Projection) -> bytes:
+    def measured_encoding(state: Projection) -> bytes:
         server_mb = _memory_mb("Rss:")
         plain = state.to_plain()
         state.to_plain = lambda: plain  # type: ignore[method-assign]  # keeps the copy alive until it is measured
-        digest = state_digest(state)
+        encoded = encode_state(state)
         cpu_s, child_mb = time.process_time(), _memory_mb("Private_")
         _report(file, events=state.seq, child_cpu_s=cpu_s, child_mb=child_mb, server_mb=server_mb)
-        return digest
+        return encoded
 
     def suspend_between_slices() -> None:
         while True:
@@ -76,7 +76,7 @@ def _install(file: Path) -> None:
     digests.INTERVAL_US = digests.SMALL_LOG_INTERVAL_US = SLICE_US  # type: ignore[misc]
     DigestManager._start = start_if_enabled  # type: ignore[method-assign]
     os.fork = timed_fork
-    hashing_process.state_digest = measured_digest  # type: ignore[attr-defined, assignment]
+    hashing_process.encode_state = measured_encoding  # type: ignore[attr-defined, assignment]
     Thread(target=suspend_between_slices, daemon=True).start()
 
 

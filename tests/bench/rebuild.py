@@ -21,9 +21,9 @@ from es.machine import Accepted, Event
 from es.replication.application_runner import ApplicationRunner
 from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
+from es.replication.digests import SNAPSHOT_EVENTS
 from es.replication.fold import Fold
 from es.replication.timing import Timing
-from nodes.replication.snapshots.manager import EVENTS
 from projections.rooms.commands import Answer, Reserve
 from projections.rooms.domain.catalog import default_catalog
 from projections.rooms.machine import NAME, RoomsMachine
@@ -57,7 +57,7 @@ def measure(transactions: int) -> tuple[int, float]:
     runner = ApplicationRunner(node)
     batch = BatchBuilder(1, 1, GENESIS_HASH, 1)
     for first in range(0, transactions, PER_BATCH):
-        if first and first == transactions - EVENTS // 2:
+        if first and first == transactions - SNAPSHOT_EVENTS // 2:
             snapshot = Snapshot(node.fold.seq, b"", msgpack.packb(node.fold.to_plain()))
         for number in range(first, first + PER_BATCH):
             name, faculty = f"t{number}", 1 + number // PER_TERM % 10

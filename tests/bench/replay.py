@@ -18,10 +18,15 @@ from typing import Final, NamedTuple
 import click
 
 from tests.bench.checkouts import THIS, Checkout, against_option, alternating
+from tests.bench.sizing import _create
 
-EVENTS_PER_TRANSACTION: Final = 2.1
-"""In tests.bench.fill: a reservation, a confirmation, and a release for every tenth transaction."""
-VARIANTS: Final = {"term": ("--term", "2000-1"), "json": ("-o", "json"), "table": ()}
+ONE_MOMENT: Final = "--room", "B00-01", "--term", "2034-1"
+VARIANTS: Final = {
+    "room": (*ONE_MOMENT, "-o", "json"),
+    "quick": (*ONE_MOMENT, "-o", "json"),
+    "json": ("-o", "json"),
+    "table": (),
+}
 SAMPLE_EVERY_S: Final = 0.05
 
 
@@ -36,24 +41,20 @@ class Measurement(NamedTuple):
 
 @click.command()
 @against_option
-@click.option("--events", default="100000,1000000", show_default=True, help="Log sizes, separated by commas.")
+@click.option("--sections", default=3_000, type=click.IntRange(1_500, 30_000), show_default=True, help="Per term.")
 @click.option("--log", type=click.Path(exists=True, resolve_path=True, path_type=Path),
-              help="Replay this data directory, made by tests.bench.fill, instead of generating logs.")  # fmt: skip
+              help="Replay this data directory instead of generating a log.")  # fmt: skip
 @click.option("--output", "variants", type=click.Choice(list(VARIANTS)), multiple=True, default=list(VARIANTS),
-              help="Print one term, or all terms as JSON or as a table (default: each in turn).")  # fmt: skip
+              help="Print one room, the same with --quick, or everything (default: each in turn).")  # fmt: skip
 @click.option("--rounds", default=1, show_default=True)
-def bench(against: Path | None, events: str, log: Path | None, variants: Sequence[str], rounds: int) -> None:
-    """Replay generated logs. Processor time and memory include every process of the command."""
-    if log is not None:
+def bench(against: Path | None, sections: int, log: Path | None, variants: Sequence[str], rounds: int) -> None:
+    """Replay ten years of a university's log. Processor time and memory include every process of the command.
+
+    The other checkout always replays in full, because it may have no `--quick`.
+    """
+    with TemporaryDirectory(prefix="aulario-bench-") as root:
+        log = log or _create(Path(root), sections, years=10) / "server-b"
         _compare(log, against, variants, rounds)
-        return
-    writer = next(alternating(against, 1))  # the other checkout may be too old to read this one's logs
-    for size in map(int, events.split(",")):
-        with TemporaryDirectory(prefix="aulario-bench-") as root:
-            writer.aulario("init", "--dir", root)
-            transactions = str(round(size / EVENTS_PER_TRANSACTION))
-            click.echo(writer.python("-m", "tests.bench.fill", root, "--transactions", transactions), nl=False)
-            _compare(Path(root, "server-b"), against, variants, rounds)
 
 
 def _compare(log: Path, against: Path | None, variants: Sequence[str], rounds: int) -> None:
@@ -62,7 +63,8 @@ def _compare(log: Path, against: Path | None, variants: Sequence[str], rounds: i
     for variant in variants:
         measurements, output_digests = defaultdict[str, list[Measurement]](list), set()
         for checkout in alternating(against, rounds):
-            measurement, output_digest = _measure(checkout, "replay", log, *VARIANTS[variant])
+            quick = ["--quick"] if variant == "quick" and checkout == THIS else []
+            measurement, output_digest = _measure(checkout, "replay", log, *VARIANTS[variant], *quick)
             measurements[checkout.name].append(measurement)
             output_digests.add(output_digest)
         medians = {name: Measurement(*map(median, zip(*runs, strict=True))) for name, runs in measurements.items()}
@@ -73,7 +75,7 @@ def _compare(log: Path, against: Path | None, variants: Sequence[str], rounds: i
                 own / other for own, other in zip(medians[THIS.name], medians[str(against)], strict=True)
             )
             click.echo(f"{variant}, ratios: elapsed {elapsed:.2f}, processor time {processor:.2f}, memory {memory:.2f}")
-        if variant == "json":  # the layout of a table may differ between releases
+        if variant != "table":  # the layout of a table may differ between releases
             click.echo(f"all runs printed the same JSON: {'yes' if len(output_digests) == 1 else 'NO'}")
 
 

@@ -6,6 +6,8 @@ amended later. All terms but the last two are closed.
 
 from __future__ import annotations
 
+import os
+import pickle
 import subprocess
 import sys
 from collections.abc import Iterator, Sequence
@@ -18,7 +20,11 @@ import click
 
 from es.log.lmdb_log import DATA_FILE, LmdbLog
 from nodes.config.cluster import ClusterConfig
+from nodes.keys.signing_keys import SigningKeys
+from nodes.replication.snapshots.files import SnapshotFiles
+from nodes.replication.snapshots.writer_process import SnapshotJob
 from ops.cluster.status_polling import fetch_status
+from ops.config.application_lookup import projections_of
 from ops.config.directory import config_path, next_config
 from ops.lab.consistency_check import until
 from ops.lab.scratch_directory import free_base_port
@@ -69,6 +75,7 @@ def _measure(directory: Path) -> None:
         events = log.commit_seq()
     disk_mb = (server.data / DATA_FILE).stat().st_blocks * 512 / 2**20  # the file is sparse
     click.echo(f"{events} events, log {disk_mb:.0f} MB")
+    _write_snapshots(config)
     with ExitStack() as stack:
         pids = {}
         for name, *arguments in (["witness"], ["server", server.name], ["web"]):
@@ -82,6 +89,15 @@ def _measure(directory: Path) -> None:
         click.echo(f"server {own_mb(pids['server']):.0f} MB")
         until(lambda: events_read(config) >= events, WITHIN_S)
         click.echo(f"web {own_mb(pids['web']):.0f} MB")
+
+
+def _write_snapshots(config: ClusterConfig) -> None:
+    """Bring the snapshots up to date. Every cluster of this age has them, and loading them takes the most memory."""
+    for server in config.servers:
+        keys = SigningKeys(config.keys, server.name)
+        files = SnapshotFiles(server.data, keys.of(server.name))
+        job = pickle.dumps(SnapshotJob(files, projections_of(config), keys.seed, os.getpid()))
+        subprocess.run([sys.executable, "-m", "nodes.replication.snapshots.writer_process"], input=job, check=True)
 
 
 class _University:

@@ -20,10 +20,10 @@ from typing import Any, Final
 
 import click
 
+from es.replication.digests import SNAPSHOT_EVENTS
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig
 from nodes.imports.requests import read_requests
-from nodes.replication.snapshots.manager import EVENTS
 from nodes.rooms.catalog_file import rooms_of
 from ops.config.directory import next_config
 from ops.lab.scratch_directory import free_base_port
@@ -90,7 +90,7 @@ def _fill(config: ClusterConfig, file: Path) -> None:
 
 def _wait_for_snapshots(api: Api) -> None:
     """Wait until the servers have the snapshots that they would have written during the first import."""
-    if api.cluster.active()["commit"] >= EVENTS:
+    if api.cluster.active()["commit"] >= SNAPSHOT_EVENTS:
         files = [
             server.data / "snapshots" / name for server in api.cluster.config.servers for name in ("state", "history")
         ]

@@ -1,4 +1,4 @@
-"""Run an `aulario` process with frequent state digests, and optionally with a bug that makes its state diverge.
+"""Run an `aulario` process with frequent digests and snapshots, and optionally with a bug that makes its state diverge.
 
 python -m tests.process.divergent_server healthy|divergent PYTHON -m ops.cli ARGUMENTS
 """
@@ -9,8 +9,11 @@ import sys
 
 from es.machine import Event
 from es.replication import digests
+from nodes.replication.digests import hashing_process
 from ops import cli
 from projections.rooms.machine import RoomsMachine
+
+SNAPSHOT_EVENTS = 20
 
 
 def main(mode: str, *command: str) -> None:
@@ -22,6 +25,8 @@ def main(mode: str, *command: str) -> None:
         rooms.inventory.faculties.update({number: name.upper() for number, name in rooms.inventory.faculties.items()})
 
     digests.SMALL_LOG_INTERVAL_US = 500_000  # type: ignore[misc]
+    digests.SNAPSHOT_EVENTS = SNAPSHOT_EVENTS  # type: ignore[misc]
+    hashing_process.CONFIRMED_WITHIN_S = 5  # type: ignore[misc]
     if mode == "divergent":
         RoomsMachine.evolve = evolve_wrongly  # type: ignore[method-assign, assignment]
     sys.argv = ["aulario", *command[command.index("ops.cli") + 1 :]]

@@ -18,6 +18,8 @@ from es.log.snapshot import catch_up, state_digest
 from es.replication.fold import Fold
 from nodes.config.cluster import PROFILES
 from nodes.replication.digests.manager import MISMATCH, MISMATCH_RESOLVED
+from nodes.replication.snapshots.files import DIRECTORY
+from nodes.replication.snapshots.manager import FROM_THE_LOG
 from nodes.rooms.catalog_file import rooms_of
 from ops.cluster.launcher import RunningCluster, running_cluster
 from ops.cluster.prometheus.command import is_ready, observed_url
@@ -25,6 +27,7 @@ from ops.cluster.supervisor import PLAIN, LaunchOptions
 from ops.config.directory import log_directory, next_config
 from ops.lab.scratch_directory import free_base_port
 from tests.observability.queries import ask
+from tests.process.divergent_server import SNAPSHOT_EVENTS
 from tests.process.running_cluster import aulario, metrics, spawn, wait_for
 
 
@@ -123,6 +126,17 @@ def test_prometheus_fires_the_state_mismatch_alert(diverged: Diverged) -> None:
             wait_for(lambda: ask(observed_url(config), firing), "the alert StateMismatch")
         finally:
             prometheus.terminate()
+
+
+def test_a_server_with_corrupted_memory_takes_its_snapshots_from_the_log(diverged: Diverged) -> None:
+    config = diverged.running.config
+    for _ in range(SNAPSHOT_EVENTS // 2):
+        diverged.request()
+    for server in config.servers:
+        wait_for((server.data / DIRECTORY / "history").exists, f"server {server.name} has written its snapshots")
+        verified = aulario("log", "verify", server.data, "-o", "json")
+        assert (verified.returncode, json.loads(verified.stdout)["snapshots"]) == (0, [])
+    assert "no other server has confirmed" in diverged.logged("c", FROM_THE_LOG)[0]["why"]
 
 
 def test_all_digests_match_a_log_replay_after_the_diverged_server_is_fixed(diverged: Diverged) -> None:

@@ -7,15 +7,17 @@ outage.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
+from es.codec import Batch
 from es.log.snapshot import SnapshotUnusable
 from es.replication.clock_reading import ClockReading
 from es.replication.data_node import DataNode
 from es.replication.digests import DigestComparer
 from es.replication.effects import SendMessage
+from es.replication.fold import Fold
 from es.replication.messages import StateDigest
 from nodes.process.logs import logger
 from nodes.replication.digests.hashing_process import DigestFailed, DigestProcess
@@ -34,6 +36,9 @@ MISMATCH_RESOLVED: Final = "state mismatch resolved"
 NO_DIGEST: Final = "could not compute the state digest"
 REMEDY: Final = "fix the application, then restart each server in turn after deleting its snapshots"
 
+Fork = Callable[[Fold, bytes, Sequence[Batch]], DigestProcess]
+"""Starts hashing a state, given the hash of its last batch and the batches that are still in memory."""
+
 
 class _DigestJob(NamedTuple):
     process: DigestProcess
@@ -49,14 +54,16 @@ class DigestManager:
     application does not support snapshots (`layout` and `to_plain`).
     """
 
-    def __init__(self, node: DataNode, servers: Sequence[str]) -> None:
+    def __init__(self, node: DataNode, servers: Sequence[str], fork: Fork | None = None) -> None:
         self._node = node
+        self._fork: Fork = fork or (lambda state, *_: DigestProcess(state))
         self._peers = [name for name in servers if name != node.me.node]
         self.comparer = DigestComparer(node.me.node, servers)
         self.ignored: Counter[str] = Counter()
         self.status: dict[str, Any] | None = None
         """The latest digest and comparisons. It is replaced, never modified, so other threads can read it."""
         self._job: _DigestJob | None = None
+        self._finished_job: _DigestJob | None = None
         self._killed_process: DigestProcess | None = None
         self._uncommitted_digest: StateDigest | None = None
         self._latest_digest: StateDigest | None = None
@@ -116,7 +123,8 @@ class DigestManager:
         if self._latest_digest is not None and state.seq <= self._latest_digest.seq:
             return
         try:
-            self._job = _DigestJob(DigestProcess(state), state.seq, batch_hash, log_time_us)
+            process = self._fork(state, batch_hash, self._node.chain.recent)
+            self._job = _DigestJob(process, state.seq, batch_hash, log_time_us)
         except OSError as error:
             self._log_failure(state.seq, f"could not start a process: {error}")
 
@@ -138,9 +146,19 @@ class DigestManager:
             return
         if digest is not None:
             self._job = self._logged_failure = None
+            self._finished_job = job
             self._uncommitted_digest = StateDigest(
                 node.cluster_id, node.me.node, job.seq, job.hash, self._layout, digest
             )
+
+    def _confirm_agreed_digest(self) -> None:
+        """Let the child save its state if a peer has the same. Only digests of committed states are ever compared."""
+        job = self._finished_job
+        if job is None:
+            return
+        for comparison in self.comparer.latest.values():
+            if comparison.is_equal and (comparison.own.seq, comparison.own.hash) == (job.seq, job.hash):
+                job.process.confirm()
 
     # -- reporting
 
@@ -155,6 +173,7 @@ class DigestManager:
         comparer.add(digest)
         if own_digest is None:
             return
+        self._confirm_agreed_digest()
         differing, outliers = comparer.differing(), comparer.outliers()
         self.status = {
             "seq": own_digest.seq,

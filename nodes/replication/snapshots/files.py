@@ -9,7 +9,16 @@ from typing import Final, NamedTuple
 
 from es.file_descriptors import open_file
 from es.log.base import EventLog
-from es.log.snapshot import Projection, Snapshot, SnapshotUnusable, decode, encode, restore
+from es.log.snapshot import (
+    Projection,
+    RestoreFailed,
+    Snapshot,
+    SnapshotUnusable,
+    decode,
+    encode,
+    restore,
+    restore_and_compare,
+)
 
 DIRECTORY: Final = "snapshots"
 
@@ -37,12 +46,22 @@ class SnapshotFiles(NamedTuple):
             raise SnapshotUnusable(f"could not read the snapshot: {error.strerror}") from None
         return decode(encoded_bytes, projection.layout, self.public_keys)
 
-    def restore(self, projection: Projection, log: EventLog) -> None:
-        """Load the snapshot into an empty projection, checking that it belongs to `log`. Raises SnapshotUnusable."""
+    def restore(self, projection: Projection, log: EventLog, *, compare: bool = False) -> None:
+        """Load the snapshot into an empty projection, checking that it belongs to `log`.
+
+        With `compare`, also check that the application restored everything that it had saved. Raises SnapshotUnusable,
+        or RestoreFailed, after which the projection must be discarded.
+        """
         snapshot = self.read(projection)
         if not snapshot.is_of(log):
             raise SnapshotUnusable("the snapshot belongs to another log")
-        restore(projection, snapshot)
+        if not compare:
+            restore(projection, snapshot)
+            return
+        try:
+            restore_and_compare(projection, snapshot)
+        except SnapshotUnusable as error:
+            raise RestoreFailed(str(error)) from None
 
     def write(self, projection: Projection, log: EventLog, seed: bytes | None, fresh: Projection | None = None) -> None:
         """Replace the snapshot of a projection that has applied committed batches of `log`.
@@ -50,10 +69,14 @@ class SnapshotFiles(NamedTuple):
         `seed` is the signing key. If `fresh`, an empty projection, is given, the snapshot is test-restored into it.
         Raises OSError or SnapshotUnusable, and then leaves the previous snapshot in place.
         """
+        self.replace(projection, encode(projection, log, seed, fresh))
+
+    def replace(self, projection: Projection, encoded: bytes) -> None:
+        """Replace the file of a projection's snapshot. Raises OSError, and then leaves the previous one in place."""
         path = self.path(projection)
         path.parent.mkdir(mode=0o700, exist_ok=True)
         partial = path.with_suffix(".new")
-        unwritten = memoryview(encode(projection, log, seed, fresh))
+        unwritten = memoryview(encoded)
         fd = open_file(partial, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600)
         try:
             while unwritten:

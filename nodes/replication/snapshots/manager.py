@@ -1,7 +1,8 @@
 """Start a server from its newest snapshot, and schedule the writing of new ones.
 
-Each round of snapshots is written by a new process, so that its memory is released afterwards. While the server is
-writing to its log, that process uses at most a tenth of a processor.
+Each round of snapshots is written by a child process, so that its memory is released afterwards. Normally that is the
+fork that has hashed the state (`from_memory`). If it cannot, a new interpreter replays the log (`writer_process`).
+While the server is writing to its log, either uses at most a tenth of a processor.
 """
 
 from __future__ import annotations
@@ -10,16 +11,21 @@ import os
 import pickle
 import subprocess
 import sys
+import time
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from threading import Thread
 from typing import Final
 
+from es.codec import Batch
 from es.errors import LogDamaged, LogError
 from es.file_descriptors import with_reserve
 from es.log.base import EventLog
-from es.log.lmdb_log import LmdbLog
-from es.log.snapshot import RestoreFailed, SnapshotUnusable
+from es.log.lmdb_log import DATA_FILE, LmdbLog
+from es.log.snapshot import RestoreFailed, Snapshot, SnapshotUnusable
 from es.log.verify import verify_in_child
+from es.process_priority import throttle_while_written
+from es.replication.digests import SNAPSHOT_INTERVAL_US, is_snapshot_due
 from es.replication.fold import Fold
 from nodes.config.cluster import ClusterConfig, ServerConfig
 from nodes.keys.signing_keys import SigningKeys
@@ -27,11 +33,15 @@ from nodes.process.logs import logger
 from nodes.process.memory_file import memory_file
 from nodes.replication import datadir
 from nodes.replication.application import Application
+from nodes.replication.digests.hashing_process import DigestProcess
 from nodes.replication.snapshots.files import SnapshotFiles
+from nodes.replication.snapshots.from_memory import BatchBuffer, write_from_memory
 from nodes.replication.snapshots.writer_process import SnapshotJob
 
-EVENTS: Final = 10_000
-"""The number of new events that triggers new snapshots. Replaying that many at startup takes less than a second."""
+DIGEST_WITHIN_S: Final = 1.5 * SNAPSHOT_INTERVAL_US / 1e6
+"""How long a snapshot that is due waits for a digest point. There is none while the cluster has no primary."""
+
+FROM_THE_LOG: Final = "writing the snapshots from the log instead of memory"
 
 
 class SnapshotManager:
@@ -52,6 +62,10 @@ class SnapshotManager:
         """The sequence number of the newest snapshots."""
         self._damage: LogDamaged | None = None
         self._process: subprocess.Popen[bytes] | None = None
+        self._fork: DigestProcess | None = None
+        self._buffer = BatchBuffer()
+        self._use_log_at_s: float | None = None
+        """When to give up writing the due snapshots from memory, in monotonic seconds."""
 
     # -- startup
 
@@ -81,7 +95,7 @@ class SnapshotManager:
         fold = self._fold()
         try:
             with suppress(SnapshotUnusable):
-                self._files().restore(fold, log)
+                self._files().restore(fold, log, compare=True)
         except RestoreFailed as error:
             logger().error("ignoring the snapshot and reading the whole log", why=str(error))
             return self._fold()
@@ -103,25 +117,79 @@ class SnapshotManager:
 
     # -- new snapshots
 
+    def on_committed(self, batches: Sequence[Batch]) -> None:
+        self._buffer.extend(batches)
+
+    def fork(self, state: Fold, batch_hash: bytes, unreleased: Sequence[Batch]) -> DigestProcess:
+        """Start hashing the state. If snapshots are due, the same child writes them once its digest is confirmed.
+
+        `unreleased` are the latest batches, some of which `on_committed` may not have received. Raises OSError.
+        """
+        is_idle = self._process is None and self._fork is None
+        if not (is_idle and is_snapshot_due(state.seq, self._seq) and self._can_write_from_memory()):
+            return DigestProcess(state)
+        self._fork = DigestProcess(state, on_confirmed=self._writer_of(state.seq, batch_hash, unreleased))
+        return self._fork
+
     def on_turn(self, commit_seq: int) -> None:
-        """Start writing snapshots after enough new events, or after the key that signs them has changed.
+        """Write snapshots from the log if they are due and cannot be written from memory, or if the key has changed.
 
         Snapshots signed with the old key become unusable once that key is revoked, so they are replaced early. Raises
         LogDamaged if the background verification found damage in the events before the snapshot.
         """
         if self._damage is not None:
             raise self._damage
-        if self._process is not None:
+        if self._fork is not None:
+            self._reap_fork(self._fork)
+        elif self._process is not None:
             self._reap(self._process)
-        elif self._keys.seed != self._seed or commit_seq >= self._seq + EVENTS:
-            self._seq, self._seed = commit_seq, self._keys.seed
+        elif self._keys.seed != self._seed or (is_snapshot_due(commit_seq, self._seq) and not self._awaits_digest()):
+            self._advance_to(commit_seq)
+            self._seed = self._keys.seed
             self._process = self._start_process()
 
     def close(self) -> None:
-        """Kill the snapshot process. Snapshots that it has not yet replaced stay unchanged."""
+        """Kill the process that writes snapshots. Those that it has not yet replaced stay unchanged."""
+        if self._fork is not None:
+            self._fork.close()
         if self._process is not None:
             self._process.kill()
             self._process.wait()
+
+    def _advance_to(self, seq: int) -> None:
+        self._seq, self._use_log_at_s = seq, None
+        self._buffer.discard_through(seq)
+
+    def _can_write_from_memory(self) -> bool:
+        # Memory may be corrupted, so a peer must be able to confirm the digest.
+        has_peers = len(self._config.servers) > 1
+        return has_peers and self._keys.seed == self._seed and self._buffer.continues_from(self._seq)
+
+    def _awaits_digest(self) -> bool:
+        if self._use_log_at_s is None:
+            self._use_log_at_s = time.monotonic() + DIGEST_WITHIN_S
+        return self._can_write_from_memory() and time.monotonic() < self._use_log_at_s
+
+    def _writer_of(self, seq: int, batch_hash: bytes, unreleased: Sequence[Batch]) -> Callable[[bytes], None]:
+        files, projections = self._files(), self._application.projections()
+
+        def write(encoded_state: bytes) -> None:
+            throttle_while_written(self._server.data / DATA_FILE)
+            state = Snapshot(seq, batch_hash, encoded_state)
+            write_from_memory(files, projections, state, self._buffer, unreleased, self._seed)
+
+        return write
+
+    def _reap_fork(self, fork: DigestProcess) -> None:
+        status = fork.exit_status()
+        if status is None:
+            return
+        self._fork = None
+        if status == 0:
+            self._advance_to(fork.seq)
+        else:
+            logger().info(FROM_THE_LOG, why=fork.failure())
+            self._use_log_at_s = time.monotonic()
 
     def _start_process(self) -> subprocess.Popen[bytes]:
         job = SnapshotJob(self._files(), self._application.projections(), self._seed, os.getpid())

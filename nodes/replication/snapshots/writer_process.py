@@ -1,5 +1,6 @@
 """The process that writes a server's snapshots: `python -m nodes.replication.snapshots.writer_process`.
 
+It computes them from the log, and is used whenever they cannot be written from memory (`from_memory`).
 It reads a pickled `SnapshotJob` from standard input.
 """
 
@@ -41,7 +42,7 @@ def write_snapshots(job: SnapshotJob) -> None:
         for empty in job.projections:
             projection = deepcopy(empty)
             try:
-                job.files.restore(projection, log)
+                job.files.restore(projection, log, compare=isinstance(projection, Fold))
             except (SnapshotUnusable, RestoreFailed):
                 projection = empty
             catch_up(projection, log, commit_seq)

@@ -143,6 +143,12 @@ def pack_ended(ending: int, seq: int, asked: Reserved | Denied) -> bytes:
     return data
 
 
+def is_released(data: bytes) -> bool:
+    """Return whether a stored outcome has a `released_seq`, in a fraction of the time that `unpack` takes."""
+    values = msgpack.unpackb(data, use_list=False)
+    return len(values) > _RELEASED and values[_RELEASED] != 0
+
+
 def unpack(data: bytes) -> TransactionOutcome:
     """Deserialize the stored outcome of a completed room request."""
     values = msgpack.unpackb(data, use_list=False)

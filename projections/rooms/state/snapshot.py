@@ -45,7 +45,7 @@ def save(state: WriteModel) -> Plain:
                 term.is_listed,
                 term.transactions,
                 term.opener and programs[term.opener],
-                tuple(transaction for transaction, _ in state.confirmed(term)),
+                state.confirmed_keys(term),
                 tuple(sorted(term.alerts)),
             )
             for term in state.terms.values()

@@ -186,6 +186,16 @@ class WriteModel:
                 if not outcome.released_seq:
                     yield transaction, outcome
 
+    def confirmed_keys(self, term: Term) -> tuple[TransactionKey, ...]:
+        """Return the transactions that `confirmed` yields, without the cost of rebuilding their outcomes."""
+        transactions = []
+        for key in term.each_taker():
+            packed_bytes = self.sessions.get(key)
+            assert packed_bytes is not None, "an allocation in an open term has no stored outcome"
+            if not outcomes.is_released(packed_bytes):
+                transactions.append(taker_of(key, term.long_ids))
+        return tuple(transactions)
+
     def finished_in(self, term: Term) -> Iterator[tuple[TransactionKey, TransactionOutcome]]:
         """Yield a term's finished transactions, in no defined order. Those with long ids count only if confirmed."""
         for key, packed_bytes in self.sessions.items_in(term.number):

@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 import click
 import zmq
 
+from es.replication.digests import SNAPSHOT_INTERVAL_US
 from nodes.config.cluster import ASYNC, ClusterConfig, FacultyConfig
 from nodes.rooms import principals
 from nodes.rooms.clients.concurrent_requests import RequestToSend
@@ -62,8 +63,10 @@ def measure(checkout: Checkout, workload: str, plan: Plan) -> Measurement:
             warm_up = _send(config, requests, plan.warm_up, plan.in_flight)
             before = _processor_s(pids)
             measured = _send(config, requests, plan.measured, plan.in_flight)
+            after = _processor_s(pids)
             _await_background_work(pids)
-            processor_s = {"client": measured.client_s, **used_since(before, _processor_s(pids))}
+            after["background"] = _processor_s(pids)["background"]
+            processor_s = {"client": measured.client_s, **used_since(before, after)}
             alone = _send(config, requests, plan.alone, 1)
     results = warm_up.results + measured.results + alone.results
     rooms = _checked_rooms(workload, results)
@@ -152,14 +155,15 @@ def _connect(config: ClusterConfig, faculty: FacultyConfig, context: sockets.Con
 def _await_background_work(pids: Mapping[str, int]) -> None:
     """Wait for the snapshots and digests that the load caused. The servers slow them down while they are busy."""
     servers = [pid for name, pid in pids.items() if name.startswith("server-")]
-    started_s = busy_s = time.monotonic()
+    started_s = time.monotonic()
+    busy_s = started_s + SNAPSHOT_INTERVAL_US / 1e6  # a snapshot that is due starts at the next digest point
     while (now_s := time.monotonic()) < busy_s + QUIET_S:
         if now_s > started_s + CAUGHT_UP_WITHIN_S:
             raise click.ClickException(f"the servers' child processes did not finish in {CAUGHT_UP_WITHIN_S:g} s")
         for child in (child for server in servers for child in children_of(server)):
             with suppress(OSError):  # the child has exited, or this user may not raise a priority
                 if b"codec_worker" not in Path(f"/proc/{child}/cmdline").read_bytes():  # those never exit
-                    busy_s = now_s
+                    busy_s = max(busy_s, now_s)
                     # At idle priority the child would never finish on a busy machine.
                     os.sched_setscheduler(child, os.SCHED_OTHER, os.sched_param(0))
         time.sleep(0.1)

@@ -12,6 +12,7 @@ from es.replication.digests import (
     INTERVAL_US,
     SMALL_LOG_EVENTS,
     SMALL_LOG_INTERVAL_US,
+    SNAPSHOT_EVENTS,
     DigestComparer,
 )
 from es.replication.messages import Beacon, Frame, StateDigest
@@ -99,7 +100,7 @@ def test_backup_that_is_catching_up_skips_old_digest_points() -> None:
     assert points == [(4, 4)]
 
 
-def test_long_log_has_fewer_digest_points() -> None:
+def test_long_log_has_a_digest_point_every_minute_and_after_every_snapshot_interval() -> None:
     driver = backup()
     first_second = -(WALL_US // SECOND_US) % (INTERVAL_US // SECOND_US)
     batches = credit_batches(
@@ -109,7 +110,8 @@ def test_long_log_has_fewer_digest_points() -> None:
     )
     points = points_of(driver)
     replicate(driver, batches)
-    assert [seq for seq, _ in points] == [batches[-3].last_seq]
+    after_a_minute = batches[-3].last_seq
+    assert [seq for seq, _ in points] == [SNAPSHOT_EVENTS, 2 * SNAPSHOT_EVENTS, after_a_minute]
 
 
 def digest(node: str, seq: int, state: str = "good", batch: str = "x", layout: str = "ledger 1") -> StateDigest:

@@ -89,6 +89,18 @@ def test_digest_covers_the_state_at_the_digest_point_and_is_resent(primary: Prim
     assert primary.turn() == [expected]
 
 
+@pytest.mark.parametrize("is_equal", [True, False])
+def test_the_fork_is_confirmed_only_by_an_equal_digest(primary: Primary, is_equal: bool) -> None:
+    primary.reach_point()
+    process, confirmations = primary.digests._job.process, []
+    process.confirm = lambda: confirmations.append(process.seq)
+    [own] = primary.await_child()
+    primary.digests.on_message(own._replace(node="b", seq=own.seq - 1))
+    assert confirmations == []
+    primary.digests.on_message(own._replace(node="b", digest=own.digest if is_equal else bytes(32)))
+    assert confirmations == ([own.seq] if is_equal else [])
+
+
 def test_an_unchanged_state_is_not_hashed_again(primary: Primary) -> None:
     primary.driver.run_for(SMALL_LOG_INTERVAL_US / 1_000)
     primary.await_child()
@@ -133,7 +145,9 @@ def test_failed_digest_subprocess_is_logged_once_and_retried(primary: Primary, f
         for _ in range(2):
             primary.reach_point(fault=fault)
             assert primary.await_child() == []
-    assert [(line["event"], line["why"]) for line in lines] == [(NO_DIGEST, why)]
+    [line] = lines
+    assert line["event"] == NO_DIGEST
+    assert why in line["why"]
     primary.reach_point()
     assert len(primary.await_child()) == 1
 

@@ -19,6 +19,7 @@ from es.log.base import EMPTY, LogWrite, NodeIdentity
 from es.log.chain_rules import head_of
 from es.log.lmdb_log import LmdbLog
 from es.log.snapshot import SnapshotUnusable, catch_up
+from es.replication.digests import SNAPSHOT_EVENTS
 from es.replication.fold import Fold
 from es.testing.example_ledger import Ledger
 from nodes.config.cluster import ClusterConfig, one_host
@@ -27,7 +28,7 @@ from nodes.keys.key_management import rotate_keys
 from nodes.keys.signing_keys import SigningKeys
 from nodes.replication.application import Application
 from nodes.replication.snapshots.files import SnapshotFiles
-from nodes.replication.snapshots.manager import EVENTS, SnapshotManager
+from nodes.replication.snapshots.manager import SnapshotManager
 from nodes.replication.snapshots.writer_process import SnapshotJob
 from tests.process.ledger_server import ROLES, LedgerFront
 from tests.unit.nodes.signers import create_keys
@@ -85,17 +86,17 @@ def files(config: ClusterConfig, log: LmdbLog) -> SnapshotFiles:
 
 def test_snapshot_is_written_by_a_subprocess_after_enough_new_events(config: ClusterConfig, log: LmdbLog) -> None:
     snapshots = snapshots_of(config)
-    snapshots.on_turn(EVENTS - 1)
+    snapshots.on_turn(SNAPSHOT_EVENTS - 1)
     assert snapshots._process is None
-    snapshots.on_turn(EVENTS)
+    snapshots.on_turn(SNAPSHOT_EVENTS)
     assert snapshots._process is not None
     assert snapshots._process.wait() == 0
     state = snapshots.state(log)
     assert (state.seq, state.machines["ledger"].to_plain()[0]) == (CREDITS - 1, CREDITS - 1)
-    snapshots.on_turn(2 * EVENTS - 1)
-    snapshots.on_turn(2 * EVENTS - 1)
+    snapshots.on_turn(2 * SNAPSHOT_EVENTS - 1)
+    snapshots.on_turn(2 * SNAPSHOT_EVENTS - 1)
     assert snapshots._process is None
-    snapshots.on_turn(2 * EVENTS)
+    snapshots.on_turn(2 * SNAPSHOT_EVENTS)
     process = snapshots._process
     assert process is not None
     snapshots.close()

@@ -1,0 +1,144 @@
+"""The digest's fork writes the snapshots only if a peer confirms its state. Otherwise they come from the log."""
+
+from __future__ import annotations
+
+from contextlib import closing
+
+import pytest
+
+from es.log.lmdb_log import LmdbLog
+from es.log.snapshot import catch_up, encode_state
+from es.replication import digests
+from es.replication.fold import Fold
+from es.testing.example_ledger import Ledger
+from nodes.config.cluster import one_host
+from nodes.keys.signing_keys import SigningKeys
+from nodes.replication.digests import hashing_process
+from nodes.replication.snapshots import from_memory
+from nodes.replication.snapshots.files import SnapshotFiles
+from nodes.replication.snapshots.manager import SnapshotManager
+from tests.process.running_cluster import wait_for
+from tests.unit.nodes.replication.test_snapshots import APPLICATION, CREDITS, ForgetfulLedger, write_log
+from tests.unit.nodes.signers import create_keys
+
+COMMITTED = CREDITS - 1
+
+
+class Timestamps:
+    """A read model that lists the time of each batch."""
+
+    name = "timestamps"
+    layout = "1"
+
+    def __init__(self):
+        self.seq, self.times = 0, []
+
+    def apply(self, batch):
+        self.seq = batch.last_seq
+        self.times.append(batch.ts_us)
+
+    def to_plain(self):
+        return self.times
+
+    def restore(self, plain):
+        self.times = list(plain)
+
+
+class Server:
+    """A snapshot manager beside a log of CREDITS batches, with a snapshot due every ten events."""
+
+    def __init__(self, config, log):
+        self.log, self.batches = log, list(log.batches())
+        self.keys = SigningKeys(config.keys, "a")
+        self.files = SnapshotFiles(config.server("a").data, self.keys.of("a"))
+        application = APPLICATION._replace(read_models=[Timestamps()])
+        self.snapshots = SnapshotManager(config, config.server("a"), application, self.keys)
+
+    def fork_at(self, seq):
+        state = Fold([Ledger()])
+        catch_up(state, self.log, seq)
+        # The last three batches are still in the chain's memory, and two of them have not been passed on.
+        return self.snapshots.fork(state, self.batches[seq - 1].hash, self.batches[seq - 3 : seq])
+
+    def finish(self, fork, commit_seq):
+        wait_for(lambda: fork.exit_status() is not None, "the fork has exited")
+        self.snapshots.on_turn(commit_seq)
+        self.snapshots.on_turn(commit_seq)
+
+    def assert_snapshots_equal_a_replay_to(self, seq):
+        for projection in Fold([Ledger()]), Timestamps():
+            snapshot = self.files.read(projection)
+            catch_up(projection, self.log, seq)
+            assert (snapshot.seq, snapshot.body) == (seq, encode_state(projection))
+            assert snapshot.is_of(self.log)
+
+    def assert_written_from_the_log(self):
+        assert self.snapshots._process.wait() == 0
+        self.assert_snapshots_equal_a_replay_to(COMMITTED)
+
+
+@pytest.fixture
+def server(tmp_path, monkeypatch):
+    monkeypatch.setattr(digests, "SNAPSHOT_EVENTS", 10)
+    config = one_host(tmp_path, cluster_id="campus", faculties=0)
+    create_keys(config.keys, "a", "b")
+    write_log(config.server("a").data)
+    with closing(LmdbLog.open(config.server("a").data, readonly=True)) as log:
+        server = Server(config, log)
+        with closing(server.snapshots):
+            yield server
+
+
+def test_confirmed_forks_write_successive_snapshots(server):
+    fed = 0
+    for seq in 12, 25:
+        server.snapshots.on_committed(server.batches[fed : seq - 2])
+        fed = seq - 2
+        server.snapshots.on_turn(fed)
+        fork = server.fork_at(seq)
+        fork.confirm()
+        server.finish(fork, seq)
+        assert server.snapshots._process is None
+        server.assert_snapshots_equal_a_replay_to(seq)
+
+
+def test_an_unconfirmed_fork_writes_nothing(server, monkeypatch):
+    monkeypatch.setattr(hashing_process, "CONFIRMED_WITHIN_S", 0.1)
+    server.snapshots.on_committed(server.batches[:10])
+    fork = server.fork_at(12)
+    wait_for(lambda: fork.exit_status() is not None, "the fork has exited")
+    assert fork.poll() is not None, "the digest is still published"
+    assert not server.files.path(Fold([Ledger()])).exists()
+    server.finish(fork, 12)
+    server.assert_written_from_the_log()
+
+
+def test_a_corrupted_buffer_is_not_saved(server):
+    batches = server.batches[:10]
+    batches[4] = batches[4]._replace(data=batches[4].data.replace(b"credit 4", b"credit X"))
+    server.snapshots.on_committed(batches)
+    fork = server.fork_at(12)
+    fork.confirm()
+    server.finish(fork, 12)
+    assert "do not lead from the previous snapshot" in fork.failure()
+    server.assert_written_from_the_log()
+
+
+@pytest.mark.parametrize("cause", ["overflow", "restart", "no digest point"])
+def test_snapshots_come_from_the_log_if_no_fork_can_write_them(server, monkeypatch, cause):
+    if cause == "overflow":
+        monkeypatch.setattr(from_memory, "BUFFER_BYTES_MAX", 5 * len(server.batches[0].data))
+    elif cause == "no digest point":
+        monkeypatch.setattr("nodes.replication.snapshots.manager.DIGEST_WITHIN_S", 0)
+    server.snapshots.on_committed(server.batches[3 if cause == "restart" else 0 : 12])
+    server.snapshots.on_turn(12)
+    server.assert_written_from_the_log()
+
+
+def test_a_snapshot_that_the_application_restores_incompletely_is_ignored(server):
+    state = Fold([Ledger()])
+    catch_up(state, server.log, 20)
+    server.files.write(state, server.log, server.keys.seed)
+    assert server.snapshots.state(server.log).seq == 20
+    server.snapshots._application = APPLICATION._replace(machine=ForgetfulLedger())
+    assert server.snapshots.state(server.log).seq == 0
