@@ -66,4 +66,4 @@ def _alias_method(base: type[Any], old_name: str, new_name: str) -> None:
         synchronize(cls)
 
     synchronize(base)
-    base.__init_subclass__ = classmethod(init_subclass)
+    base.__init_subclass__ = classmethod(init_subclass)  # type: ignore[assignment]

@@ -132,8 +132,8 @@ def restore_grants(web: WebBackup | None, target: Path, config: ClusterConfig, d
     revoked = {*latest.revoked, *(web.revoked if web else ())}
 
     feeds = {}
-    for feed in web.feeds if web else ():
-        feeds[grant_id_of(feed.hash)] = Grant(FEED, feed.hash, feed.name, feed.created_us, subject=feed.kind)
+    for saved in web.feeds if web else ():
+        feeds[grant_id_of(saved.hash)] = Grant(FEED, saved.hash, saved.name, saved.created_us, subject=saved.kind)
     feeds |= {grant.id: grant_from_log(grant) for grant in latest.grants.values() if grant.kind == FEED}
     kept = [feed for feed in feeds.values() if feed.id not in revoked]
     files = GrantFiles(directory)

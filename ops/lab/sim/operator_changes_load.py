@@ -110,7 +110,7 @@ class OperatorChangesLoad(RoomsLoad):
 
     def _dated_correction(self) -> CorrectPlacements:
         """Return a random correction that applies from a day on or on one day. Some amend instead of moving."""
-        rng, correction = self.random, CorrectPlacements(*self._correction())
+        rng, correction = self.random, CorrectPlacements(*self._correction()[:7])
         day = rng.choice(DAYS)
         first, last = rng.choice((("", ""), ("", ""), (day, ""), (day, day)))
         if correction.changes and rng.random() < 0.6:

@@ -19,7 +19,7 @@ from nodes.rooms.clients.operator_client import (
 from nodes.rooms.principals import Principal
 from nodes.rooms.wire.messages import FAILED, DirectoryRequest
 from nodes.rooms.wire.older_releases import ignored_fields
-from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res
+from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res, TermRequest
 from nodes.transport.curve import security_of
 from nodes.transport.sockets import Context, context
 from ops.terminal.account import command_user
@@ -142,7 +142,7 @@ def ask_as_operator(
     return response, elapsed_us
 
 
-def request_of(command: CorrectPlacements | Release) -> RegistrarRequest:
+def request_of(command: CorrectPlacements | Release) -> ReleaseRequest | TermRequest:
     """Return the message for a correction or a release."""
     if isinstance(command, Release):
         return ReleaseRequest(**{name: getattr(command, name) for name in ReleaseRequest._fields})

@@ -96,8 +96,9 @@ class EventExporter:
         if entry.application != NAME or not is_frequent or entry.version > events.ATTRIBUTED:
             return encode(self._body(entry, ts_us))
         record, transaction_id = record_of(entry), encode(transaction_id_of(entry.request_id))
-        if not isinstance(record, events.Reserved):
-            return f'{{"transaction_id": {transaction_id}, "faculty_id": {record[0]}}}'
+        if isinstance(record, events.Confirmed):
+            return f'{{"transaction_id": {transaction_id}, "faculty_id": {record.faculty_id}}}'
+        assert isinstance(record, events.Reserved)
         program = record.faculty_id, record.program_id
         registered_name, asked_as = self._programs[program], self._asked_as[program]
         asked_as_json = "" if asked_as == registered_name else f'"asked_as": {encode(asked_as)}, '

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Callable, Collection, Iterator, Sequence
-from typing import Any
+from typing import Any, overload
 
 from es.codec import Plain
 from es.log.snapshot import compress, decompress
@@ -37,6 +37,10 @@ class ParameterTable(Sequence[RequestParameters]):
     def __len__(self) -> int:
         return len(self._decoded)
 
+    @overload
+    def __getitem__(self, index: int) -> RequestParameters: ...
+    @overload
+    def __getitem__(self, index: slice) -> list[RequestParameters]: ...
     def __getitem__(self, index: Any) -> Any:
         if isinstance(index, slice):
             return [self[number] for number in range(len(self))[index]]

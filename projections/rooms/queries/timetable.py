@@ -252,10 +252,21 @@ def _meetings(
     history: RequestHistory, room: Room, holder: OccupiedRoom, dated_times: DatedTimes, seq: int, today: date | None
 ) -> Iterator[Meeting]:
     row, requirements = holder.row, history.wish_at(holder.row, seq).fit or ANY
-    section = room, history.program_of(row), requirements.group
-    request = history.faculties[history.asker_of(row).faculty_id], history.decided[row], holder.waits
+    whole_week = Meeting(
+        day=None,
+        start=0,
+        end=DAY_MINUTES,
+        room=room,
+        program=history.program_of(row),
+        group=requirements.group,
+        seats=requirements.seats,
+        faculty=history.faculties[history.asker_of(row).faculty_id],
+        request=history.decided[row],
+        waits=holder.waits,
+        new_name=requirements.name,
+    )
     if not dated_times.hours and dated_times.stored == ALWAYS:
-        yield Meeting(None, 0, DAY_MINUTES, *section, requirements.seats, *request, new_name=requirements.name)
+        yield whole_week
         return
     for start, end, weeks in _weekly_spans(dated_times):
         seats = requirements.seats
@@ -263,8 +274,8 @@ def _meetings(
             times = Times(((start, end, weeks or ALL_WEEKS),)) & dated_times.calendar.days(today)
             seats = seats_during(requirements, times, dated_times.calendar)
         day, first = divmod(start, SLOTS_A_DAY)
-        minutes = SLOT_MINUTES * first, SLOT_MINUTES * (first + end - start)
-        yield Meeting(day, *minutes, *section, seats, *request, weeks, requirements.name)
+        begins, ends = SLOT_MINUTES * first, SLOT_MINUTES * (first + end - start)
+        yield whole_week._replace(day=day, start=begins, end=ends, seats=seats, weeks=weeks)
 
 
 def _weekly_spans(dated_times: DatedTimes) -> list[Span]:

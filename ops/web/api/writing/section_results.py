@@ -110,7 +110,7 @@ def import_result(
     changes = dict.fromkeys(map(str, RowKind), 0) | Counter(str(entry.change) for entry in entries)
     changes[RowKind.MISSING] = len(missing)
     missing += [_missing(booking, is_imported=False, is_released=False) for booking in preview.unlisted]
-    counts = dict(Counter(entry.status for entry in entries))
+    counts: dict[str, int] = dict(Counter(entry.status for entry in entries))
     return ImportResult(counts, missing, entries, changes, import_id, warning)
 
 

@@ -48,7 +48,7 @@ def routes(follower: LogFollower, previews: CorrectionPreviews) -> list[BaseRout
 
     async def edit(request: Request) -> Response:
         is_posted, translate = request.method == "POST", texts_in(request)
-        form = await form_of(request) if is_posted else FormData(request.query_params.multi_items())
+        form = await form_of(request) if is_posted else FormData([*request.query_params.multi_items()])
         lifecycle = requested_lifecycle(request, follower)
         if not may_change(person_of(request), lifecycle):
             raise HTTPException(403)
