@@ -517,7 +517,8 @@ class RequestHistory:
 
     def wish_of(self, row: int) -> RequestParameters:
         """Return what the request at this row index asks for, including all amendments."""
-        return self.wishes[self.wish[row]]
+        parameters: RequestParameters = self.wishes[self.wish[row]]
+        return parameters
 
     def term_of(self, row: int) -> str:
         """Return the name of a request's term. Unlike `wish_of`, this does not decompress a closed term."""
