@@ -280,7 +280,7 @@ def _send_all(terminal: _Terminal, preview: ListPreview | None, output: str) -> 
         echo(f"{count(terminal.mismatch_count, 'request')} did not get the previewed result", err=True)
     if submission.import_id:
         undo_command = pasteable_command("undo-import", [submission.import_id], terminal.target.cluster.where)
-        echo(f"to take it back: {undo_command}", err=True)
+        echo(f"to undo this import: {undo_command}", err=True)
     return _exit_status(submission, report)
 
 

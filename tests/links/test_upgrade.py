@@ -199,7 +199,7 @@ def test_tokens_sessions_and_feeds_survive_an_upgrade_and_the_loss_of_their_mach
         users.wait_for_service("on the second machine")
         machines.run("a", "aulario audit check")
         if not fetch_status(machines.config().server("a").http)["active"]:
-            machines.run("a", "aulario switchover")
+            machines.run("b", "aulario switchover")
 
         cluster.destroy("a")
         users.wait_for_service("after the loss of the first machine")

@@ -71,6 +71,7 @@ class Reader:
         (programs / "aulario").chmod(0o755)
         self.environ = environ() | {"PATH": f"{programs}:{os.environ['PATH']}"}
         self.environ["AULARIO_TIMING_PROFILE"] = "slow"  # a false failover would change the output
+        self.environ["SUDO_USER"] = "registrar"  # the log names the account that runs a command
 
     def type(self, shown: Example) -> str:
         """Run a command, in the background if it is long-running.
@@ -151,6 +152,7 @@ def normalized(text: str) -> str:
     The lines about state digests are removed too, because they appear only after some seconds.
     """
     text = re.sub(r"(?m)^state digests? .*\n?", "", text)
+    text = re.sub(r"(version [\d.]+)\+[\d.]+", r"\1", text)  # only a tagged commit has the plain version
     text = re.sub(r"\s+\n", "\n", f"\n{text}")
     text = re.sub(r"\b[0-9a-f]{64}\b|(?<=hash |gest )[0-9a-f]{12}\b", "HASH", IDS.sub("ID", text))
     text = re.sub(r"\b(\d+ \w+?)s?\b", r"\1", text)

@@ -138,7 +138,9 @@ def test_taken_web_port_does_not_stop_the_cluster(tmp_path: Path) -> None:
         assert process.stderr is not None
         message = f"web: the web server cannot listen on 127.0.0.1:{base + 198}: Address already in use"
         assert lines_up_to(process.stderr, "`") == [f"{message}; to start it again run `aulario web --dir {tmp_path}`"]
-        assert unreadiness(status(tmp_path)) is None
+        cluster_status = status(tmp_path)
+        assert unreadiness(cluster_status) == "no answer from web-a"
+        assert unreadiness({**cluster_status, "web_interfaces": []}) is None
 
 
 def test_listening_on_all_addresses_warns_and_keeps_the_sign_in_link_out_of_the_log(tmp_path: Path) -> None:
