@@ -17,7 +17,7 @@ from nodes.rooms.clients.operator_client import (
     correction_request,
 )
 from nodes.rooms.principals import Principal
-from nodes.rooms.wire.messages import FAILED, DirectoryRequest, TermRequest
+from nodes.rooms.wire.messages import FAILED, DirectoryRequest
 from nodes.rooms.wire.older_releases import ignored_fields
 from nodes.rooms.wire.schema import UNKNOWN, ProgramRequest, RegistrarAnswer, ReleaseRequest, Res, TermRequest
 from nodes.transport.curve import security_of
