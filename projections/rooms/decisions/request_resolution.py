@@ -40,6 +40,9 @@ def _resolve_program(state: WriteModel, command: Reserve, first: Reserved | Tran
             return aliases[faculty_id, sent_id]
         if registered_name is not None and (registered_name == name or sent_id not in ASSIGNED_IDS):
             return sent_id
+        # A retry with another id is a conflict, unless the primary chose the first request's id.
+        if first is not None and first.program_id not in ASSIGNED_IDS and sent_id not in ASSIGNED_IDS:
+            return sent_id
     # Before the activation a name could get several ids, and a retry must keep the one that it had.
     if first is not None and state.programs[faculty_id, first.program_id] == name:
         return first.program_id

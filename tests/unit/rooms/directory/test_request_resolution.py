@@ -54,6 +54,13 @@ def test_retry_by_the_other_route_is_recognized(office):
     assert len(program_ids(office)) == 2
 
 
+def test_retry_with_another_id_for_the_same_name_is_a_conflict(office):
+    office.book("first", program_id=4)
+    assert office.book("first", program_id=5) == "CONFLICT"
+    assert office.book("alias", program_id=5) == office.book("alias", program_id=5) == "ACCEPTED"
+    assert program_ids(office) == [4, 4]
+
+
 def test_ids_from_before_the_activation_never_change():
     office = Office(is_active=False)
     office.book("lost registry", program_id=900)
