@@ -79,8 +79,9 @@ checkpoints = st.builds(
     st.builds(Checkpoint, st.just("hostile"), st.just("a"), st.just("1"), numbers, numbers, hashes, numbers),
     st.binary(min_size=SIGNATURE_BYTES, max_size=SIGNATURE_BYTES),
 )
-client_frames = st.builds(
-    wire.encode, requests | proposals | refusals | acceptances | program_requests, st.just(Encoding.MSGPACK)
+client_frames = st.one_of(  # three equal shares, so that the many kinds of request do not crowd out the others
+    st.builds(wire.encode, messages, st.just(Encoding.MSGPACK))
+    for messages in (requests, proposals | refusals | acceptances, program_requests)
 )
 node_frames = st.one_of(
     replication_messages,

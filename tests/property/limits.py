@@ -61,7 +61,9 @@ def _message_broken(message: Any, numbers: Sequence[str]) -> str | None:
     for key, value in message:
         if key in numbers and not (type(value) is int and 0 <= value <= (COUNT if key in COUNTS else NUMBER)):
             return f"{key} is out of range"
-    return _value_broken(message, DEPTH)
+    # The change in a DIR is a message of its own, so its nesting counts from there.
+    is_directory_request = ("tipo", "DIR") in message
+    return _value_broken(message, DEPTH + 1 if is_directory_request else DEPTH)
 
 
 def _value_broken(value: Any, depth_left: int) -> str | None:

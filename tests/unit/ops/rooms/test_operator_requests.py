@@ -382,14 +382,15 @@ def close_term_on_fake_server(cluster: Path, term: str) -> subprocess.CompletedP
         context.term()
 
 
-def test_closing_the_configured_term_prints_a_note(tmp_path: Path) -> None:
+def test_closing_the_current_term_prints_a_note(tmp_path: Path) -> None:
     assert aulario("init", "--dir", tmp_path, "--base-port", free_base_port()).returncode == 0
     term = config_in_force(tmp_path).term
     process = close_term_on_fake_server(tmp_path, term)
     [reply] = json_lines(process.stdout)
     assert (process.returncode, reply["tipo"], reply["semester"]) == (0, "CER", term)
     assert process.stderr.splitlines()[-1] == (
-        f"note: {term} is the configured term: requests that name no term default to it and will now be refused"
+        f"note: {term} is the current term: requests that name no term default to it and will now be refused; "
+        "see aulario term use"
     )
     process = close_term_on_fake_server(tmp_path, f"{term}-other")
     assert (process.returncode, "note" in process.stderr) == (0, False), process.stderr
