@@ -41,7 +41,8 @@ def test_a_faculty_with_a_wrong_port_names_the_server_and_the_address(tmp_path: 
         running.kill(running.complete_status()["faculties"][0]["pid"])
         running.start_process("faculty", 1, "--pattern", pattern, "--config", other_config)
         warning = f"server-{server['name']} does not answer faculty-1 at {wrong_endpoint}\n"
-        wait_for(lambda: aulario("status", "--config", other_config).stderr == warning, "the faculty says it")
+        wait_for(lambda: warning in aulario("status", "--config", other_config).stderr, "the faculty says it")
+        assert "the configuration differs" in aulario("status", "--config", other_config).stderr
         process = aulario(*REQUEST, "--config", other_config)
         assert (process.returncode, process.stdout.split()[0]) == (3, "UNKNOWN")
         assert f"server {server['name']} does not answer at {wrong_endpoint}" in process.stdout
