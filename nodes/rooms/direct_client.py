@@ -99,15 +99,12 @@ class DirectClient:
     def in_flight(self) -> int:
         return sum(channel.core.in_flight for channel in list(self._channels.values()))
 
-    def live_heartbeats(self) -> list[ServerHeartbeat]:
-        """Return the latest heartbeat of each server that is not silent."""
-        oldest_us = read_clock().boot_us - self._silence_us
-        return [heartbeat for heartbeat, at in list(self.heartbeats.values()) if at.boot_us > oldest_us]
-
     @property
     def follows(self) -> str | None:
         """The name of the primary, or None while none is known."""
-        active = [heartbeat for heartbeat in self.live_heartbeats() if heartbeat.active]
+        oldest_us = read_clock().boot_us - self._silence_us
+        recent = [heartbeat for heartbeat, arrival in list(self.heartbeats.values()) if arrival.boot_us > oldest_us]
+        active = [heartbeat for heartbeat in recent if heartbeat.active]
         return max(active, key=lambda heartbeat: heartbeat.epoch).node if active else None
 
     def first_position_after(self, boot_us: int) -> int | None:

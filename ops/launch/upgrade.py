@@ -71,7 +71,10 @@ def finish(no_version_check: bool, principal: Principal, cluster: ClusterOptions
     settings = ask_for_settings(config)
     was_active = settings is not None and settings.is_active
     if config.security == CURVE:
-        problems = list(_set_up_web_keys(config))
+        local_names = [server.name for server in config.servers if server.data.exists() and is_local(server)]
+        problems = list(_set_up_web_keys(config, local_names))
+        if not was_active:
+            problems += _check_remote_web_keys(config, local_names)
         if problems:
             outcome = "this machine's web interface is not ready" if was_active else "the cluster was not activated"
             raise CommandExit(f"{outcome}: {'; '.join(problems)}", REFUSED)
@@ -101,9 +104,8 @@ def _require_current_versions(config: ClusterConfig) -> None:
         raise CommandExit(f"{problem}; upgrade and restart them, then run this command again", REFUSED)
 
 
-def _set_up_web_keys(config: ClusterConfig) -> Iterator[str]:
+def _set_up_web_keys(config: ClusterConfig, local_names: Sequence[str]) -> Iterator[str]:
     """Create the web keys of this machine's servers, and yield what remains to be done on other machines."""
-    local_names = [server.name for server in config.servers if server.data.exists() and is_local(server)]
     make_missing(config.keys, [principals.web(name) for name in local_names])
     for name in local_names:
         owner = principals.web(name)
@@ -114,6 +116,10 @@ def _set_up_web_keys(config: ClusterConfig) -> Iterator[str]:
                 f"server {', '.join(refusing_servers)} does not allow the key of {owner}; copy {path} to its machine, "
                 f"run `aulario keys allow {path.name}` there, and run this command again"
             )
+
+
+def _check_remote_web_keys(config: ClusterConfig, local_names: Sequence[str]) -> Iterator[str]:
+    """Yield a problem for each web interface on another machine that could not send after the activation."""
     for interface in web_interfaces(config):
         status = None if interface.name in local_names else fetch_status(interface.http)
         # If the status addresses are 127.0.0.1, the answer comes from this machine's interface.

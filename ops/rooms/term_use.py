@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 import click
 
+from es.errors import LogError
 from nodes.rooms.principals import Principal
+from ops.log.most_recent_log import from_longest_log
 from ops.rooms.operator_requests import as_option
 from ops.rooms.services.server_requests import change_directory
 from ops.terminal.exit_codes import REFUSED, CommandExit
 from ops.terminal.options import NAME, ClusterOptions, cluster_options, require_name
 from ops.terminal.output import printable
+from ops.terminal.wrapping import echo
 from projections.rooms.directory.events import CurrentTermChosen
+from projections.rooms.history.store import RequestHistory
 
 
 @click.command()
@@ -36,3 +42,7 @@ def use(name: str, principal: Principal, cluster: ClusterOptions) -> None:
         raise CommandExit(f"{printable(name)} is not listed in terms; add it to aulario.toml and restart", REFUSED)
     change_directory(config, CurrentTermChosen(name), principal, "choose the term")
     click.echo(f"The current term is {printable(name)}.")
+    # A mistyped name would otherwise go unnoticed until requests had opened a term with it.
+    with suppress(CommandExit, LogError, OSError):  # this machine may have no log
+        if not from_longest_log(cluster, RequestHistory(), lambda history: name in history.terms, quiet=True):
+            echo(f"note: {printable(name)} does not exist yet; the next request will open it", err=True)

@@ -65,7 +65,7 @@ def _status(config: ClusterConfig, interface: WebInterfaceConfig, follower: LogF
     return status | {
         "key": client.security.fingerprint if isinstance(client.security, CurveSecurity) else None,
         "follows": client.follows,
-        "reaches": [heartbeat.node for heartbeat in client.live_heartbeats()],
+        "reaches": list(client.heartbeats),  # the servers that have accepted its key
         "recent_latencies_us": client.recent_latencies.counts(read_clock().boot_us),
     }
 

@@ -29,6 +29,9 @@ def test_an_operator_adds_the_faculties_of_a_file_with_one_button(site, browse, 
     site.run("request", "--file", file, "--add-faculties", "--yes")
     page.goto("/pedir")
     assert page.count("#facultad option", "Música") == 1
+    refusal = aulario("request", "Piano", 1, 0, "--faculty", 99, "--dir", site.cluster.directory)
+    [music_id] = {row["faculty_id"] for row in site.rows("allocations") if row["program"] == "Piano"}
+    assert f"{music_id})" in refusal.stderr
 
 
 def test_chosen_term_applies_to_pages_commands_and_faculties(site, browse, check_look):
@@ -53,6 +56,8 @@ def test_chosen_term_applies_to_pages_commands_and_faculties(site, browse, check
         assert f"aulario.toml has the term {configured_term}, but the current term is next" in requested.stderr
         assert term_of("Botany") == "next"
         assert sorted(requesting_programs()) == ["Botany", "Opening"]
+        assert aulario("term", "use", "next", "--dir", site.cluster.directory).stderr == ""
+        assert "nxet does not exist yet" in aulario("term", "use", "nxet", "--dir", site.cluster.directory).stderr
     finally:
         site.run("term", "use", configured_term)
     site.run("request", "Zoology", 1, 0, "--faculty", 1)

@@ -322,7 +322,7 @@ class ClusterConfig:
         for faculty in self.faculties:
             if faculty.id == faculty_id:
                 return faculty
-        ids = ", ".join(str(faculty.id) for faculty in self.faculties)
+        ids = ", ".join(str(known_id) for known_id in self.faculty_names() if known_id != faculty_id)
         raise ConfigError("faculties", f"there is no faculty {faculty_id} (known: {ids or 'none'})")
 
     def faculty_names(self) -> dict[int, str]:
