@@ -143,14 +143,20 @@ def _completed(
             continue
         if guess is not None and _unless_contradicted(guess, meanings[index]) == guess:
             fields[index] = guess
-    if PROGRAM not in fields:
-        names = [index for index, cells in enumerate(columns) if _are_names(cells)]
-        # A title such as `Course Name/Group Name` was taken for the section.
-        titled = [index for index in names if PROGRAM in meanings[index] and fields[index] in (IGNORED, GROUP)]
-        untitled = [index for index in names if not meanings[index] and fields[index] == IGNORED]
-        if candidates := titled or untitled:
-            fields[max(candidates, key=lambda index: len(set(columns[index])))] = PROGRAM
+    if PROGRAM not in fields and (program_index := _guess_program_column(fields, columns, meanings)) is not None:
+        fields[program_index] = PROGRAM
     return fields
+
+
+def _guess_program_column(
+    fields: Sequence[str], columns: Sequence[Sequence[str]], meanings: Sequence[set[str]]
+) -> int | None:
+    """Return the column with the most distinct names, preferring those whose titles mention a course."""
+    names = [index for index, cells in enumerate(columns) if _are_names(cells)]
+    # A title such as `Course Name/Group Name` was taken for the section.
+    titled = [index for index in names if PROGRAM in meanings[index] and fields[index] in (IGNORED, GROUP)]
+    untitled = [index for index in names if not meanings[index] and fields[index] == IGNORED]
+    return max(titled or untitled, key=lambda index: len(set(columns[index])), default=None)
 
 
 def _time_field(title: str, cells: Sequence[str], fields: Sequence[str]) -> str | None:

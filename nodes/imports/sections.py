@@ -112,19 +112,7 @@ def read_sections(
             problems.add("unreadable_time", shortened(unreadable_time), rows=[row])
         parsed_row = row_parser.parse(row, problems)
         if errors := problems.all():
-            for duplicate in rows:
-                reasons = [error._replace(lines=(duplicate.line,)) for error in errors]
-                left_out.append(
-                    SkippedRow(
-                        duplicate,
-                        row_parser.program(duplicate),
-                        group,
-                        table.cell(duplicate, SEATS),
-                        times_text or unreadable_time,
-                        reasons,
-                        row_parser.faculty_id(duplicate),
-                    )
-                )
+            left_out += _skipped_rows(table, rows, row_parser, group, times_text or unreadable_time, errors)
         elif parsed_row is not None:
             requirements = Requirements(*(parsed_row.fit or ANY)[:3], schedule[0], group, schedule[1])
             parsed_row = ParsedRequestRow(*parsed_row[:-1], requirements)
@@ -140,6 +128,21 @@ def read_sections(
         left_out.sort(key=lambda excluded_row: excluded_row.row.line)
     _warn_of_merged_courses(table, sections, row_parser.notes)
     return sections, left_out
+
+
+def _skipped_rows(
+    table: DetectedTable,
+    rows: Sequence[Row],
+    row_parser: RequestRowParser,
+    group: str,
+    times_text: str,
+    errors: Sequence[Diagnostic],
+) -> Iterator[SkippedRow]:
+    """Report an invalid row and each of its duplicates at its own line."""
+    for row in rows:
+        reasons = [error._replace(lines=(row.line,)) for error in errors]
+        seats = table.cell(row, SEATS)
+        yield SkippedRow(row, row_parser.program(row), group, seats, times_text, reasons, row_parser.faculty_id(row))
 
 
 def _group_duplicates(

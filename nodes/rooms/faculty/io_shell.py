@@ -222,6 +222,7 @@ class FacultyShell:
     def _maintain_connections(self, now: ClockReading) -> None:
         self._next_maintenance_us = now.boot_us + LOOK_US - now.boot_us % LOOK_US
         self._listener.tick(now)
+        # An idle faculty reads heartbeats periodically instead of waking up for each one.
         if self.is_idle and not self._received_request and self._next_idle_poll_us is None:
             self._next_idle_poll_us = now.boot_us
             for heartbeat_socket in self._heartbeat_sockets.values():
@@ -232,7 +233,7 @@ class FacultyShell:
         self.metrics.ignored["timing_lost"] = self._timings.lost
         self.metrics.ignored["called_again"] += self.calls.tick(now)
         if self._authenticator.tick(now):
-            if self._authenticator.key != self._listener_key:
+            if self._authenticator.key != self._listener_key:  # programs stay connected unless its own key changed
                 reopen(self.loop, self._stop_listening, self._listen)
             reopen(self.loop, self._disconnect_servers, self._connect_servers)
 
@@ -299,11 +300,12 @@ class FacultyShell:
 
     def _on_programs(self, now: ClockReading) -> None:
         self._received_request = True
-        if self._next_idle_poll_us is not None:
+        if self._next_idle_poll_us is not None:  # it was idle, so catch up on heartbeats before choosing a server
             self._watch_heartbeats()
             self._read_heartbeats(now)
         refused_before = self._program_queues.refused
         for message in self._listener.messages(READ_MESSAGES_MAX):
+            # A request is an empty delimiter frame followed by one payload.
             if len(message.parts) != 2 or len(message.parts[0]):
                 self.metrics.ignored["bad_frames"] += 1
                 continue

@@ -133,6 +133,7 @@ class ProgramQueues(Generic[S]):
         self.queues.end(route.identity)
 
     def _process_payload(self, queued: _QueuedPayload[S], requests_max: int, now: ClockReading) -> ProcessingProgress:
+        # Decoding a large payload counts as several requests, so that it cannot delay other programs for free.
         parsing_cost = len(queued.payload) // SMALL_BYTES
         count = self._dispatch(self._core.on_request, queued, requests_max, now)
         return ProcessingProgress(max(count, 1) + parsing_cost, not queued.remaining)

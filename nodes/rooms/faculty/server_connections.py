@@ -90,6 +90,7 @@ class PerRequestConnections(ABC, Generic[C]):
 
     def submit(self, transaction_id: str, server: str, message: Reserve | Answer) -> None:
         connection = self._connections.get(transaction_id)
+        # A REQ socket cannot send again before its reply arrives, so a retry needs a new connection.
         if connection is not None and (connection.awaits_reply or connection.server != server):
             self.abandon(transaction_id)
         self._waiting[transaction_id] = (server, message)

@@ -117,7 +117,7 @@ class Outbox(Generic[S]):
         elif pending_replies[0].encoding is exchange.encoding:
             pending_replies[1].append(message)
             pending_replies[0].is_array |= exchange.is_array
-        else:
+        else:  # one array cannot mix JSON and msgpack
             self._payloads.append((exchange.session, message))
 
     def flush(self) -> list[tuple[S, bytes]]:

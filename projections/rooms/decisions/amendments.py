@@ -205,11 +205,7 @@ def _with_changed_series(
     range_fields = {name: value for name, value in range_fields.items() if value != getattr(old, name)}
     calendar = counting_calendar(old, term_calendar)
     if calendar is None or not old.hours or amendment.hours == ():
-        if scope.times != ALWAYS:
-            raise InvalidDates("a request for all week can get meeting times, or lose them, only for the whole term")
-        target = _stated_series(old, amendment, range_fields)
-        target = _without_dates(target)._replace(skips_breaks=target.skips_breaks)
-        return resolve_dates(target._replace(first=amendment.first or "", last=amendment.last or ""), term_calendar)
+        return _with_replaced_times(old, amendment, range_fields, scope, term_calendar)
     series = Series.of(old, calendar)
     if scope.last is not None and range_fields:
         raise InvalidDates("weeks and a first or last day can be changed from a day on, but not for a range of dates")
@@ -229,6 +225,21 @@ def _with_changed_series(
     if range_fields:
         series = _with_range(series, old, target, range_fields, scope)
     return _with_series(target, _with_rule_for_breaks(series, target, scope))
+
+
+def _with_replaced_times(
+    old: Requirements,
+    amendment: Amendment,
+    range_fields: dict[str, Any],
+    scope: DateScope,
+    term_calendar: TermCalendar | None,
+) -> Requirements:
+    """Replace all times of a request that has no series to edit: it has no calendar, or is or will be for all week."""
+    if scope.times != ALWAYS:
+        raise InvalidDates("a request for all week can get meeting times, or lose them, only for the whole term")
+    target = _stated_series(old, amendment, range_fields)
+    target = _without_dates(target)._replace(skips_breaks=target.skips_breaks)
+    return resolve_dates(target._replace(first=amendment.first or "", last=amendment.last or ""), term_calendar)
 
 
 def _stated_series(old: Requirements, amendment: Amendment, range_fields: dict[str, Any]) -> Requirements:

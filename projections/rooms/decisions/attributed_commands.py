@@ -35,7 +35,7 @@ def decide_attributed(
 ) -> Decision:
     """Decide a command that has an attribution. A refused grant gets no other answer, not even that of a retry."""
     attribution: Attribution = command.attribution
-    if not directory.is_active:
+    if not directory.is_active:  # older servers may still run, so the attribution is not logged
         if attribution.grant_id:
             return _refusal(command, NOT_ACTIVATED, NOT_ACTIVATED_REASON)
         return decide(command, now_us)

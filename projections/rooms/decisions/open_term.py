@@ -45,8 +45,9 @@ def open_term(state: WriteModel, settings: DecisionSettings, command: OpenTerm) 
     - Sample rooms are an exception: allocations of sample rooms that are not in the new list are released, unless
       the command keeps allocations.
     """
-    transaction_id, name, rooms, actor, renames, keeps_allocations = all_fields(command)[:6]
+    transaction_id, name, rooms, actor = all_fields(command)[:4]
     for field, value in (("transaction_id", transaction_id), ("semester", name)):
+        # The name of an open term is already in the log, so it is not checked again.
         if not is_name(value) and not (field == "semester" and name in state.terms):
             return ReadResult(bad_name_result(transaction_id, field, value))
     try:
@@ -64,41 +65,52 @@ def open_term(state: WriteModel, settings: DecisionSettings, command: OpenTerm) 
     if name in state.closed_terms:
         closed_reason = term_reason("the term (semester)", name, "is closed")
         return ReadResult(invalid(transaction_id, commands.TERM_CLOSED, closed_reason))
-    term, release_events, date_events = state.terms.get(name), [], []
-    if term is None:
-        new_term = Term(name, state.terms_ever + 1, new_list)
-        new_events, date_events = (
-            opening(state, new_term, actor, request_id),
-            configured_dates(settings, new_term, request_id),
-        )
-    else:
-        names = {} if term.is_untouched else renamed(term.catalog, new_list, renames)
-        try:
-            catalog = new_list if term.is_untouched else term.catalog.relisted(new_list, names)
-        except CatalogInvalid as error:
-            return ReadResult(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas plus earlier rooms: {error}")))
-        if catalog.catalog_id == term.catalog.catalog_id:
-            return ReadResult(reply)
-        affected_allocations = list(_affected_allocations(state, term, catalog))
-        if term.catalog.is_sample and not keeps_allocations:
-            release_events = [
-                event_of(events.Released(allocation.faculty_id, SAMPLES_REPLACED), actor, allocation.request_id)
-                for allocation, _ in affected_allocations
-            ]
-            if (sample_refusal := _sample_refusal(state, term, affected_allocations, release_events)) is not None:
-                return Refused(Result(transaction_id, commands.UNAVAILABLE, *sample_refusal))
-        elif affected_allocations:
-            reason = _room_in_use_reason(state, term, new_list, names, *affected_allocations[0])
-            return ReadResult(Result(transaction_id, commands.INVALID, commands.NOT_FREE, reason))
-        positions = tuple(sorted(map(term.catalog.ids.index, names)))
-        if (collision := _rename_collision_reason(state, term, catalog, positions)) is not None:
-            return ReadResult(invalid(transaction_id, commands.NOT_FREE, collision))
-        relisted_event = events.TermRelisted(term.number, catalog.catalog_id, new_list.catalog_id, positions)
-        new_events = [*adopting(state, catalog, actor, request_id), event_of(relisted_event, actor, request_id)]
-    refusal = lack_for_list(state, settings.bounds, is_new_term=term is None, is_new_list=len(new_events) > 1)
+    if (term := state.terms.get(name)) is not None:
+        return _replace_room_list(state, settings, command, term, new_list)
+    new_term = Term(name, state.terms_ever + 1, new_list)
+    new_events = opening(state, new_term, actor, request_id)
+    refusal = lack_for_list(state, settings.bounds, is_new_term=True, is_new_list=len(new_events) > 1)
     if refusal is not None:
         return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
-    return Accepted([*release_events, *new_events, *date_events], reply, reports=-1 - len(date_events))
+    date_events = configured_dates(settings, new_term, request_id)
+    # The receipt is that of `TermOpened`, which a retry also gets.
+    return Accepted([*new_events, *date_events], reply, reports=-1 - len(date_events))
+
+
+def _replace_room_list(
+    state: WriteModel, settings: DecisionSettings, command: OpenTerm, term: Term, new_list: Catalog
+) -> Decision:
+    transaction_id, name, _, actor, renames, keeps_allocations = all_fields(command)[:6]
+    request_id, reply = request_id_of(transaction_id), TermChangeResult(transaction_id, name)
+    # Requests and closures refer to rooms by position, so only a term without them can take the list as it is.
+    names = {} if term.is_untouched else renamed(term.catalog, new_list, renames)
+    try:
+        catalog = new_list if term.is_untouched else term.catalog.relisted(new_list, names)
+    except CatalogInvalid as error:
+        return ReadResult(invalid(transaction_id, commands.BAD_FIELD, cut(f"aulas plus earlier rooms: {error}")))
+    if catalog.catalog_id == term.catalog.catalog_id:
+        return ReadResult(reply)
+    affected_allocations = list(_affected_allocations(state, term, catalog))
+    release_events = []
+    if term.catalog.is_sample and not keeps_allocations:
+        release_events = [
+            event_of(events.Released(allocation.faculty_id, SAMPLES_REPLACED), actor, allocation.request_id)
+            for allocation, _ in affected_allocations
+        ]
+        if (sample_refusal := _sample_refusal(state, term, affected_allocations, release_events)) is not None:
+            return Refused(Result(transaction_id, commands.UNAVAILABLE, *sample_refusal))
+    elif affected_allocations:
+        reason = _room_in_use_reason(state, term, new_list, names, *affected_allocations[0])
+        return ReadResult(Result(transaction_id, commands.INVALID, commands.NOT_FREE, reason))
+    positions = tuple(sorted(map(term.catalog.ids.index, names)))
+    if (collision := _rename_collision_reason(state, term, catalog, positions)) is not None:
+        return ReadResult(invalid(transaction_id, commands.NOT_FREE, collision))
+    relisted_event = events.TermRelisted(term.number, catalog.catalog_id, new_list.catalog_id, positions)
+    new_events = [*adopting(state, catalog, actor, request_id), event_of(relisted_event, actor, request_id)]
+    refusal = lack_for_list(state, settings.bounds, is_new_term=False, is_new_list=len(new_events) > 1)
+    if refusal is not None:
+        return Refused(Result(transaction_id, commands.UNAVAILABLE, *refusal))
+    return Accepted([*release_events, *new_events], reply)
 
 
 def _rename_collision_reason(

@@ -84,6 +84,7 @@ def lack_for(
     `term` is None if the transaction would open its term with the catalog `catalog_id`. `is_known` is true if its
     program is already registered.
     """
+    # The sender's own usage is added to each total, so that it gets only a share of a quota (see `quota_usage`).
     faculty, program = state.shares.used_by(command.faculty_id, command.program_id)
     hold_count = len(state.holds)
     if hold_count + faculty.held >= bounds.holds_max:
@@ -97,7 +98,7 @@ def lack_for(
             return _IN_TERM
     elif (refusal := _check_term_quotas(state, bounds, catalog_id, faculty, program)) is not None:
         return refusal
-    if not program.transactions:
+    if not program.transactions:  # this request makes the program active
         if faculty.active_programs >= bounds.programs_per_faculty_max:
             return too_many_programs(bounds)
         if state.shares.active_programs + faculty.active_programs >= bounds.programs_max:

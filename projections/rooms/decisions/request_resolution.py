@@ -22,10 +22,12 @@ ASSIGNED_IDS: Final = range(1_000_000_000, 1_002_000_000)
 def resolve_request(state: WriteModel, command: Reserve, first: Reserved | TransactionOutcome | None) -> Reserve:
     """Return the request with the term and program id that the log uses. `first` is the request that it retries."""
     if command.default_term:
+        # A retry keeps its first term, even if the current term has changed since.
         term = state.directory.current_term if first is None else state.term_numbered(first.term).name
         if term is not None and term != command.term:
             command = command._replace(term=term)
     program_id = _resolve_program(state, command, first)
+    # The first request of a faculty that an operator added registers it under the directory's name.
     if command.faculty_id not in state.faculties and command.faculty_id in state.directory.faculties:
         command = command._replace(faculty=state.directory.faculties[command.faculty_id])
     return command if program_id == command.program_id else command._replace(program_id=program_id)

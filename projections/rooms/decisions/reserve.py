@@ -91,32 +91,43 @@ def reserve(state: WriteModel, settings: DecisionSettings, command: Reserve, now
     sent_program_id = command.program_id
     if state.directory.is_active:
         command = resolve_request(state, command, outcome if hold is None else hold.reserved)
-    elif command.by_name:
+    elif command.by_name:  # only an active directory can give an id to a program's name
         return ReadResult(not_activated_result(command.transaction_id))
     if hold is not None:
         return repeat_hold(state, command, hold, now_us)
     if outcome is not None:
         decision = repeat_finished(state, command, outcome)
-        if outcome.now is not None and settings.today is not None:
+        if outcome.now is not None and settings.today is not None:  # a correction has changed its rooms
             return without_past_rooms(decision, state, (command.faculty_id, request_id), settings.today(now_us))
         return decision
+    term = state.terms.get(command.term)
+    if (refusal := _check_term_and_names(state, command, term, request_id)) is not None:
+        return ReadResult(refusal)
+    decision = _decide_new(state, settings, command, term, request_id, now_us)
+    # The faculty numbers this program differently from the log. Record its id as an alias for later requests.
+    if command.program_id != sent_program_id and not command.by_name:
+        alias = ProgramAliased(command.faculty_id, sent_program_id, command.program_id)
+        return _with_alias(state, settings.bounds, decision, alias, request_id)
+    return decision
+
+
+def _check_term_and_names(
+    state: WriteModel, command: Reserve, term: Term | None, request_id: str | bytes
+) -> Result | None:
+    """Return a refusal if a new request's term is closed, or if it would log an invalid or mistyped name."""
     if command.term in state.closed_terms:
         closed_reason = term_reason("the term (semester)", command.term, "is closed")
-        return ReadResult(invalid(command.transaction_id, commands.TERM_CLOSED, closed_reason))
-    term = state.terms.get(command.term)
+        return invalid(command.transaction_id, commands.TERM_CLOSED, closed_reason)
     is_known = (command.faculty_id, command.program_id) in state.programs
     # A UUID request of a known program in an open term adds no name to the log.
     if term is None or not is_known or isinstance(request_id, str):
         bad_name = _bad_new_name(state, command, request_id)
         if bad_name is not None:
-            return ReadResult(bad_name_result(command.transaction_id, *bad_name))
-    if not is_known and command.checks and command.by_name and (mistake := find_similar_program(state, command)):
-        return ReadResult(mistake)
-    decision = _decide_new(state, settings, command, term, request_id, now_us)
-    if command.program_id != sent_program_id and not command.by_name:
-        alias = ProgramAliased(command.faculty_id, sent_program_id, command.program_id)
-        return _with_alias(state, settings.bounds, decision, alias, request_id)
-    return decision
+            return bad_name_result(command.transaction_id, *bad_name)
+    # A faculty process makes this check itself, so only requests that bypass it (`by_name`) need it here.
+    if not is_known and command.checks and command.by_name:
+        return find_similar_program(state, command)
+    return None
 
 
 def _with_alias(
@@ -128,6 +139,7 @@ def _with_alias(
     if not isinstance(decision, Accepted) or not is_new or len(aliases) >= quotas.programs_ever_max:
         return decision
     alias_event = event_of(alias, faculty_actor(alias.faculty_id), request_id)
+    # Count `reports` from the start, because -1 would now refer to the alias.
     return Accepted([*decision.events, alias_event], decision.answer, decision.reports % len(decision.events))
 
 
@@ -194,7 +206,7 @@ def answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
     """
     transaction_id = command.transaction_id
     request_id = request_id_of(transaction_id)
-    if command.faculty_id is None:
+    if command.faculty_id is None:  # the answer omitted it, and its connection does not identify a faculty
         holds = state.holds.find_all(request_id)
         if len(holds) > 1:
             reason = "several faculties have a proposal with this transaction id; send faculty_id"
@@ -204,6 +216,7 @@ def answer(state: WriteModel, command: Answer, now_us: int) -> Decision:
         hold = state.holds.find(command.faculty_id, request_id)
     if hold is not None:
         return _end_hold(state, hold, transaction_id, command.accept, now_us)
+    # No request with such an id was ever accepted, and it may not fit into a lookup key.
     if not is_text(transaction_id) or not 0 <= (command.faculty_id or 0) <= ID_MAX:
         return ReadResult(unknown_result(transaction_id))
     faculty_ids = state.faculties if command.faculty_id is None else (command.faculty_id,)
@@ -289,7 +302,7 @@ def _propose(
     actor = faculty_actor(command.faculty_id)
     new_events = _registrations(state, command, actor, request_id)
     term = state.terms.get(command.term)
-    if term is None:
+    if term is None:  # choose from a temporary term, because deciding must not modify the state
         term = Term(command.term, state.terms_ever + 1, settings.catalog)
         term.timetable.calendar = settings.calendar_of(term.name)
         term.neighbors = state.overlapping_terms(term.name, term.calendar)
@@ -307,6 +320,7 @@ def _propose(
     hold_ms, accept = command.hold_ms or settings.hold_ms, command.accept
     if shortages and state.holds.are_overdue(now_us):
         return Refused(Result(command.transaction_id, commands.UNAVAILABLE, *NOT_EXPIRED_YET))
+    # The sender wants this room or none, so a taken room is an error rather than a denial to be logged.
     if command.planned_only and command.planned is not None and selection is None:
         reason = cut(f"room {command.planned} is not free or does not suit the request")
         return ReadResult(invalid(command.transaction_id, commands.NOT_FREE, reason))
@@ -333,7 +347,7 @@ def _propose(
             reply = Proposal(command.transaction_id, *rooms, now_us + hold_ms * 1_000, recorded_requirements)
     reported_index = len(new_events) - 1
     for code in shortages:
-        if code not in term.alerts:
+        if code not in term.alerts:  # raise each alert only once until rooms are freed
             new_events.append(event_of(events.AlertRaised(code, term.name), events.SYSTEM_ACTOR, request_id))
     if accept and selection is not None:  # after the alerts, as in the log of a full exchange
         reported_index = len(new_events)

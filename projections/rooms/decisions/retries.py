@@ -41,7 +41,7 @@ def repeat_hold(state: WriteModel, command: Reserve, hold: Hold, now_us: int) ->
     if differing := _differing_fields(command, hold.term, reserved_event, requirements or ANY):
         return _conflict_result(command, differing)
     deadline_us = state.holds.deadline_us(hold)
-    if now_us >= deadline_us:
+    if now_us >= deadline_us:  # the proposal is overdue, but its expiry has not been logged yet
         return Accepted((expiry_of(hold),), timed_out(command.transaction_id))
     names = state.catalog_at(hold.term, hold.seq).names
     return ReadResult(
@@ -77,7 +77,7 @@ def without_past_rooms(decision: Decision, state: WriteModel, transaction: Trans
     if split is None or calendar is None or not calendar.has_past(today):
         return decision
     future = occupied(calendar, calendar.days(today), split.is_weekly)
-    if not future.overlaps(Times.of(outcome.hours)):
+    if not future.overlaps(Times.of(outcome.hours)):  # all its meetings are over, so no room would remain
         return decision
     past_rooms = {term.catalog.ids[room] for room, times, _ in split.placements if not times.overlaps(future)}
     current_rooms = tuple(room for room in result.now if room not in past_rooms)

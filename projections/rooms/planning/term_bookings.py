@@ -120,6 +120,23 @@ def term_bookings(
     state: WriteModel, term: Term, outcomes: Outcomes, rows: Sequence[ImportedRequest], history: ImportHistory
 ) -> list[TermBooking]:
     """Return the active bookings and the imported requests that were denied or released by hand, oldest first."""
+    bookings = _build_bookings(state, term, outcomes, rows, history)
+    bookings = [booking for booking in bookings if booking.outcome.seq not in history.undone]
+    confirmed = {booking.outcome.seq: booking for booking in bookings if booking.outcome.ending == CONFIRMED}
+    bookings = [booking for booking in bookings if not _is_failed_change(booking, confirmed)]
+    replaced = {seq for booking in bookings for seq in booking.origin.replaces}.union(history.withdrawn)
+    bookings = [
+        booking
+        for booking in bookings
+        if booking.is_active or (booking.is_imported and booking.outcome.seq not in replaced)
+    ]
+    return sorted(bookings, key=lambda booking: booking.outcome.seq)
+
+
+def _build_bookings(
+    state: WriteModel, term: Term, outcomes: Outcomes, rows: Sequence[ImportedRequest], history: ImportHistory
+) -> list[TermBooking]:
+    """Return a booking for each imported request, and for each other confirmed request with meeting times."""
     bookings, recognizer = [], _OlderImports(state, term, rows)
     amended = history.amended or {}
     for key, outcome in outcomes:
@@ -137,16 +154,7 @@ def term_bookings(
             bookings.append(TermBooking(request, outcome, request.names, origin, is_imported=True))
         elif outcome.fit.hours and outcome.ending == CONFIRMED:
             bookings.append(TermBooking(request, outcome, request.names, Origin.of(outcome.fit), is_imported=False))
-    bookings = [booking for booking in bookings if booking.outcome.seq not in history.undone]
-    confirmed = {booking.outcome.seq: booking for booking in bookings if booking.outcome.ending == CONFIRMED}
-    bookings = [booking for booking in bookings if not _is_failed_change(booking, confirmed)]
-    replaced = {seq for booking in bookings for seq in booking.origin.replaces}.union(history.withdrawn)
-    bookings = [
-        booking
-        for booking in bookings
-        if booking.is_active or (booking.is_imported and booking.outcome.seq not in replaced)
-    ]
-    return sorted(bookings, key=lambda booking: booking.outcome.seq)
+    return bookings
 
 
 def _is_failed_change(booking: TermBooking, confirmed: Mapping[int, TermBooking]) -> bool:

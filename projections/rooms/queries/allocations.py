@@ -493,29 +493,12 @@ class AllocationHistory:
             is_added_or_ended = old_version.rooms is _NO_ROOMS or new_version.rooms is _NO_ROOMS
             day = self._today if is_added_or_ended else self._first_affected_day(term, old_version, new_version)
             old_version, new_version = self._from_day(row, old_version, day), self._from_day(row, new_version, day)
-        old_positions, new_positions = set(old_version.positions), set(new_version.positions)
-        if old_version.rooms is _NO_ROOMS or (old_version.is_cancelled and new_positions):
-            change = ADDED
-        elif new_version.seq == term.closed_seq:
-            change = CLOSED
-        elif new_version.is_cancelled:
-            change = RELEASED
-        elif new_positions == old_positions and old_version.fit != new_version.fit:
-            change = AMENDED
-        elif new_positions == old_positions and old_version.times() == new_version.times():
-            change = RENAMED
-        elif old_version.covers(new_version):
-            change = RELEASED
-        elif new_version.covers(old_version) and old_version.fit == new_version.fit:
-            change = ADDED
-        else:
-            change = MOVED
         moves = [later.seq for earlier, later in steps if earlier[1:] != later[1:]]
         seq = moves[-1] if moves else new_version.seq
         actor, reason = self._actor_and_reason(seq)
         return AllocationChange(
             allocation=self._allocation(row),
-            change=change,
+            change=_classify_change(old_version, new_version, term),
             before=old_version.names(term),
             after=new_version.names(term),
             changed=self._history.ts_us(seq),
@@ -524,6 +507,25 @@ class AllocationHistory:
             change_reason=reason,
             since_seq=steps[0][1].seq - 1,
         )
+
+
+def _classify_change(old_version: _AllocationVersion, new_version: _AllocationVersion, term: TermRoomHistory) -> str:
+    old_positions, new_positions = set(old_version.positions), set(new_version.positions)
+    if old_version.rooms is _NO_ROOMS or (old_version.is_cancelled and new_positions):
+        return ADDED
+    if new_version.seq == term.closed_seq:
+        return CLOSED
+    if new_version.is_cancelled:
+        return RELEASED
+    if new_positions == old_positions and old_version.fit != new_version.fit:
+        return AMENDED
+    if new_positions == old_positions and old_version.times() == new_version.times():
+        return RENAMED
+    if old_version.covers(new_version):
+        return RELEASED
+    if new_version.covers(old_version) and old_version.fit == new_version.fit:
+        return ADDED
+    return MOVED
 
 
 def _versions_differ(

@@ -65,23 +65,46 @@ def inverse_of(history: RequestHistory, seq: int, transaction_id: str, actor: st
         change for row, reversal in reversals.items() for change in _changes(history, term.catalog, row, reversal)
     )
     amendments = tuple(reversal.amendment for reversal in reversals.values() if reversal.amendment is not None)
-    named_closures = [(term.catalog.ids[room], is_closing, scope) for room, (is_closing, scope) in scopes.items()]
+    closes, reopens, room_periods = _closure_fields(term.catalog, scopes)
     command = CorrectPlacements(
-        transaction_id, term.name, actor, reason,
-        closes=tuple(room for room, is_closing, scope in named_closures if is_closing and scope == ALWAYS),
-        reopens=tuple(room for room, is_closing, scope in named_closures if not is_closing and scope == ALWAYS),
-        changes=changes, amendments=amendments, exact=bool(amendments),
-        closures=tuple(
-            RoomPeriod(room, is_closing, *period)
-            for room, is_closing, scope in named_closures if scope != ALWAYS for period in scope.periods()
-        ),
-    )  # fmt: skip
+        transaction_id,
+        term.name,
+        actor,
+        reason,
+        closes=closes,
+        reopens=reopens,
+        changes=changes,
+        amendments=amendments,
+        exact=bool(amendments),
+        closures=room_periods,
+    )
+    _check_week_numbers(history, term, seq, command)
+    return command
+
+
+def _closure_fields(
+    catalog: Catalog, scopes: Mapping[int, tuple[bool, Times]]
+) -> tuple[tuple[str, ...], tuple[str, ...], tuple[RoomPeriod, ...]]:
+    """Return the rooms to close and to reopen for the whole term, and the periods for all other rooms."""
+    closes, reopens, room_periods = [], [], []
+    for position, (is_closing, scope) in scopes.items():
+        room = catalog.ids[position]
+        if scope != ALWAYS:
+            room_periods += [RoomPeriod(room, is_closing, *period) for period in scope.periods()]
+        elif is_closing:
+            closes.append(room)
+        else:
+            reopens.append(room)
+    return tuple(closes), tuple(reopens), tuple(room_periods)
+
+
+def _check_week_numbers(history: RequestHistory, term: TermRoomHistory, seq: int, command: CorrectPlacements) -> None:
+    """Raise UndoRefused if the command names weeks, and their numbers have meant other dates since event `seq`."""
     old_calendar, calendar = term.calendar_at(seq), term.calendar_at(history.seq)
-    has_weeks = any(getattr(entry, "weeks", 0) for entry in (*changes, *amendments, *command.closures))
-    has_weeks = has_weeks or any(amendment.schedule for amendment in amendments)
+    has_weeks = any(getattr(entry, "weeks", 0) for entry in (*command.changes, *command.amendments, *command.closures))
+    has_weeks = has_weeks or any(amendment.schedule for amendment in command.amendments)
     if has_weeks and old_calendar and calendar and old_calendar.week_one != calendar.week_one:
         raise _conflict(seq, term.dated_seqs[-1], "moved week 1 of the term")
-    return command
 
 
 def reversal_to(

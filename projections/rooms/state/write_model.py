@@ -311,7 +311,7 @@ class WriteModel:
         term = Term(record.term, record.number, self.catalog(record.catalog_id))
         self.add_term(term)
         self.sessions.open_scope(term.number)
-        if events.is_operator(event.actor):
+        if events.is_operator(event.actor):  # such a term counts against no faculty's quota
             term.is_listed, term.opener = True, ()
             self._store_command(event, TermCommandOutcome(seq, term.number, record.catalog_id))
 
@@ -328,7 +328,7 @@ class WriteModel:
         allocations += [hold.rooms for hold in self.holds.of_term(term)]
         term.set_calendar(TermCalendar.from_plain(*body[1:]), allocations)
         self.link_neighbors(term)
-        if events.is_operator(event.actor):
+        if events.is_operator(event.actor):  # dates from the configuration have no command that could be retried
             self._store_command(event, TermCommandOutcome(seq, term.number, None))
 
     def _on_corrected(self, event: Event, body: Body, seq: int, ts_us: int) -> None:
@@ -346,7 +346,7 @@ class WriteModel:
             new_rooms = rooms_of(term, *selection_of(term.catalog, full_placements), hours)
             room_changes.append((unsplit_rooms(term, transaction, outcome), new_rooms, transaction))
             if requirements != outcome.fit:
-                term.requested.setdefault(transaction, outcome.fit)
+                term.requested.setdefault(transaction, outcome.fit)  # a retry may still send the original values
             selection = RoomSelection(*selection_of(term.catalog, placements))
             self.sessions.replace(
                 session_key(*transaction), outcomes.pack_corrected(outcome._replace(fit=requirements), selection)
@@ -383,6 +383,7 @@ class WriteModel:
         faculty_id, program_id, name = body
         program = faculty_id, program_id
         registered_name = self.programs.get(program)
+        # The event is repeated whenever a program's requests change their name. The first name stays registered.
         if registered_name is None:
             self.add_program(faculty_id, program_id, name)
             self.shares.of(faculty_id, program_id)[0].programs += 1
