@@ -200,6 +200,7 @@ def test_tokens_sessions_and_feeds_survive_an_upgrade_and_the_loss_of_their_mach
         machines.run("a", "aulario audit check")
         if not fetch_status(machines.config().server("a").http)["active"]:
             machines.run("b", "aulario switchover")
+        machines.wait_until_ready()  # after a switchover, only the new primary is in sync at first
 
         cluster.destroy("a")
         users.wait_for_service("after the loss of the first machine")
