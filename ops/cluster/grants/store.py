@@ -147,8 +147,8 @@ class GrantStore:
         return secret if is_first else None
 
     def adopt_cookie(self, link: Grant, cookie: str) -> None:
-        """Have `forward` log the hash of a cookie that only this machine can verify."""
-        if self.log.is_active and not link.session_hash:
+        """Have `forward` log the hash of a cookie that only this machine can verify, once the cluster is activated."""
+        if not link.session_hash:
             self._unlogged_cookies[link.hash] = hash_secret(cookie)
 
     def revoke(self, grants: Sequence[Grant], by: Attribution | None = None, reason: str = REVOKED) -> bool:
