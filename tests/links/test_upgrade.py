@@ -206,4 +206,4 @@ def test_tokens_sessions_and_feeds_survive_an_upgrade_and_the_loss_of_their_mach
         users.wait_for_service("after the loss of the first machine")
 
     assert sorted(row["transaction_id"] for row in machines.allocations("b")) == sorted(users.booked)
-    assert users.booked[-1] in machines.run("b", "aulario replay --person token:portal -o json")
+    assert users.booked[-1] in machines.run("b", "aulario replay --person portal -o json")
