@@ -131,11 +131,7 @@ def restore_grants(web: WebBackup | None, target: Path, config: ClusterConfig, d
     latest, restored = (from_child(log, partial(_read_directory, log)) for log in (target / LOG, data))
     revoked = {*latest.revoked, *(web.revoked if web else ())}
 
-    feeds = {}
-    for saved in web.feeds if web else ():
-        feeds[grant_id_of(saved.hash)] = Grant(FEED, saved.hash, saved.name, saved.created_us, subject=saved.kind)
-    feeds |= {grant.id: grant_from_log(grant) for grant in latest.grants.values() if grant.kind == FEED}
-    kept = [feed for feed in feeds.values() if feed.id not in revoked]
+    kept = [feed for feed in _feeds_in_backup(web, latest) if feed.id not in revoked]
     files = GrantFiles(directory)
     for feed in kept:
         if feed.id not in restored.grants:
@@ -150,6 +146,15 @@ def restore_grants(web: WebBackup | None, target: Path, config: ClusterConfig, d
     logged_tokens = [_Token(grant.name, list(map(str, grant.principals))) for grant in ended if grant.kind == TOKEN]
     links = [grant for grant in ended if grant.kind == LINK]
     return RestoredGrants(kept, links, web.tokens if web else logged_tokens, web is not None or latest.is_active)
+
+
+def _feeds_in_backup(web: WebBackup | None, latest: Directory) -> list[Grant]:
+    """Return the feeds of `web.json` and of the backup's log, including revoked ones."""
+    feeds = {}
+    for saved in web.feeds if web else ():
+        feeds[grant_id_of(saved.hash)] = Grant(FEED, saved.hash, saved.name, saved.created_us, subject=saved.kind)
+    feeds |= {grant.id: grant_from_log(grant) for grant in latest.grants.values() if grant.kind == FEED}
+    return list(feeds.values())
 
 
 def _read_directory(data: Path) -> Directory:

@@ -101,17 +101,8 @@ def request_all(
         cluster, target.config, options.add_faculties, options.confirmed_faculties, yes=assume_yes
     )
     details, history = _from_history(target)
-    read = partial(
-        read_requests, term=target.term, faculty_id=faculty_id, columns=options.columns, sheets=options.sheets,
-        apart=options.apart, first_day=options.first and options.first.date(), details=details,
-        duration=options.duration,
-    )  # fmt: skip
-    parsed_file = read_list(file, partial(new_faculties.read, read), ask=not assume_yes)
+    parsed_file = _read_request_file(file, target.term, faculty_id, details, options, new_faculties)
     target = target._replace(config=new_faculties.config)
-    if options.cross_listed:
-        parsed_file = parsed_file.with_combined(parsed_file.combinable)
-    if options.keep_rooms:
-        parsed_file = parsed_file.with_named_rooms()
     terminal = _Terminal(parsed_file, target, ListContext(history, unclear_names(parsed_file)), yes=assume_yes)
     is_previewable = parsed_file.requests and not parsed_file.problems
     preview = terminal.preview(_import_options(options, target)) if is_previewable else None
@@ -121,18 +112,13 @@ def request_all(
     if output != JSON:
         _print_preview(file, parsed_file, preview, target.config.faculty_names(), keeps_rooms=options.keep_rooms)
     elif preview is not None:
-        with redirect_stdout(sys.stderr):
-            if preview.changed or preview.missing or any(row.conflict for row in preview.rows):
-                print_difference(ImportReport(parsed_file, preview, _SAY), preview)
-            print_moves(preview)
+        _print_changes_to_stderr(parsed_file, preview)
     new_faculties.print_offer()
     _require_sendable(file, parsed_file, preview)
     if preview is None or preview.pending or preview.withdrawn:
-        requests = count(len(parsed_file.requests if preview is None else preview.pending), "request")
-        consequences = _consequences(preview) if parsed_file.has_hours else ""
         if mismatch and not assume_yes:  # a long preview has scrolled it away
             echo(f"warning: {mismatch}", err=True)
-        confirmed(f"{new_faculties.question} {requests} for term {printable(target.term)}{consequences}?", assume_yes)
+        confirmed(f"{new_faculties.question} {_describe_pending(parsed_file, preview, target.term)}?", assume_yes)
         if preview is not None and not assume_yes:
             _require_current(preview, target)
         new_faculties.add()
@@ -143,6 +129,42 @@ def request_all(
         rows = count(len(parsed_file.left_out), "row")
         echo(f"{rows} left out: correct the file and send it again; no row is booked twice", err=True)
     raise click.exceptions.Exit(exit_code or (REFUSED if parsed_file.left_out else OK))
+
+
+def _read_request_file(
+    file: Path,
+    term: str,
+    faculty_id: int | None,
+    details: TermDetails,
+    options: FileOptions,
+    new_faculties: FacultiesToAdd,
+) -> RequestImport:
+    read = partial(
+        read_requests, term=term, faculty_id=faculty_id, columns=options.columns, sheets=options.sheets,
+        apart=options.apart, first_day=options.first and options.first.date(), details=details,
+        duration=options.duration,
+    )  # fmt: skip
+    parsed_file = read_list(file, partial(new_faculties.read, read), ask=not options.yes)
+    if options.cross_listed:
+        parsed_file = parsed_file.with_combined(parsed_file.combinable)
+    if options.keep_rooms:
+        parsed_file = parsed_file.with_named_rooms()
+    return parsed_file
+
+
+def _print_changes_to_stderr(parsed_file: RequestImport, preview: ListPreview) -> None:
+    """Print the preview's changes to existing bookings, leaving stdout to the JSON results."""
+    with redirect_stdout(sys.stderr):
+        if preview.changed or preview.missing or any(row.conflict for row in preview.rows):
+            print_difference(ImportReport(parsed_file, preview, _SAY), preview)
+        print_moves(preview)
+
+
+def _describe_pending(parsed_file: RequestImport, preview: ListPreview | None, term: str) -> str:
+    """Describe what would be sent, for the confirmation prompt."""
+    requests = count(len(parsed_file.requests if preview is None else preview.pending), "request")
+    consequences = _consequences(preview) if parsed_file.has_hours else ""
+    return f"{requests} for term {printable(term)}{consequences}"
 
 
 def _import_options(options: FileOptions, target: ImportTarget) -> ImportOptions:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 
 from ops.text.dates import dates_in_words, meeting_in_words
 from ops.text.translations import Translations
@@ -19,11 +20,17 @@ def exceptions_in_words(effect: BookingEffect, translate: Translations) -> Itera
     old, new = Series.of(before, calendar), Series.of(after, calendar)
     if not new.pattern or old.pattern == new.pattern or (before.hours == after.hours and not after.series):
         return
+    yield from _earlier_exceptions_in_words(old, new, translate)
+    changed_days = [meeting.day for _, times in (*effect.removed, *effect.added) for meeting in times.occurrences()]
+    for meeting in sorted(old.added & new.added):
+        if min(changed_days) <= meeting.day <= max(changed_days):
+            yield _exception_in_words("stays_added", translate, meeting=meeting)
+    yield from _dropped_room_moves_in_words(effect, translate)
 
-    def phrase(key: str, **meetings: Occurrence) -> str:
-        texts = {name: meeting_in_words(meeting, translate) for name, meeting in meetings.items()}
-        return translate(f"effects.{key}", **texts)
 
+def _earlier_exceptions_in_words(old: Series, new: Series, translate: Translations) -> Iterator[str]:
+    """Describe what became of each cancelled or moved meeting of the old series."""
+    phrase = partial(_exception_in_words, translate=translate)
     meetings = set(new.meetings)
     for original, successor in old.successors(new).items():
         actual = old.exceptions[original]
@@ -40,12 +47,17 @@ def exceptions_in_words(effect: BookingEffect, translate: Translations) -> Itera
             yield phrase("stays_added", meeting=actual)
         elif successor != actual:
             yield phrase("stays_moved", meeting=actual, regular=successor)
-    changed_days = [meeting.day for _, times in (*effect.removed, *effect.added) for meeting in times.occurrences()]
-    for meeting in sorted(old.added & new.added):
-        if min(changed_days) <= meeting.day <= max(changed_days):
-            yield phrase("stays_added", meeting=meeting)
+
+
+def _dropped_room_moves_in_words(effect: BookingEffect, translate: Translations) -> Iterator[str]:
+    """Describe the rooms that the booking used for only some meetings, and no longer uses."""
     usual_count = max(len(times.occurrences()) for _, times in effect.removed)
     new_rooms = {room for room, _ in effect.added}
     for room, times in effect.removed if effect.added else ():
         if room and room not in new_rooms and len(times.occurrences()) < usual_count:
             yield translate("effects.room_move_dropped", room=room, dates=dates_in_words(times, translate))
+
+
+def _exception_in_words(key: str, translate: Translations, **meetings: Occurrence) -> str:
+    texts = {name: meeting_in_words(meeting, translate) for name, meeting in meetings.items()}
+    return translate(f"effects.{key}", **texts)

@@ -155,14 +155,7 @@ class ImportReport:
         request, result = latest.wish, self._result(latest)
         name = section_name(request.program, request.fit)
         former_rooms = list(dict.fromkeys(room for allocation in first.former for room in allocation.rooms))
-        status, transaction_id = PENDING if result is None else result.status, request.transaction_id
-        rooms: Sequence[str] = rooms_now(result) if result is not None and status == ACCEPTED else ()
-        if latest.is_released:
-            status, rooms = CANCELED, ()
-        elif latest.former and self._changes_bookings and not rooms and status != ACCEPTED:
-            rooms, transaction_id = former_rooms, latest.former[0].transaction_id
-        if latest.conflict is not None and status != PENDING:
-            status = UNCLEAR if latest.conflict == Conflict.AMBIGUOUS else DENIED
+        status, transaction_id, rooms = self._status_and_booking(latest, result, former_rooms)
         changes = [change_in_words(change, self.calendar, self._translate) for change in first.changes]
         has_problem = status not in (ACCEPTED, PENDING) or (status == ACCEPTED and not rooms)
         shortage = self._shortages.get(index) if has_problem else None
@@ -174,6 +167,20 @@ class ImportReport:
             list(meetings_in_words(first, self._translate)) if not latest.is_refused else (),
             self._room_problem(first, rooms) if status != PENDING else "",
         )  # fmt: skip
+
+    def _status_and_booking(
+        self, latest: PreviewRow, result: Result | Res | None, former_rooms: Sequence[str]
+    ) -> tuple[str, str, Sequence[str]]:
+        """Return a row's status, and the transaction id and rooms of the booking that it has afterwards."""
+        status, transaction_id = PENDING if result is None else result.status, latest.wish.transaction_id
+        rooms: Sequence[str] = rooms_now(result) if result is not None and status == ACCEPTED else ()
+        if latest.is_released:
+            status, rooms = CANCELED, ()
+        elif latest.former and self._changes_bookings and not rooms and status != ACCEPTED:
+            rooms, transaction_id = former_rooms, latest.former[0].transaction_id
+        if latest.conflict is not None and status != PENDING:
+            status = UNCLEAR if latest.conflict == Conflict.AMBIGUOUS else DENIED
+        return status, transaction_id, rooms
 
     def _room_problem(self, row: PreviewRow, rooms: Sequence[str]) -> str:
         request = row.wish

@@ -91,13 +91,7 @@ class _DayCache:
         date, next_days = query.date or today, [today + dt.timedelta(days) for days in range(_AHEAD.days + 1)]
         names_by_day = {day: [query.term] if query.term else api.room_maps.terms_on(day) for day in (date, *next_days)}
         default = query.term or api.room_maps.default_term
-        rooms: dict[str, tuple[TermState, Room]] = {}
-        for name in dict.fromkeys((*chain.from_iterable(names_by_day.values()), default)):
-            term = await select_term(api, name)
-            if room := _room(term, query.room):
-                rooms[name] = term, room
-        if not rooms:
-            raise not_found("room", query.room)
+        rooms = await _find_room_in_terms(api, query.room, (*chain.from_iterable(names_by_day.values()), default))
         # A term that lacks the room says nothing about it.
         terms_by_day = {day: list(filter(rooms.get, names)) or [default] for day, names in names_by_day.items()}
         meetings = []
@@ -121,6 +115,20 @@ async def get_day(call: Call, parameters: DayQuery) -> Day:
     if parameters.date is not None and parameters.date.year not in YEARS:
         raise bad_field("date", f"expected a date in the years {YEARS[0]} to {YEARS[-1]}")
     return await call.api.service(_DayCache).day(parameters)
+
+
+async def _find_room_in_terms(
+    api: ApiContext, room_name: str, term_names: Sequence[str]
+) -> dict[str, tuple[TermState, Room]]:
+    """Return the terms that have a room, with the room, by term name. Raises a 404 if there are none."""
+    rooms: dict[str, tuple[TermState, Room]] = {}
+    for name in dict.fromkeys(term_names):
+        term = await select_term(api, name)
+        if room := _room(term, room_name):
+            rooms[name] = term, room
+    if not rooms:
+        raise not_found("room", room_name)
+    return rooms
 
 
 def _meetings(

@@ -49,9 +49,8 @@ def room_choices(
     }
     if action == REOPEN:
         scope = builder.date_scope.times
-        return RoomChoices(
-            {closure.room: "" for closure in closures if closure.when.times.overlaps(scope)}, dates, {}, {}
-        )
+        offered = {closure.room: "" for closure in closures if closure.when.times.overlaps(scope)}
+        return RoomChoices(offered, dates, {}, {})
     rooms = {cell.room.id: cell.room for cell in current_map.cells}
     if action == MOVE:
         free_rooms = _free_rooms(current_map, map_builder, departing_occupants)
@@ -61,22 +60,40 @@ def room_choices(
             if (note := _capacity_warning(departing_occupants, rooms[room], translate))
         }
         return RoomChoices(dict.fromkeys(free_rooms, ""), dates, capacity_warnings, {})
+    if action == CLOSE:
+        offered = {cell.room.id: "" for cell in current_map.cells if cell.state in (FREE, TAKEN, SHARED)}
+        return RoomChoices(offered, dates, {}, _timed_requests_by_room(builder, rooms))
+    offered, capacity_warnings = _swap_choices(builder, rooms, departing_occupants, translate)
+    return RoomChoices(offered, dates, capacity_warnings, {})
+
+
+def _occupants_by_room(builder: CorrectionBuilder, rooms: Mapping[str, Room]) -> dict[str, list[Occupant]]:
     occupants: defaultdict[str, list[Occupant]] = defaultdict(list)
     for occupant in builder.occupants(rooms):
         for part in builder.parts_of(occupant.room):
             occupants[part].append(occupant)
-    if action == CLOSE:
-        sections = {
-            room: [occupant.section.request for occupant in room_occupants if occupant.when.hours]
-            for room, room_occupants in occupants.items()
-        }
-        offered = {cell.room.id: "" for cell in current_map.cells if cell.state in (FREE, TAKEN, SHARED)}
-        return RoomChoices(offered, dates, {}, {room: numbers for room, numbers in sections.items() if numbers})
+    return occupants
+
+
+def _timed_requests_by_room(builder: CorrectionBuilder, rooms: Mapping[str, Room]) -> dict[str, list[int]]:
+    requests = {}
+    for room, occupants in _occupants_by_room(builder, rooms).items():
+        if numbers := [occupant.section.request for occupant in occupants if occupant.when.hours]:
+            requests[room] = numbers
+    return requests
+
+
+def _swap_choices(
+    builder: CorrectionBuilder,
+    rooms: Mapping[str, Room],
+    departing_occupants: Sequence[Occupant],
+    translate: Translations,
+) -> tuple[dict[str, str], dict[str, str]]:
+    """Return the programs in each room of the same kind that has other sections, and the capacity warnings."""
     if not departing_occupants:
-        return RoomChoices({}, dates, {}, {})
-    # A swap offers rooms of the same kind, except those with the same programs and sections.
+        return {}, {}
     current_room, offered, capacity_warnings = rooms[min(builder.parts_of(departing_occupants[0].room))], {}, {}
-    for room, room_occupants in occupants.items():
+    for room, room_occupants in _occupants_by_room(builder, rooms).items():
         if rooms[room].kind == current_room.kind and _names(room_occupants) != _names(departing_occupants):
             offered[room] = ", ".join(dict.fromkeys(occupant.section.program for occupant in room_occupants))
             warnings = (
@@ -85,7 +102,7 @@ def room_choices(
             )
             if any(warnings):
                 capacity_warnings[room] = "; ".join(filter(None, warnings))
-    return RoomChoices(offered, dates, capacity_warnings, {})
+    return offered, capacity_warnings
 
 
 def _names(occupants: Iterable[Occupant]) -> set[str]:

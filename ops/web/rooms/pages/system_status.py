@@ -68,6 +68,22 @@ def _summary(servers: Sequence[Mapping[str, Any]], follower: LogFollower, transl
 
 def _rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[ProcessRow]:
     answers, seen_us = cluster_status.answers, cluster_status.seen_us
+    yield from _server_rows(cluster_status, translate)
+    if witness := answers.get("witness"):
+        names = (
+            translate("system.names", server=witness["primary"])
+            if witness["alive"]
+            else translate("system.roles.silent")
+        )
+        yield ProcessRow(
+            translate("system.witness"), witness["alive"], names, witness["epoch"], None, None, seen_us.get("witness")
+        )
+    yield from _faculties(answers["faculties"], seen_us, translate)
+    yield from _web_interface_rows(cluster_status, translate)
+
+
+def _server_rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[ProcessRow]:
+    answers, seen_us = cluster_status.answers, cluster_status.seen_us
     servers = answers["servers"]
     head_seq = max((server["seq"] or 0 for server in servers if server["active"]), default=None)
     copies = next((in_sync(answers, server) for server in servers if server["active"]), set())
@@ -79,16 +95,10 @@ def _rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[Pr
             translate("system.server", name=node["name"]), node["alive"], translate(f"system.roles.{role}"),
             node["epoch"], node["seq"], lag, seen_us.get(label(node)), has_log=True,
         )  # fmt: skip
-    if witness := answers.get("witness"):
-        names = (
-            translate("system.names", server=witness["primary"])
-            if witness["alive"]
-            else translate("system.roles.silent")
-        )
-        yield ProcessRow(
-            translate("system.witness"), witness["alive"], names, witness["epoch"], None, None, seen_us.get("witness")
-        )
-    yield from _faculties(answers["faculties"], seen_us, translate)
+
+
+def _web_interface_rows(cluster_status: ClusterStatus, translate: Translations) -> Iterator[ProcessRow]:
+    answers, seen_us = cluster_status.answers, cluster_status.seen_us
     for interface in answers["web_interfaces"]:
         last_seen_us, server = seen_us.get(label(interface)), interface["follows"]
         if not (interface["expected"] or last_seen_us):

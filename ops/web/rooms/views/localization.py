@@ -23,6 +23,7 @@ from projections.rooms.domain.term_calendar import parse_date
 from projections.rooms.history.store import RequestHistory
 from projections.rooms.queries.event_log import LogEvent
 from projections.rooms.queries.request_schedules import schedule_of
+from projections.rooms.queries.requests import RequestLifecycle
 
 KINDS: Final = {
     "proposed": ("Reserved",),
@@ -82,27 +83,7 @@ def event_in_words(event: LogEvent, follower: LogFollower, translate: Translatio
     """Describe an event in one sentence. Events of other applications are described only by their type."""
     lifecycle = None if event.request is None else follower.requests.story(event.request)
     if lifecycle is not None:
-        schedule = schedule_of(follower.history, lifecycle.number, event.seq)
-        rooms = [placement.room for placement in schedule.placements]
-        granted_rooms_text = named_rooms(rooms, translate) or rooms_in_words(
-            translate, len(lifecycle.classrooms) + len(lifecycle.mobile), len(lifecycle.labs)
-        )
-        requested_text = rooms_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs)
-        times_text = meetings_in_words(schedule.when, translate)
-        program = f"{lifecycle.called} ({times_text})" if times_text else lifecycle.called
-        key, day = event.type, release_day(event, follower.history, translate)
-        if day:
-            key = "released_from"
-        elif is_unsatisfiable(event, follower.history):
-            key = "unsatisfiable"
-        values = {
-            "program": program,
-            "faculty": lifecycle.faculty,
-            "given": granted_rooms_text,
-            "asked": requested_text,
-            "day": day,
-        }
-        return translate(f"log.what.{key}", **values)
+        return _request_event_in_words(event, lifecycle, follower.history, translate)
     fields = {name: value for name, value in event.body.items() if value is not None}
     if event.type == "Corrected" and not (fields["moved"] or fields["closed"] or fields["reopened"]):
         for key in ("amended", "dismissed"):
@@ -124,6 +105,32 @@ def event_in_words(event: LogEvent, follower: LogFollower, translate: Translatio
     if event.type in translate.table("log.what"):
         return translate(f"log.what.{event.type}", **fields)
     return translate("log.other", type=event.type)
+
+
+def _request_event_in_words(
+    event: LogEvent, lifecycle: RequestLifecycle, history: RequestHistory, translate: Translations
+) -> str:
+    schedule = schedule_of(history, lifecycle.number, event.seq)
+    rooms = [placement.room for placement in schedule.placements]
+    granted_rooms_text = named_rooms(rooms, translate) or rooms_in_words(
+        translate, len(lifecycle.classrooms) + len(lifecycle.mobile), len(lifecycle.labs)
+    )
+    requested_text = rooms_in_words(translate, lifecycle.asked_classrooms, lifecycle.asked_labs)
+    times_text = meetings_in_words(schedule.when, translate)
+    program = f"{lifecycle.called} ({times_text})" if times_text else lifecycle.called
+    key, day = event.type, release_day(event, history, translate)
+    if day:
+        key = "released_from"
+    elif is_unsatisfiable(event, history):
+        key = "unsatisfiable"
+    values = {
+        "program": program,
+        "faculty": lifecycle.faculty,
+        "given": granted_rooms_text,
+        "asked": requested_text,
+        "day": day,
+    }
+    return translate(f"log.what.{key}", **values)
 
 
 def release_day(event: LogEvent, history: RequestHistory, translate: Translations) -> str:
