@@ -81,7 +81,8 @@ def test_prometheus_config_uses_the_clusters_last_port_and_lists_every_process(t
     assert 'scrape_interval: "7s"\n' in text
     for target in ("127.0.0.1:30027", "127.0.0.1:30028", "127.0.0.1:30029", "127.0.0.1:30030", "127.0.0.1:30031"):
         assert f'- "{target}"\n' in text
-    assert text.count(f'cluster: "{config.cluster_id}"') == 5
+    assert '- "127.0.0.1:30197"\n' in text, "the web interface"
+    assert text.count(f'cluster: "{config.cluster_id}"') == 6
     assert 'instance: "faculty-2"' in text
     assert {path.name for path in (tmp_path / "prometheus").iterdir()} == {
         "prometheus.yml", "recording.yml", "alerts.yml",

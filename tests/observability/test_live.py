@@ -19,6 +19,7 @@ from urllib.request import urlopen
 
 import pytest
 
+from nodes.config.web_interfaces import web_interfaces
 from nodes.process.histogram import LEG_BOUNDS_US
 from nodes.rooms import principals
 from nodes.rooms.clients.concurrent_requests import RequestToSend, run_crowd
@@ -59,7 +60,7 @@ REQUESTS_PER_FACULTY = 10
 
 
 def test_dashboards_and_alerts_agree_with_the_cluster(tmp_path):
-    with cluster(tmp_path / "c", *OPTIONS) as running:
+    with cluster(tmp_path / "c", *OPTIONS, pages=True) as running:
         url = running.ready["prometheus"]["url"]
         replies = send_requests(running)  # at once after the ready line
         wait_at_rest(running)  # the export ends at the stored commit point, which is written later
@@ -77,7 +78,8 @@ def test_dashboards_and_alerts_agree_with_the_cluster(tmp_path):
         check_lag_panel(url, killed, survivor)
         check_every_query_has_numbers(url)
         check_alerts(url)
-        check_exposed_metrics([survivor["http"], running.ready["witness"]["http"], running.faculty("async")["http"]])
+        processes = survivor, running.ready["witness"], running.faculty("async")
+        check_exposed_metrics([web_interfaces(running.config)[0].http, *(process["http"] for process in processes)])
 
         running.start_process("server", killed["name"])
         running.wait_ready()
@@ -218,6 +220,7 @@ def check_alerts(url):
     assert {rule["health"] for rule in rules} == {"ok"}, [rule.get("lastError") for rule in rules]
     firing = {rule["name"] for rule in rules for alert in rule.get("alerts", ()) if alert["state"] == "firing"}
     assert not firing & {"NoPrimary", "TwoPrimaries", "DigestMismatch", "WitnessMissing", "AuthRefusals"}
+    assert not firing & {"NoWebInterface", "WebInterfaceMissing"}
     assert "LabsExhausted" not in firing, "no lab was requested"
     annotations = [text for rule in rules for alert in rule.get("alerts", ()) for text in alert["annotations"].values()]
     assert any(text.startswith("Copies left in cluster") for text in annotations)

@@ -191,8 +191,8 @@ class ServerMetrics(Collector):
         yield results
         registrar = CounterMetricFamily(
             "aulario_registrar",
-            "Responses to administrative requests, by verb: open, correct or close a term (success is ACCEPTED), "
-            "or release rooms (success is CANCELED).",
+            "Responses to administrative requests, by verb: open, correct or close a term, or change the directory "
+            "(success is ACCEPTED), or release rooms (success is CANCELED).",
             labels=["verb", "status"],
         )
         for (verb, status), count in list(self._registrars.items()):
