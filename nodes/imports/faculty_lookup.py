@@ -86,4 +86,4 @@ def _similarity(name: str, other: str) -> float:
 
 
 def _normalize(faculty: str) -> str:
-    return _PREFIX.sub("", spelling(faculty))
+    return _PREFIX.sub("", spelling(clean_text(faculty)))

@@ -37,7 +37,7 @@ from nodes.imports.request_table import find_request_table
 from nodes.imports.result_columns import TITLES, split_result_columns, with_preferred_rooms
 from nodes.imports.roomless_rows import rows_that_need_rooms
 from nodes.imports.row_dates import RowDates
-from nodes.imports.schedule_columns import find_ignored_times
+from nodes.imports.schedule_columns import unused_times
 from nodes.imports.section_dates import RowSchedule, with_exact_dates
 from nodes.imports.sections import ImportedSection, SkippedRow, read_sections
 from nodes.imports.table_detection import DetectedTable
@@ -178,8 +178,7 @@ def _parse_sections(
     first_day, calendar = options.first_day, options.details.calendar
     weeks_parser = RowWeeksParser(table, first_day, calendar)
     row_parser.notes.extend(times_parser.remarks())
-    if times_parser.lacks_ends and (ignored_times := find_ignored_times(table)):
-        row_parser.notes.add("unused_times", *ignored_times)
+    row_parser.notes.extend(unused_times(table, lacks_ends=times_parser.lacks_ends))
     rooms_of = builder.named_rooms if options.by_room else None
 
     def read(rows: Sequence[Row], parser: RequestRowParser) -> tuple[Sequence[ImportedSection], Sequence[SkippedRow]]:

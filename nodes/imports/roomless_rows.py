@@ -89,7 +89,7 @@ class _RoomlessClues:
 
     def reason(self, row: Row) -> Diagnostic | None:
         """Return why a row needs no room, or None if it needs one."""
-        texts = {index: _words(cell_at(row, index)) for index in self._descriptions}
+        texts = {index: _words(_without_remark(cell_at(row, index))) for index in self._descriptions}
         for index in self._flags:  # a column titled `Cancelled` or `Online`
             if _words(cell_at(row, index)) in _YES:
                 texts[index] = _words(self._table.columns[index].title)
@@ -110,11 +110,17 @@ class _RoomlessClues:
         cell = cell_at(row, index)
         if self._room_finder.rooms_in(cell):
             return True
-        words = _words(cell)
+        words = _words(_without_remark(cell))
         if means_no(cell) or _IS_ONLINE.fullmatch(words) or _IS_UNDECIDED.fullmatch(words):
             return False
         # A location such as `Main Campus` holds many rooms.
         return any(map(str.isdigit, cell)) or not is_place_title(self._table.columns[index].title)
+
+
+def _without_remark(cell: str) -> str:
+    """Return `Remote` for `Remote - available all day`. A shorter remark may be the name of a room."""
+    text, _, remark = cell.partition(" - ")
+    return text if len(remark.split()) > 2 else cell
 
 
 @lru_cache(maxsize=4_096)

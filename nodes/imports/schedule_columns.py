@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import islice
 from typing import Final
@@ -20,6 +20,7 @@ from nodes.imports.request_rows import (
     CLASSROOMS,
     DATES,
     DEPARTMENT,
+    DURATION,
     EXAM_WORDS,
     GROUP,
     PROGRAM,
@@ -209,6 +210,20 @@ def _is_number(cell: str) -> bool:
 def _is_count(cell: str) -> bool:
     number = whole_number(cell)
     return number is not None and number <= _ROOM_COUNT_MAX
+
+
+def unused_times(table: DetectedTable, *, lacks_ends: bool) -> Iterator[Diagnostic]:
+    """Yield a warning for each ignored column that may hold the missing ends, or further meetings."""
+    for index in table.unused_indexes():
+        words, cells = words_in(table.columns[index].title), _sample(table, index)
+        names_times = any(field_for_title(word, SECTIONS) in (HOURS, FROM, UNTIL, *WEEKDAYS) for word in words)
+        counts_hours = 2 * sum(map(_is_number, cells)) > len(cells)  # credits, of which some are ranges
+        if not names_times or counts_hours or not word_set(EXAM_WORDS).isdisjoint(words):
+            continue
+        if times := [cell for cell in cells if mostly_times([cell])]:
+            yield Diagnostic("unused_times", (table.title(index), times[0]))
+    if lacks_ends and not table.extra_indexes(DURATION) and (ignored_times := find_ignored_times(table)):
+        yield Diagnostic("unused_times", ignored_times)
 
 
 def find_ignored_times(table: DetectedTable) -> tuple[str, str] | None:

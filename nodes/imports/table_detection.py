@@ -481,6 +481,10 @@ def _read_table(table: Table, vocabulary: ColumnVocabulary, column_names: str | 
     if all(column.field != vocabulary.key for column in columns):
         titles = shortened(", ".join(column.title for column in columns if column.title))
         raise InvalidImportFile(Diagnostic("no_column", (vocabulary.key, titles)), column_list(columns))
+    if header is not None and table.sheet is None:
+        width = max(len(columns), len(table.rows[header.row_index].cells))
+        if lines := tuple(row.line for row in rows if any(map(str.strip, row.cells[width:]))):
+            notes.append(Diagnostic("extra_cells", (), lines))
     rows = with_normalized_numbers(rows, columns)
     titled = columns if header is None or column_names is not None else header.columns
     return DetectedTable(columns, rows, [*notes, *_ambiguous_key_notes(titled, columns, vocabulary.key)])

@@ -285,3 +285,15 @@ def test_rows_keep_their_rooms_and_exceptions_through_successive_lists(api, writ
     classes = [api.get("/day", term=writer.term, date=day, room=replaced["rooms"][0])["classes"] for day in days]
     assert list(map(len, classes)) == [1, 0], "the cancellation follows its meeting to Tuesday"
     api.run("audit", "check")
+
+
+def test_row_that_passes_to_another_faculty_keeps_its_room_and_cancellation(api, writer):
+    art = {"id": 50123, "faculty": 1, "program": "Art", "seats": 20, "hours": "Mo 8-10"}
+    law = art | {"id": 50124, "program": "Law", "hours": "Tu 8-10"}
+    first = writer.send_list([art, law], "?whole_term=true")["sections"][0]
+    writer.call("DELETE", f"/faculties/1/requests/{first['transaction_id']}?on=2026-09-14&reason=ill")
+    moved = writer.send_list([art | {"faculty": 2}, law], "?whole_term=true")["sections"][0]
+    assert (moved["status"], moved["rooms"], moved["meetings"]) == ("ACCEPTED", first["rooms"], [])
+    days = [api.get("/day", term=writer.term, date=day)["classes"] for day in ("2026-09-07", "2026-09-14")]
+    assert [[row["faculty_id"] for row in classes] for classes in days] == [[2], []]
+    api.run("audit", "check")

@@ -21,11 +21,11 @@ from tests.unit.rooms.planning.registrar import OPERATOR, Registrar
 FIRST_DAY, EXAM_WEEK = date(2026, 8, 31), 16
 DAYS = ("MO", "TU", "WE")
 SECTIONS = [f"{course} {group}" for course in ("Art", "Law", "Bio") for group in "AB"]
-HEADER = "CRN,Course,Section,Students,Hours,Weeks,Title,Needs,Classrooms,Room\n"
+HEADER = "CRN,Course,Section,Students,Hours,Weeks,Title,Needs,Classrooms,Room,Faculty\n"
 SERIES_WEEKS = ((1, 16), (1, 7), (5, 12), (9, 16))
 OPERATIONS = {
     "rename", "shorten", "add feature", "change room", "replace", "carry exception", "cancel", "reschedule",
-    "place by hand", "undo",
+    "change faculty", "place by hand", "undo",
 }  # fmt: skip
 
 
@@ -42,6 +42,7 @@ class Row(NamedTuple):
     suffix: str
     classrooms: int
     room: str
+    faculty_id: int
 
     def name(self, section):
         return section.replace(" ", f"{self.suffix} ")
@@ -53,7 +54,7 @@ class Row(NamedTuple):
     def line(self, name):
         weeks = "" if self.weeks == (1, 16) else "-".join(map(str, self.weeks))
         cells = crn_of(name), *self.name(name).split(), self.seats, self.hours, weeks, self.title, self.needs
-        return ",".join(map(str, (*cells, self.classrooms, self.room)))
+        return ",".join(map(str, (*cells, self.classrooms, self.room, self.faculty_id)))
 
     def meetings(self, today):
         first, last = self.weeks
@@ -85,6 +86,7 @@ class Story:
             "suffix": ("", "s", "ology"),
             "classrooms": (1, 1, 2),
             "room": ("", "computers", "plain", "large"),
+            "faculty_id": (1, 1, 2),
         }
         return self.random.choice(choices[field])
 
@@ -107,8 +109,9 @@ class Story:
         for name, row in self.rows.items():
             transaction_id = (self.sent.get(name) or (None, None))[1]
             if self.corrected.get(transaction_id, set()) & {"cancel", "reschedule"} and self.random.random() < 0.6:
-                field = self.random.choice(("classrooms", "classrooms", "needs", "room"))
+                field = self.random.choice(("classrooms", "classrooms", "needs", "room", "faculty_id"))
                 values = {"classrooms": 3 - row.classrooms, "needs": "pc", "room": self.value("room", name)}
+                values["faculty_id"] = 3 - row.faculty_id
                 self.rows[name] = row._replace(**{field: values[field]})
         self.rows = dict(self.random.sample(sorted(self.rows.items()), len(self.rows)))
 
@@ -149,7 +152,8 @@ class Story:
         row = self.row(section.name)
         field = self.random.choice(("seats", "slot", "title", "cancel", "cancel", "reschedule", "release"))
         if field == "release":
-            self.registrar.driver.do(Release(section.transaction_id, 1, OPERATOR, "by hand", str(self.today)))
+            release = Release(section.transaction_id, section.faculty_id, OPERATOR, "by hand", str(self.today))
+            self.registrar.driver.do(release)
             return
         is_exception = field in ("cancel", "reschedule")
         days = [str(day) for day, _ in sorted(self.meetings(section))] if is_exception else []
@@ -158,7 +162,7 @@ class Story:
             "seats": {"seats": row.seats}, "slot": {"hours": hours_of([row.hours])}, "cancel": {"cancels": True},
             "title": {"details": (("title", row.title),)}, "reschedule": {"dates": ((day, 18 * 60, 20 * 60),)},
         }  # fmt: skip
-        amendments = (Amendment(1, section.transaction_id, **values[field]),)
+        amendments = (Amendment(section.faculty_id, section.transaction_id, **values[field]),)
         command = CorrectPlacements(
             f"hand-{self.registrar.seq}", TERM, OPERATOR, "by hand", amendments=amendments, since=str(self.today),
             first=day, last=day,
@@ -196,7 +200,8 @@ class Story:
         reported |= {booking.transaction_id for row in preview.rows if row.conflict for booking in row.former}
         reported |= {booking.transaction_id for booking in preview.unlisted}
         for transaction_id, section in after.items():
-            assert transaction_id in reported | self.hand_ids or not self.meetings(section), "a stale booking is hidden"
+            if self.meetings(section) and any(row.faculty_id == section.faculty_id for row in self.rows.values()):
+                assert transaction_id in reported | self.hand_ids, "a stale booking is hidden"
         if self.is_activated and registrar.seq > first_seq and self.random.random() < 0.25:
             self.undo(before)
         # A change that found no room may find one that the same import freed.
@@ -232,6 +237,7 @@ class Story:
         self.done["shorten"] += old.fit.weeks.bit_count() > 3 >= new.fit.weeks.bit_count() > 0
         self.done["add feature"] += "needs" in changes and bool(new.fit.needs)
         self.done["change room"] += "room" in changes and changes["room"].after[0] in result.rooms
+        self.done["change faculty"] += "faculty" in changes
         self.done["replace"] += bool(previewed.replaced)
         self.done["carry exception"] += bool(previewed.exceptions)
 
@@ -247,7 +253,7 @@ class Story:
             corrected.update(*(self.corrected.get(old_id, ()) for old_id in before.keys() - after.keys()))
         assert section.fit.seats == row.seats or "seats" in corrected
         assert section.fit.title == row.title or "title" in corrected or transaction_id in self.hand_ids
-        assert section.name == row.name(name)
+        assert (section.name, section.faculty_id) == (row.name(name), row.faculty_id)
         if self.is_activated and transaction_id not in self.hand_ids:
             assert section.fit.needs == tuple(row.needs.split()) or "needs" in corrected
         if not corrected & {"slot", "cancel", "reschedule"}:

@@ -44,7 +44,9 @@ SENTENCES: Final[Mapping[str, str]] = {
     "long_meeting": "a meeting lasts more than eight hours: check its times",
     "other_weekday": "the date falls on another day of the week: the named day is used, in the week of that date",
     "unused_dates": "column {0} has dates that are not used: they do not limit when rooms are booked",
-    "unused_times": "column {0} has times ({1}) that are not used, although the end is missing",
+    "unused_times": "column {0} has times ({1}) that are not used",
+    "extra_cells": "more cells than the header, so values may be in the wrong columns: put quotes around text that "
+                   "contains the separator",
     "weekly_row": "no date, unlike other rows: booked for every week",
     "parallel_rows": "overlaps another row of its section, which therefore gets two rooms at once",
     "term_part": "column {0} seems to name a part of the term ({1}), but every week is booked: add a column with "
@@ -151,7 +153,7 @@ WARNINGS: Final = frozenset((
     "similar_sheets", "merged_courses", "hidden", "hidden_rooms", "no_known_faculty", "no_times", "early_meeting",
     "long_meeting", "dates", "other_weekday", "widened_dates", "unused_enrollment", "larger_unused",
     "unread_enrollment", "unused_dates", "weekly_row", "many_dates", "offset_ignored", "unused_times",
-    "parallel_rows", "term_part",
+    "parallel_rows", "term_part", "extra_cells",
 ))  # fmt: skip
 """The notes that are shown above a preview, because they often mean that the file was not read as intended."""
 

@@ -171,8 +171,8 @@ class BulkSubmission:
         self.previewed_results = {row.wish.transaction_id: row.result for row in preview.rows}
         self._moves, self._moves_id = preview.moves, str(uuid4())
         self._originals = {row.wish.transaction_id: row.original for row in preview.rows if row.original}
-        amendments = [NO_CORRECTION._replace(amendments=tuple(batch)) for batch in preview.amendments]
-        self._amendments = _with_ids([*amendments, *preview.room_changes])
+        self._amendments = _with_ids(NO_CORRECTION._replace(amendments=tuple(batch)) for batch in preview.amendments)
+        self._room_changes = _with_ids(preview.room_changes)
         self._exceptions = {index: _with_ids(rows[index].exceptions) for index, _ in preview.replacements}
         self._replacements = deque(preview.replacements)
 
@@ -249,7 +249,8 @@ class BulkSubmission:
         self._unanswered_count, self.is_halted, self.moves_refused = 0, False, None
         self.mismatches.clear()
         self._require_keys()
-        if not (self._withdraw() and self._amend(self._amendments) and self._replace_allocations(stops_on_signals)):
+        is_replaced = self._withdraw() and self._amend(self._amendments) and self._replace_allocations(stops_on_signals)
+        if not (is_replaced and self._amend(self._room_changes)):
             self.is_halted = True
             return
         is_stalled = False
@@ -318,8 +319,8 @@ class BulkSubmission:
         """Send corrections, removing each once it is applied. Return whether all were applied."""
         with context() as sockets:
             while corrections:
-                batch = corrections[0].amendments
-                principal = self._principal_for(batch[0].faculty_id)
+                batch, changes = corrections[0].amendments, corrections[0].changes
+                principal = self._principal_for((batch or changes)[0].faculty_id)
                 command = corrections[0]._replace(
                     term=self._target.term, actor=str(principal), reason=ROW_CHANGED, since=self._first_day
                 )
@@ -331,6 +332,8 @@ class BulkSubmission:
                 if isinstance(answer, TermChangeReply) and answer.receipt is not None:
                     self.amendment_seqs.append(answer.receipt.seq)
                 self.amended.update(amendment.transaction_id for amendment in batch)
+                for change in changes:  # a later step repeats the request, to fetch its new room
+                    self.results.pop(change.transaction_id, None)
         return True
 
     def _replace_allocations(self, stops_on_signals: bool) -> bool:

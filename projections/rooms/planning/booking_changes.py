@@ -20,7 +20,7 @@ from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.carried_exceptions import carrying_corrections
 from projections.rooms.planning.dry_run import DryRun
-from projections.rooms.planning.kept_rooms import change_rooms
+from projections.rooms.planning.kept_rooms import change_rooms, move_replacement
 from projections.rooms.planning.list_comparison import Conflict, RowComparison
 from projections.rooms.planning.preview_results import ListPreview, PreviewRow
 from projections.rooms.planning.row_changes import SECTIONS
@@ -44,8 +44,11 @@ class BookingChanges:
             for allocation in row.former
         }
         preview = preview._replace(amendments=self._amend(rows, comparisons, term, by_faculty))
-        preview = preview._replace(room_changes=self._change_rooms(rows, comparisons, term, by_faculty))
         preview = preview._replace(replacements=self._replace_allocations(rows, term, preview.first_day))
+        room_changes = self._change_rooms(rows, comparisons, term, by_faculty)
+        for index, _ in preview.replacements:
+            room_changes += move_replacement(dry_run, dry_run.term(term), rows[index], before[rows[index].replaced[0]])
+        preview = preview._replace(room_changes=room_changes)
         for index, row in enumerate(rows):
             if row.is_refused or not (row.is_amended or row.replaced):
                 continue

@@ -46,7 +46,7 @@ class DryRun:
     """
 
     def __init__(self, machine: RoomsMachine, seq: int, now_us: int, faculties: Mapping[int, str]) -> None:
-        self._machine, self._seq, self._now_us, self._faculties = machine, seq, now_us, faculties
+        self._machine, self._seq, self._now_us, self.faculties = machine, seq, now_us, faculties
         self._program_ids: dict[tuple[int, str], int] = {}
         self._next_program_id, self.since = ID_MAX, ""
         self.moved: set[tuple[int, str]] = set()
@@ -65,7 +65,7 @@ class DryRun:
     def copy(self) -> DryRun:
         machine = self._machine.fresh()
         machine.restore(self._machine.to_plain())
-        return DryRun(machine, self._seq, self._now_us, self._faculties)
+        return DryRun(machine, self._seq, self._now_us, self.faculties)
 
     def term(self, term_name: str) -> Term:
         """Return an open term, or an empty one with the rooms and dates that its first request would give it."""
@@ -96,7 +96,7 @@ class DryRun:
         reserve = Reserve(
             transaction_id=request.transaction_id,
             faculty_id=request.faculty_id,
-            faculty=self._faculties[request.faculty_id],
+            faculty=self.faculties[request.faculty_id],
             program_id=self.program_id(request.faculty_id, request.program),
             program=request.program,
             term=term,

@@ -8,12 +8,16 @@ from typing import NamedTuple
 from projections.rooms.commands import Amendment, Change, CorrectPlacements, Result
 from projections.rooms.decisions.scratch_occupancy import FreeRooms
 from projections.rooms.domain.date_scope import date_scope
+from projections.rooms.domain.effects import Booking
+from projections.rooms.domain.periods import ALWAYS
 from projections.rooms.domain.requirements import ANY
 from projections.rooms.domain.transaction_ids import request_id_of
 from projections.rooms.planning.amendment_batches import RowAmendment, amend_in_batches
 from projections.rooms.planning.dry_run import NO_CORRECTION, DryRun
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.list_comparison import RowComparison
+from projections.rooms.planning.preview_results import PreviewRow
+from projections.rooms.planning.row_changes import FACULTY, ROOM, ROOMS, TIMES
 from projections.rooms.policies.planned import planned_room
 from projections.rooms.state.term import Term
 
@@ -68,6 +72,26 @@ def change_rooms(dry_run: DryRun, term: Term, comparisons: Mapping[int, RowCompa
     result = amend_in_batches(list(rows.values()), apply)
     refused += [index for index, row in rows.items() if row.amendment in result.refused]
     return RoomChanges([correction(batch) for batch in result.batches], refused)
+
+
+def move_replacement(dry_run: DryRun, term: Term, row: PreviewRow, old: Booking) -> tuple[CorrectPlacements, ...]:
+    """Move a new booking to the room that it should keep, which the booking that it replaced may have occupied.
+
+    If only its faculty requires the new booking, each meeting returns to its former room. Return the corrections.
+    """
+    request, fields = row.wish, {change.field for change in row.changes}
+    if sum(request.room_counts) != 1 or not fields:
+        return ()
+    targets = {request.room: ALWAYS} if request.keeps_room else {}
+    if FACULTY in fields and fields.isdisjoint((ROOM, ROOMS, TIMES)):
+        targets = {room.id: times for room, times in old.rooms_during(ALWAYS).items()}
+    new, corrections = dry_run.booking(*request.key), []
+    for target, times in targets.items():
+        for room, common_times in new.rooms_during(times).items():
+            if room.id != target and is_suitable(target, request._replace(fit=new.requirements), term):
+                change = Change(*request.key, room.id, target)
+                corrections.append(NO_CORRECTION._replace(changes=(change,), at=common_times.periods()))
+    return tuple(correction for correction in corrections if dry_run.apply(term.name, correction) is None)
 
 
 def _find_blocked(dry_run: DryRun, term: Term, changes: Mapping[int, Sequence[Change]]) -> set[int]:

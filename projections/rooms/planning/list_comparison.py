@@ -20,6 +20,7 @@ from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.row_changes import (
     DATES,
     DETAILS,
+    FACULTY,
     HOURS,
     LIST,
     NEEDS,
@@ -58,7 +59,9 @@ class Conflict(StrEnum):
     AMBIGUOUS = "ambiguous"
     """Several bookings or rows of a section could belong together."""
     FORBIDDEN = "forbidden"
-    """The booking is a cross-listed class of a faculty for which the sender may not act."""
+    """The booking belongs to a faculty for which the sender may not act."""
+    OTHER_FACULTY = "other_faculty"
+    """A faculty that has no rows in this list has imported the same section, and may still list it."""
     ROOM_UNAVAILABLE = "room_unavailable"
     """The row names a new room that is taken or does not suit it."""
     TERM_OVER = "term_over"
@@ -276,6 +279,8 @@ class ListComparison:
                 else self._unchanged(row, booking)
             )
         changes = list(merger.describe(row, booking, pending, conflicts))
+        if FACULTY in fields and booking.request.faculty_id not in self._pairing.faculty_ids and not self._adopts(row):
+            return self._conflict(row, Conflict.OTHER_FACULTY, [booking], changes)
         has_new_times = HOURS in pending or DATES in pending
         if has_new_times and not self._adopts(row) and self._overlapping_hand_bookings(row):
             return self._conflict(row, Conflict.HAND_BOOKING, [booking], changes)
@@ -411,7 +416,7 @@ class ListComparison:
         return comparison
 
     def _permitted(self, row: ListRow, comparison: RowComparison) -> RowComparison:
-        """Report a change to another faculty's cross-listed class for its row, if the sender may not make it."""
+        """Report a change to another faculty's booking for its row, if the sender may not make it."""
         allowed = self._context.faculty_ids
         if (
             not comparison.former

@@ -119,11 +119,11 @@ class ListPreview(NamedTuple):
     """The previewed result of a whole import, and the steps that produce it.
 
     `rows` is in file order; the other sequences of numbers are indexes into it. Send the import in these steps, each
-    after the previous one has finished: `withdrawn`, `amendments`, `room_changes`, `replacements`, `first`, `moves`,
+    after the previous one has finished: `withdrawn`, `amendments`, `replacements`, `room_changes`, `first`, `moves`,
     `planned`, `last`.
 
     amendments: The amendments of each correction.
-    room_changes: The corrections that move bookings to the new rooms that their rows name.
+    room_changes: The corrections that move bookings to the rooms that their rows name, or back to their own.
     replacements: The changed rows to request one by one, each with the allocations to release once it has its rooms.
     first: The other requests that are not part of `plan`; without a plan, all of them.
     planned: The sections with a planned room, and the requests that were sent before.

@@ -19,6 +19,7 @@ from projections.rooms.planning.import_options import ImportOptions
 from projections.rooms.planning.imported_request import ImportedRequest
 from projections.rooms.planning.list_comparison import RowComparison
 from projections.rooms.planning.preview_results import PreviewRow, UnpairedBooking
+from projections.rooms.planning.row_changes import FACULTY, FieldChange
 from projections.rooms.planning.row_dates import without_past
 from projections.rooms.planning.term_bookings import ImportHistory, SupersededAllocation, TermBooking
 from projections.rooms.policies.best_fit import index_of
@@ -40,6 +41,8 @@ class RowPreparer:
         self.retried: dict[int, PreviewRow] = {}
 
     def prepare(self, index: int, comparison: RowComparison) -> PreviewRow:
+        if comparison.changes:
+            comparison = comparison._replace(changes=list(map(self._with_faculty_names, comparison.changes)))
         request, booking = comparison.request, comparison.booking
         if booking is not None:
             return self._served_by(comparison, booking)
@@ -59,6 +62,12 @@ class RowPreparer:
             if not self._retries(index, stored_row):
                 return stored_row
         return self._as_new_request(row)
+
+    def _with_faculty_names(self, change: FieldChange) -> FieldChange:
+        if change.field != FACULTY:
+            return change
+        names = self._dry_run.faculties
+        return change._replace(before=names.get(change.before, change.before), after=names[change.after])
 
     def unpaired(self, booking: TermBooking) -> UnpairedBooking:
         request, rooms = booking.request, booking.rooms(self._term, self._options.since)

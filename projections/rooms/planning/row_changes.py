@@ -20,6 +20,7 @@ from projections.rooms.policies.best_fit import suited
 from projections.rooms.state.term import Term
 
 SEATS, HOURS, DATES, ROOMS, NEEDS = "seats", "hours", "dates", "rooms", "needs"
+FACULTY: Final = "faculty"
 ROOM: Final = "room"
 """The room that a row names. `ROOMS` is its numbers of classrooms and labs."""
 
@@ -81,6 +82,8 @@ class RowMerger:
         fields = self._differing_fields(row, booking, booking.origin)
         if row.names[0] != booking.names[0]:
             fields.append(SECTIONS)
+        if row.request.faculty_id != booking.request.faculty_id:
+            fields.append(FACULTY)
         if row.origin.room and booking.origin.room not in ("", row.origin.room):
             fields.append(ROOM)
         if fields and booking.is_imported and not booking.has_origin:
@@ -163,14 +166,14 @@ class RowMerger:
             differing.append(SECTIONS)
         if ROOM in fields and row.origin.room and self._rooms(booking) != (row.origin.room,):
             differing.append(ROOM)
-        return [field for field in fields if field in differing]
+        return [field for field in fields if field in differing or field == FACULTY]
 
     def _rooms(self, booking: TermBooking) -> tuple[str, ...]:
         return booking.rooms(self._term, self._since)
 
     def needs_new_request(self, row: ListRow, booking: TermBooking, fields: Sequence[str]) -> bool:
         """Return whether no amendment can make a change, which needs a new request instead."""
-        if ROOMS in fields or (SECTIONS in fields and not self._is_activated):
+        if ROOMS in fields or FACULTY in fields or (SECTIONS in fields and not self._is_activated):
             return True
         if self._is_activated or set(self._merged_needs(row, booking, fields)) <= set(booking.outcome.fit.needs):
             return False
@@ -263,6 +266,8 @@ class RowMerger:
         requirements, current = row.request.fit or ANY, booking.outcome.fit
         if SECTIONS in fields:
             yield FieldChange(SECTIONS, (booking.displayed_name, *booking.names[1:]), row.names, SECTIONS in conflicts)
+        if FACULTY in fields:
+            yield FieldChange(FACULTY, booking.request.faculty_id, row.request.faculty_id)
         if SEATS in fields:
             yield FieldChange(SEATS, current.seats, requirements.seats, SEATS in conflicts)
         if HOURS in fields or DATES in fields:

@@ -50,6 +50,11 @@ class RowIds:
         is_row_number = number is not None and len(row_id) < 16 and int(number.group()) <= self._row_number_max
         return bool(row_id) and not is_row_number and not self._have_shifted
 
+    def differ(self, row: Listed, booking: Listed) -> bool:
+        """Return whether their ids prove that a row and a booking are different sections."""
+        row_id, old_id = row.origin.row_id, booking.origin.row_id
+        return row_id != old_id and self.is_stable(row_id) and self.is_stable(old_id)
+
 
 def is_renamed(row: Listed, booking: Listed, *, has_stable_id: bool) -> bool:
     """Return whether anything besides their common id shows that a row is a booking's section under a new name."""

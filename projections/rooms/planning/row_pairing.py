@@ -73,6 +73,7 @@ class RowPairing:
     ) -> None:  # fmt: skip
         self._rows, self._bookings, self._list_name = rows, bookings, list_name
         self._is_unchanged, self._has_values, self._may_change = is_unchanged, has_values, may_change
+        self.faculty_ids = {row.request.faculty_id for row in rows}
         self.paired: set[TermBooking] = set()
 
     def run(self) -> None:
@@ -99,6 +100,7 @@ class RowPairing:
         for bookings in (active, ended):
             self._pair_by_id(bookings, ids, includes_row_numbers=True)
             self._pair_by_other_names(bookings, ids)
+            self._pair_across_faculties(bookings, ids)
         self._pair_regrouped(own)
         self._mark_reused_ids(active, ids)
 
@@ -216,9 +218,7 @@ class RowPairing:
         """Pair rows with a booking's displayed or first name, or with its course code, section and times."""
 
         def test(row: ListRow, booking: TermBooking) -> bool:
-            row_id, old_id = row.origin.row_id, booking.origin.row_id
-            has_other_id = row_id != old_id and ids.is_stable(row_id) and ids.is_stable(old_id)
-            return row.names != booking.names and _is_same_activity(row, booking) and not has_other_id
+            return row.names != booking.names and _is_same_activity(row, booking) and not ids.differ(row, booking)
 
         def displayed_name_key(item: _Item) -> Hashable:
             return item.request.faculty_id, item.names[0] if isinstance(item, ListRow) else item.displayed_name
@@ -230,6 +230,22 @@ class RowPairing:
         self._pair_matching(bookings, displayed_name_key, test)
         self._pair_matching(bookings, lambda item: (item.request.faculty_id, item.request.names[0]), test)
         self._pair_matching([booking for booking in bookings if booking.has_origin], code_key, test)
+
+    def _pair_across_faculties(self, bookings: Sequence[TermBooking], ids: RowIds) -> None:
+        """Pair the rows that have passed to another faculty."""
+
+        def test(row: ListRow, booking: TermBooking) -> bool:
+            is_other_faculty = row.request.faculty_id != booking.request.faculty_id
+            return is_other_faculty and _is_same_activity(row, booking) and not ids.differ(row, booking)
+
+        def id_key(item: _Item) -> Hashable:
+            return (item.names, item.origin.row_id) if ids.is_stable(item.origin.row_id) else None
+
+        # Faculties may have courses of the same name, so times suffice only if the row has left its faculty's rows.
+        listed = [booking for booking in bookings if booking.request.faculty_id in self.faculty_ids]
+        self._pair_matching([booking for booking in bookings if booking.is_active], id_key, test)
+        self._pair_matching(listed, id_key, test)
+        self._pair_matching(listed, lambda item: (item.names, item.origin.times), test)
 
     def _replace(self, rows: Iterable[ListRow], booking: TermBooking) -> None:
         self.paired.add(booking)

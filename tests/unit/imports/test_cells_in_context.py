@@ -184,3 +184,25 @@ def test_ditto_mark_makes_its_row_unclear(cells):
     text = f"Subject;Course;Section;Hours\nEE;Fields;01;Tu 10-12\n{cells};Th 10-12\n"
     imported = read_requests(text.encode(), "2030-2", {1: "Engineering"}, faculty_id=1)
     assert hours_or_errors(imported) == ["TU 10:00-12:00", "ditto"]
+
+
+def read_list(text):
+    return read_requests(text.encode(), "2030-2", {1: "Science"}, faculty_id=1)
+
+
+def test_row_with_an_unquoted_separator_gets_a_warning():
+    imported = read_list("Hours,Course,Section\nMo 8-10,Art, Law and Society,01\nTu 8-10,Art,01,\n")
+    assert [(note.code, note.lines) for note in imported.notes] == [("extra_cells", (2,))]
+
+
+@pytest.mark.parametrize(
+    ("title", "cells", "expected"),
+    [
+        ("Hours north campus", ("", "Tu 14-16", ""), [("unused_times", "Hours north campus", "Tu 14-16")]),
+        ("Credit hours", ("3", "1-3", "4"), []),
+        ("Exam time", ("9:00-11:00",) * 3, []),
+    ],
+)
+def test_ignored_column_of_further_meetings_gets_a_warning(title, cells, expected):
+    rows = "".join(f"Art,{section},Mo 8-10,{cell}\n" for section, cell in zip("ABC", cells, strict=True))
+    assert warnings(read_list(f"Course,Section,Hours,{title}\n{rows}")) == expected

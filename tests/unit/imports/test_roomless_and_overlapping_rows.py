@@ -37,6 +37,7 @@ def notes(imported):
         ("Room,Cancelled?", "A-2,yes", "cancelled"),
         ("Room,Status", "ONLINE,Active", "online"),
         ("Location,Status", "Remote (Zoom),", "online"),
+        ("Room,Status", "Remote - open all day,", "online"),
         ("Bldg,Room", "WEB,TBA", "online"),
         ("Sala,Modalidad", ",En línea", "online"),
         ("Location,Instruction Mode", "Main Campus,Fully Online", "online"),

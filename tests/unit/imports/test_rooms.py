@@ -328,8 +328,12 @@ def test_non_teaching_room_types_are_left_out(type_name: str) -> None:
     assert not any(note.code == "near_type" for note in result.notes)
 
 
-def test_room_id_with_an_invisible_character_is_an_error() -> None:
-    [problem] = read("aula,equipo\nA,\nB\u2800,\n").problems
+def test_room_id_loses_its_invisible_characters() -> None:
+    assert [room.id for room in read("aula,equipo\nA,\nB\u2800,\n").rooms] == ["A", "B"]
+
+
+def test_room_id_that_is_too_long_is_an_error() -> None:
+    [problem] = read(f"aula,equipo\nA,\n{'B' * 201},\n").problems
     assert str(problem).startswith("line 3: id must be 1 to 200 printable")
 
 

@@ -35,7 +35,10 @@ class ChangedValue(msgspec.Struct):
 
     field: Annotated[
         str,
-        Meta(description="`seats`, `times`, `rooms`, `room`, `needs`, `sections` (names), `list` or `details.NAME`."),
+        Meta(
+            description="`seats`, `times`, `rooms`, `room`, `needs`, `sections` (names), `faculty`, `list` or "
+            "`details.NAME`."
+        ),
     ]
     before: str
     after: str

@@ -24,7 +24,8 @@ def new_cluster(directory, **options):
     ({"College of Arts": 2, "College of Law": 1}, ["College of Arts", "College of Law"], {}),
     ({"Campus A": 2, "Campus B": 1, "Zone10": 1, "Zone11": 1}, ["Campus A", "Campus B", "Zone10", "Zone11"], {}),
     ({"Ciencias Sociales": 1}, ["Ciencias Sociales"], {}),
-    ({"": 1, "99": 1, "--": 1, "a\u202eb": 1, "x" * 201: 1}, [], {}),
+    ({"": 1, "99": 1, "--": 1, "x" * 201: 1}, [], {}),
+    ({"Arts\ufe0f": 2, "Arts": 1, "CAS\ufe0f": 1}, ["Arts"], {}),
 ])  # fmt: skip
 def test_unknown_names_are_split_into_new_faculties_and_typos(unknown, new, typos):
     assert FacultyResolver({1: "Ingeniería", 2: "Ciencias", 3: "CAS"}).split_unknown(unknown) == (new, typos)

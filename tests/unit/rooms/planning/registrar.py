@@ -107,8 +107,9 @@ class Registrar:
         [row] = history.rows_with(transaction_id)
         requirements = history.wish_of(row).fit._replace(origin=(), since=since, **values)
         request = ProgramRequest(history.program_of(row), classrooms, 0, TERM, fit=requirements)
-        requirements = retry_of_row(history, history.decided[row], 1, request).fit
-        return self._reserve(f"by hand {self.seq}", (0, "", 1, request.program, classrooms, 0), requirements)
+        faculty_id = history.asker_of(row).faculty_id
+        requirements = retry_of_row(history, history.decided[row], faculty_id, request).fit
+        return self._reserve(f"by hand {self.seq}", (0, "", faculty_id, request.program, classrooms, 0), requirements)
 
     def _send_steps(self, preview, releases):
         for transaction_id, faculty_id, *_, is_denied in preview.withdrawn:
@@ -119,8 +120,6 @@ class Registrar:
         names_before = self.names()
         for batch in preview.amendments:
             self.correct(ROW_CHANGED, amendments=tuple(batch), since=preview.since)
-        for correction in preview.room_changes:
-            self.apply(correction, preview.since)
         for index, released in preview.replacements:
             self.request(preview.rows[index], preview.since)
             for correction in preview.rows[index].exceptions:
@@ -129,6 +128,8 @@ class Registrar:
                 self.driver.do(
                     Release(old.transaction_id, old.faculty_id, OPERATOR, ROW_CHANGED, preview.since, "", True)
                 )
+        for correction in preview.room_changes:
+            self.apply(correction, preview.since)
         if changes := tuple(move.change for move in preview.moves):
             self.correct("list", changes=changes, since=preview.since)
         for index in (*preview.first, *preview.planned, *preview.last):

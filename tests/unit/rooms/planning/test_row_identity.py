@@ -14,6 +14,7 @@ IDS = "Id,Course,Section,Students,Hours,Weeks\n"
 LABS = "Course,Section,Students,Hours,Needs,Classrooms\n"
 ROOMS = "Course,Section,Students,Hours,Room\n"
 CLASSES = "Course,Section,Students,Hours,Taught with\n"
+FACULTIES = "Faculty,CRN,Course,Section,Students,Hours\n"
 ASKING = {"replaces": None}
 KEEPING = {"replaces": None, "keeps_rooms": True}
 TODAY, AFTER_TERM = "2026-10-05", "2026-12-21"
@@ -170,6 +171,50 @@ def test_move_that_a_replacement_cannot_keep_is_named(registrar):
     registrar.send("Art,A,20,Mo 8-10,,2", LABS, since=TODAY, **ASKING)
     text = " ".join(registrar.report.rows[0].meetings)
     assert "2026-10-19 8" in meetings(registrar) and "October 19" in text and "October 20" in text
+
+
+def rooms_of_meetings(registrar):
+    placements = (placement for section in registrar.sections() for placement in section.placements)
+    return sorted((meeting, room) for room, when in placements for meeting in when.occurrences())
+
+
+@pytest.mark.parametrize("crn", ["50123", ""])
+def test_row_that_passes_to_another_faculty_keeps_its_meetings_and_rooms(registrar, crn):
+    other_row = "\n1,,Law,A,20,Fr 8-10"
+    registrar.send(f"1,{crn},Art,A,20,Mo 8-10" + other_row, FACULTIES)
+    add_exceptions(registrar)
+    move = Change(1, registrar.report.rows[0].transaction_id, registrar.report.rows[0].rooms[0], "large")
+    registrar.correct("by hand", changes=(move,), first="2026-11-02", last="2026-11-02")
+    before = [pair for pair in rooms_of_meetings(registrar) if str(pair[0].day) >= TODAY]
+    registrar.send(f"2,{crn},Art,A,20,Mo 8-10" + other_row, FACULTIES, since=TODAY, **ASKING)
+    [change] = registrar.report.rows[0].changes
+    assert (change.field, change.before, change.after) == ("faculty", "Ingeniería", "Artes")
+    assert [pair for pair in rooms_of_meetings(registrar) if str(pair[0].day) >= TODAY] == before
+    registrar.send(f"2,{crn},Art,A,20,Mo 8-10" + other_row, FACULTIES, since=TODAY, **ASKING)
+    assert registrar.kinds() == ["unchanged"] * 2
+
+
+def test_list_takes_a_section_from_a_faculty_that_it_lacks_only_on_request(registrar):
+    registrar.send("1,50123,Art,A,20,Mo 8-10", FACULTIES)
+    row = "2,50123,Art,A,20,Mo 8-10"
+    assert registrar.preview(row, FACULTIES).rows[0].conflict == Conflict.OTHER_FACULTY
+    assert registrar.preview(row, FACULTIES, adopts=True, faculty_ids=[2]).rows[0].conflict == Conflict.FORBIDDEN
+    registrar.send(row, FACULTIES, adopts=True)
+    assert [section.faculty_id for section in registrar.sections()] == [2]
+
+
+def test_faculties_may_each_have_a_course_of_the_same_name(registrar):
+    registrar.send("1,1,Art,A,20,Mo 8-10", FACULTIES)
+    registrar.send("2,1,Art,A,20,Mo 8-10", FACULTIES, adopts=True)
+    assert (registrar.kinds(), len(registrar.sections())) == (["new"], 2)
+
+
+def test_replacement_gets_the_named_room_that_its_predecessor_had(registrar):
+    header = "Course,Section,Students,Hours,Room,Classrooms\n"
+    registrar.send("Art,A,20,Mo 8-10,,2", header, **KEEPING)
+    registrar.send("Art,A,20,Mo 8-10,plain,1", header, **KEEPING)
+    assert registrar.report.rows[0].former_rooms == ["computers", "plain"]
+    assert registrar.rooms() == ["Art A 20 MO 08 plain"]
 
 
 def test_sections_of_a_divided_class_each_keep_its_exceptions(registrar):
