@@ -41,7 +41,7 @@ def test_command_undoes_a_wrong_list_so_that_the_right_one_changes_nothing(api, 
     import_file(RIGHT_LIST)
     [algebra] = api.get("/requests", term=writer.term, program="Algebra")["requests"]
     writer.call("DELETE", f"/faculties/1/requests/{algebra['id']}?on=2026-09-14&reason=ill")
-    before = timetable(api, writer.term)
+    before, first_seq = timetable(api, writer.term), writer.last_seq()
     [import_id] = re.findall(r"undo-import (\S+)", import_file(WRONG_LIST, "--release-missing").stderr)
     imported, seq = timetable(api, writer.term), writer.last_seq()
     assert imported != before
@@ -56,7 +56,8 @@ def test_command_undoes_a_wrong_list_so_that_the_right_one_changes_nothing(api, 
     assert "may not change" in aulario("undo-import", "--yes", "--as", "faculty:2", "--dir", api.directory).stderr
     assert writer.last_seq() == seq
 
-    assert api.rows("undo-import", seq, "--yes") == preview
+    confirmations = [event["seq"] for event in writer.events_after(first_seq) if event["type"] == "Confirmed"]
+    assert api.rows("undo-import", confirmations[0], "--yes") == preview
     assert timetable(api, writer.term) == before
     seq = writer.last_seq()
     assert api.rows("undo-import", import_id, "--yes") == []

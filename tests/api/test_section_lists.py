@@ -294,6 +294,8 @@ def test_row_that_passes_to_another_faculty_keeps_its_room_and_cancellation(api,
     writer.call("DELETE", f"/faculties/1/requests/{first['transaction_id']}?on=2026-09-14&reason=ill")
     moved = writer.send_list([art | {"faculty": 2}, law], "?whole_term=true")["sections"][0]
     assert (moved["status"], moved["rooms"], moved["meetings"]) == ("ACCEPTED", first["rooms"], [])
-    days = [api.get("/day", term=writer.term, date=day)["classes"] for day in ("2026-09-07", "2026-09-14")]
-    assert [[row["faculty_id"] for row in classes] for classes in days] == [[2], []]
+    assert [change["field"] for change in moved["changes"]] == ["faculty"]
+    days = ("2026-09-07", "2026-09-14")
+    classes = [api.get("/day", term=writer.term, date=day, room=first["rooms"][0])["classes"] for day in days]
+    assert list(map(len, classes)) == [1, 0]
     api.run("audit", "check")

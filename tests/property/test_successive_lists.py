@@ -113,6 +113,9 @@ class Story:
                 values = {"classrooms": 3 - row.classrooms, "needs": "pc", "room": self.value("room", name)}
                 values["faculty_id"] = 3 - row.faculty_id
                 self.rows[name] = row._replace(**{field: values[field]})
+        # A list says nothing about a faculty that it lacks, so each faculty keeps one row.
+        for faculty_id, name in enumerate(("Art A", "Law A"), 1):
+            self.rows[name] = (self.rows.get(name) or self.row(name))._replace(faculty_id=faculty_id)
         self.rows = dict(self.random.sample(sorted(self.rows.items()), len(self.rows)))
 
     def changed(self, row, values):
@@ -200,8 +203,7 @@ class Story:
         reported |= {booking.transaction_id for row in preview.rows if row.conflict for booking in row.former}
         reported |= {booking.transaction_id for booking in preview.unlisted}
         for transaction_id, section in after.items():
-            if self.meetings(section) and any(row.faculty_id == section.faculty_id for row in self.rows.values()):
-                assert transaction_id in reported | self.hand_ids, "a stale booking is hidden"
+            assert transaction_id in reported | self.hand_ids or not self.meetings(section), "a stale booking is hidden"
         if self.is_activated and registrar.seq > first_seq and self.random.random() < 0.25:
             self.undo(before)
         # A change that found no room may find one that the same import freed.

@@ -235,11 +235,12 @@ def test_first_rows_are_shown_if_the_header_is_not_recognized(browse, check_look
     assert re.search("Sueco 1.*14:00.*25 estudiantes", page.texts("#new tbody tr")[0])
 
 
-def test_list_of_another_term_gets_a_warning_before_it_can_be_sent(site, browse, check_look):
+def test_list_of_another_term_gets_a_warning_before_it_can_be_sent(site, browse, check_look, tmp_path):
     def timetable(course):
         return "Asignatura;Horario\n" + "".join(f"{course} {number};Lu 8-10\n" for number in range(12))
 
-    site.run("term", "open", "ajena")
+    (tmp_path / "rooms.csv").write_text("Room,Capacity\n" + "".join(f"A-{number},30\n" for number in range(24)))
+    site.run("term", "open", "ajena", "--rooms", tmp_path / "rooms.csv", "--yes")
     page = browse("/pedir/lista")
     preview(page, timetable("Otoño"), term="ajena")
     assert page.count("#unrelated-list") == 0

@@ -50,6 +50,9 @@ class RowIds:
         is_row_number = number is not None and len(row_id) < 16 and int(number.group()) <= self._row_number_max
         return bool(row_id) and not is_row_number and not self._have_shifted
 
+    def stable_id(self, item: Listed) -> str | None:
+        return item.origin.row_id if self.is_stable(item.origin.row_id) else None
+
     def differ(self, row: Listed, booking: Listed) -> bool:
         """Return whether their ids prove that a row and a booking are different sections."""
         row_id, old_id = row.origin.row_id, booking.origin.row_id

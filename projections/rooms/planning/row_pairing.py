@@ -193,11 +193,11 @@ class RowPairing:
         """Pair rows that have a booking's id, but another name or a very different length."""
 
         def test(row: ListRow, booking: TermBooking) -> bool:
-            is_same_activity, is_stable = _is_same_activity(row, booking), ids.is_stable(row.origin.row_id)
-            if not is_same_activity and not is_resized(row, booking, has_same_id=True):
+            if not _may_be_same_activity(row, booking):
                 return False
             if row.names == booking.names:
-                return not is_same_activity
+                return not _is_same_activity(row, booking)
+            is_stable = ids.is_stable(row.origin.row_id)
             return (is_stable or includes_row_numbers) and is_renamed(row, booking, has_stable_id=is_stable)
 
         self._pair_matching(bookings, _row_id_key, test)
@@ -206,10 +206,11 @@ class RowPairing:
 
     def _mark_reused_ids(self, bookings: Sequence[TermBooking], ids: RowIds) -> None:
         """Leave it to a person if a row shares nothing with a booking but a stable id."""
-        for rows, candidates in self._groups(bookings, _row_id_key):
-            if len(rows) == len(candidates) == 1 and ids.is_stable(rows[0].origin.row_id):
+        listed = [booking for booking in bookings if booking.request.faculty_id in self.faculty_ids]
+        for rows, candidates in self._groups(listed, ids.stable_id):
+            if len(rows) == len(candidates) == 1:
                 row, booking = rows[0], candidates[0]
-                is_comparable = _is_same_activity(row, booking) and room_kind(row) == room_kind(booking)
+                is_comparable = _may_be_same_activity(row, booking) and room_kind(row) == room_kind(booking)
                 if is_comparable and self._may_change(row, booking):
                     self.paired.add(booking)
                     row.candidates = candidates
@@ -234,18 +235,19 @@ class RowPairing:
     def _pair_across_faculties(self, bookings: Sequence[TermBooking], ids: RowIds) -> None:
         """Pair the rows that have passed to another faculty."""
 
-        def test(row: ListRow, booking: TermBooking) -> bool:
-            is_other_faculty = row.request.faculty_id != booking.request.faculty_id
-            return is_other_faculty and _is_same_activity(row, booking) and not ids.differ(row, booking)
+        def is_same_section(row: ListRow, booking: TermBooking) -> bool:
+            if row.request.faculty_id == booking.request.faculty_id or not _may_be_same_activity(row, booking):
+                return False
+            if booking.request.faculty_id not in self.faculty_ids:  # its own list may still have the section
+                return booking.is_active and row.names == booking.names
+            return row.names == booking.names or is_renamed(row, booking, has_stable_id=True)
 
-        def id_key(item: _Item) -> Hashable:
-            return (item.names, item.origin.row_id) if ids.is_stable(item.origin.row_id) else None
+        def has_left_faculty(row: ListRow, booking: TermBooking) -> bool:
+            is_listed = booking.request.faculty_id in self.faculty_ids
+            return is_listed and is_same_section(row, booking) and not ids.differ(row, booking)
 
-        # Faculties may have courses of the same name, so times suffice only if the row has left its faculty's rows.
-        listed = [booking for booking in bookings if booking.request.faculty_id in self.faculty_ids]
-        self._pair_matching([booking for booking in bookings if booking.is_active], id_key, test)
-        self._pair_matching(listed, id_key, test)
-        self._pair_matching(listed, lambda item: (item.names, item.origin.times), test)
+        self._pair_matching(bookings, ids.stable_id, is_same_section)
+        self._pair_matching(bookings, lambda item: (item.names, item.origin.times), has_left_faculty)
 
     def _replace(self, rows: Iterable[ListRow], booking: TermBooking) -> None:
         self.paired.add(booking)
@@ -365,6 +367,11 @@ class _Successors:
 
 def _is_resized(row: ListRow, booking: TermBooking) -> bool:
     return not _is_same_activity(row, booking) and is_resized(row, booking, has_same_id=False)
+
+
+def _may_be_same_activity(row: ListRow, booking: TermBooking) -> bool:
+    """For a row with a booking's id, also accept a course that has become as short as an exam, or the reverse."""
+    return _is_same_activity(row, booking) or is_resized(row, booking, has_same_id=True)
 
 
 def _is_same_activity(row: ListRow, booking: TermBooking) -> bool:

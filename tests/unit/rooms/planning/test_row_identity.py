@@ -85,6 +85,11 @@ def test_row_that_keeps_only_its_registration_number_is_a_conflict(registrar):
     assert registrar.names() == {"Law B"}
 
 
+def test_shortened_row_that_keeps_only_its_registration_number_is_a_conflict(registrar):
+    registrar.send("50123,Hydrology,01,20,Mo 8-10,", IDS)
+    assert registrar.preview("50123,Water,01,20,Tu 8-10,1-2", IDS).rows[0].conflict == Conflict.AMBIGUOUS
+
+
 def test_large_row_numbers_are_recognized_when_they_shift(registrar):
     registrar.send("9001,Art,A,20,Mo 8-10,\n9002,Law,A,20,Mo 8-10,", IDS)
     registrar.send("9001,Law,A,21,Mo 8-10,\n9002,Bio,A,20,Mo 8-10,", IDS)
