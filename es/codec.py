@@ -163,6 +163,7 @@ class BatchBuilder:
         if self.bytes > ENTRIES_BYTES_MAX or len(entries) > BATCH_ENTRIES_MAX:
             size = self.bytes - bytes_before
             self.truncate(count)
+            # Events that would fit in an empty batch can be retried. Larger ones never can.
             if count and size <= ENTRIES_BYTES_MAX and len(stored_events) <= BATCH_ENTRIES_MAX:
                 raise BatchFull
             raise BatchTooLarge(
@@ -181,6 +182,7 @@ class BatchBuilder:
         """Encode the header and return the finished batch."""
         assert self.entries, "cannot seal an empty batch"
         header: bytes = _pack((FORMAT, self.epoch, self.first_seq, self.prev_hash, self.ts_us))
+        # The entries are already encoded. Replace the header's array marker, for five fields, with one for six.
         data = b"".join((_SIX_FIELD_ARRAY_HEADER, header[1:], _array_header(len(self.entries)), *self._packed))
         return _make_batch(self.epoch, self.first_seq, self.prev_hash, self.ts_us, tuple(self.entries), data)
 
@@ -223,7 +225,7 @@ def _to_plain(value: Any, depth: int = 0) -> Any:
     if type(value) in _SCALARS:
         return value
     if isinstance(value, int | str | bytes | bytearray | memoryview):
-        return msgpack.unpackb(_pack(value))
+        return msgpack.unpackb(_pack(value))  # a subclass, such as an enum member, is read back as its base type
     raise TypeError(f"{type(value).__name__} is not allowed; use None, bool, int, str, bytes or tuples of these")
 
 
@@ -242,6 +244,7 @@ _SIX_FIELD_ARRAY_HEADER = b"\x96"
 
 
 def _array_header(length: int) -> bytes:
+    # msgpack's markers: fixarray for up to 15 items, and array 16 otherwise.
     return bytes((0x90 | length,)) if length < 16 else b"\xdc" + length.to_bytes(2, "big")
 
 

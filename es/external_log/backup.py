@@ -75,6 +75,7 @@ class ExternalLogBackup(BackupRole):
         if self._fetch_us is None:
             node.ignore("fetched batches do not fit")
             return
+        # Heartbeats pass through the engine, so silence during its outage says nothing about the primary.
         if self.unanswered_us(now_us) >= node.timing.grace_us:
             self.heard_us = now_us
         self._fetch_us = None
@@ -86,7 +87,7 @@ class ExternalLogBackup(BackupRole):
         if node.chain.head.epoch != epoch:
             node.last_ts_us = node.chain.head.ts_us  # discard log time taken from the deposed primary's beacons
         self._note_caught_up(now_us)
-        if answer.commit_seq == answer.head_seq < node.commit_seq:
+        if answer.commit_seq == answer.head_seq < node.commit_seq:  # the engine's log ends before the commit point
             self._restore_lost_batches(answer.commit_seq)
 
     def _note_caught_up(self, now_us: int) -> None:

@@ -141,10 +141,10 @@ class ExternalLogReplica(Replica):
         match message:
             case Ack(member=member) if member == ENGINE:
                 super()._dispatch(message, sender, now)
-            case Ack():
+            case Ack():  # another server's commit point, which it broadcasts while there is no primary
                 self._confirmed_seq = max(self._confirmed_seq, message.durable_seq)
             case Outdated(_, epoch) if self.leading is not None and epoch == node.epoch:
-                self._become_backup(now)
+                self._become_backup(now)  # the engine rejected a batch, so another server may have taken over
             case Batches() if backup_role is not None:
                 self._on_batches(backup_role, message, now)
             case Beacon(register) if self._is_own_cluster(register.cluster_id):
@@ -181,6 +181,7 @@ class ExternalLogReplica(Replica):
             self._halt("HISTORY_DIVERGED", f"the engine's log is invalid after event {node.commit_seq}: {error}")
             return
         is_vacant = backup_role.lacks_primary(now.boot_us, self._takeover_delay_us) and not self._awaits_successor(now)
+        # If a peer has committed more, the engine has lost events, and taking over now would lose them for good.
         if is_vacant and node.commit_seq >= self._confirmed_seq and not node.lagging and self.speaks(now):
             self._claim_next_epoch(backup_role, now)
 
@@ -194,7 +195,7 @@ class ExternalLogReplica(Replica):
         else:
             self._cause = "switchover" if backup_role.is_left else "failover"
         self._silence_us, self._promotion_started_us = now.boot_us - backup_role.heard_us, now.boot_us
-        if node.chain.head.seq > node.commit_seq:
+        if node.chain.head.seq > node.commit_seq:  # batches that the engine never accepted, so no client has seen
             node.truncate_after(node.commit_seq)
             node.persist(now.boot_us, truncate_after=node.commit_seq)
         in_sync = members(node.me, ENGINE)
@@ -208,7 +209,7 @@ class ExternalLogReplica(Replica):
 
         One of the current epoch is adopted too, because this server's own record may come from a failed takeover.
         """
-        self.node.register = None
+        self.node.register = None  # `adopt` accepts only a higher epoch
         self.node.adopt(register, now.boot_us)
 
     def _become_backup(self, now: ClockReading) -> None:

@@ -143,7 +143,7 @@ class LmdbLog(EventLog):
             self._open_databases()
             self._durable = self._load()
             self._writes = self._stored_writes()
-            if self._writes < durable_writes:
+            if self._writes < durable_writes:  # LMDB silently serves its previous state if the newest is damaged
                 raise self._damage_error(f"it contains only {self._writes} of {durable_writes} durable writes")
             if lock is not None:
                 self._preallocate_map()
@@ -167,7 +167,7 @@ class LmdbLog(EventLog):
 
     def write(self, write: LogWrite) -> LogHead:
         assert self._lock is not None, "cannot write to a log that was opened read-only"
-        if self._failure is not None:
+        if self._failure is not None:  # after a failed flush, the disk's contents are unknown and a retry is unsafe
             raise LogWriteFailed(self._failure)
         retained_head = self._head_at(write.truncate_after)
         new_state = self._durable.after(write, retained_head)
@@ -496,7 +496,7 @@ def _open_environment(path: Path, readonly: bool, file_bytes: int) -> lmdb.Envir
         except lmdb.Error as unlocked_error:
             raise _open_error(path, unlocked_error, unlocked_error.code, readonly) from unlocked_error
     if not readonly:
-        opened_environment.reader_check()
+        opened_environment.reader_check()  # clear the slots of readers that were killed
     return opened_environment
 
 

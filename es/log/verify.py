@@ -147,7 +147,7 @@ def verify_in_child(
         raise PermissionError(*last_message["forbidden"])
     if "error" in last_message:
         raise LogError(last_message["error"])
-    if -child.returncode in (SIGBUS, SIGSEGV, SIGABRT):
+    if -child.returncode in (SIGBUS, SIGSEGV, SIGABRT):  # how LMDB crashes on a damaged file
         description = f"the process that read it died of {Signals(-child.returncode).name}"
         raise _damage_error(
             LogDamage(last_message["sound_seq"] + 1 if last_message else None, str(damage_in(path, description)))
@@ -213,7 +213,7 @@ def _verify_batches(
     commit_seq = log.commit_seq()
     # A log in use may be truncated during verification, but never below the commit point (I4).
     end_seq = log.head().seq if is_exclusive else commit_seq
-    start_seq = max(1, min(from_seq - 1, end_seq))
+    start_seq = max(1, min(from_seq - 1, end_seq))  # one event early, to check the link to the preceding batch
     batches, events, batch_bytes, head, verified_seq = 0, 0, 0, EMPTY, start_seq - 1
     damage = None
     on_progress(verified_seq)

@@ -53,6 +53,7 @@ class ApplicationRunner:
             count, reports = len(decision.events), decision.reports
             if type(reports) is not int or not -count <= reports < count:
                 raise ValueError(f"Accepted has {count} events, so it cannot report event {reports!r}")
+            # `reports` is the index of the event that the reply names. A negative one counts from the end.
             seq = batch.first_seq + len(batch.entries) + reports % count
             added_events = batch.add_all(application, decision.events)
         except BatchFull:
@@ -111,7 +112,7 @@ class ApplicationRunner:
                 batch.truncate(entry.offset)
                 self._rebuild(batch)
                 return
-        self._node.fold.seq += 1
+        self._node.fold.seq += 1  # the event was applied here instead of by `Fold.evolve`, to tell which machine fails
 
     # -- applying and undoing
 

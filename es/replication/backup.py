@@ -48,7 +48,7 @@ class BackupRole:
         self._awaits_buffer_space = False
         """Whether a fetch is postponed until the batches already received are durable."""
 
-        if self.primary is not None:
+        if self.primary is not None:  # compare the logs at once, since nothing is acknowledged until they match
             self._fetch(node.chain.head, now_us)
 
     @property
@@ -76,7 +76,7 @@ class BackupRole:
             node.ignore("frame known")
         else:
             node.ignore("frame diverges")
-            self._gap_us = now_us if self._gap_us is None else self._gap_us
+            self._record_gap(now_us)
         self._primary_commit = max(self._primary_commit, frame.commit_seq)
         self._commit(now_us)
 
@@ -97,7 +97,12 @@ class BackupRole:
             self._stash[batch.first_seq] = batch
         else:
             self.node.ignore("stash full")
-        self._gap_us = now_us if self._gap_us is None else self._gap_us
+        self._record_gap(now_us)
+
+    def _record_gap(self, now_us: int) -> None:
+        """Record since when batches are missing. `tick` waits before it fetches them, as they may be in transit."""
+        if self._gap_us is None:
+            self._gap_us = now_us
 
     def _append_batches(self, batches: list[Batch], now_us: int, truncate_after: int | None = None) -> None:
         """Append `batches` and any buffered batches that follow them, and request the write.
@@ -126,6 +131,7 @@ class BackupRole:
         A backup whose disk is stalled does not acknowledge, so that the primary removes it from the in-sync set (R3).
         """
         node = self.node
+        # A duplicated or delayed heartbeat is no evidence that the primary is still alive.
         if beacon.sent_us <= self._beacon_sent_us:
             node.ignore("beacon overtaken")
             return
@@ -139,7 +145,7 @@ class BackupRole:
         if (beacon.head_seq, beacon.head_hash) == (head.seq, head.hash):
             self.matched = head
         elif beacon.head_seq > head.seq:
-            self._gap_us = now_us if self._gap_us is None else self._gap_us
+            self._record_gap(now_us)
         self._primary_commit = max(self._primary_commit, beacon.commit_seq)
         self._commit(now_us)
         self._pass_log_time(beacon)
@@ -219,9 +225,9 @@ class BackupRole:
         Batches that are already stored are skipped. The removal and the append are a single atomic write.
         """
         node = self.node
-        if answer.hash == self._fetch_position.hash:
+        if answer.hash == self._fetch_position.hash:  # a reply to an earlier fetch leaves the latest one outstanding
             self._fetch_us = None
-        if node.chain.hash_at(answer.after_seq) != answer.hash:
+        if node.chain.hash_at(answer.after_seq) != answer.hash:  # the local log was truncated since the request
             node.ignore("fetched batches do not fit")
             return
         batches = [self._decode(data) for data in answer.batches]
@@ -234,11 +240,13 @@ class BackupRole:
         if new_batches:
             self._append_or_replace(new_batches, now_us)
         else:
+            # Nothing is new, but the reply proves that the logs are equal up to its end.
             end = node.chain.end_at_or_below(batches[-1].last_seq if batches else answer.after_seq)
             if self.matched is None or end.seq > self.matched.seq:
                 self.matched = end
         self._primary_commit = max(self._primary_commit, answer.commit_seq)
         self._commit(now_us)
+        # The size of a reply is limited, so the primary may have more. If this one brought nothing, `tick` retries.
         if self.matched is not None and self.matched.seq < answer.head_seq:
             self._gap_us = now_us
             if new_batches and self._has_buffer_space:
@@ -256,7 +264,7 @@ class BackupRole:
         if fork_seq == node.chain.head.seq:
             self._append_batches(new_batches, now_us)
             return
-        if fork_seq < node.commit_seq:
+        if fork_seq < node.commit_seq:  # clients have seen committed events, so they are never replaced (R8)
             self._halt_on_divergence(fork_seq)
             return
         node.truncate_after(fork_seq)
@@ -269,10 +277,12 @@ class BackupRole:
         """
         node = self.node
         fetch_position = self._fetch_position
+        # The reply is for an earlier fetch, or the local log has been repaired since the request.
         if answer.asked_hash != fetch_position.hash or node.chain.hash_at(fetch_position.seq) != fetch_position.hash:
             node.ignore("mismatch of a chain that is no longer ours")
             return
         end = node.chain.end_at_or_below(answer.seq)
+        # Both logs have a batch that ends here, but not the same one, so go back one more.
         if end.seq == answer.seq and end.hash != answer.hash and end.seq > 0:
             batch = node.chain.batch_at(end.seq)
             assert batch is not None, "the chain must have no gaps"
@@ -297,6 +307,7 @@ class BackupRole:
         """Apply committed batches, and fetch missing ones if a gap has persisted or the last fetch has timed out."""
         node = self.node
         beacon_us = node.timing.beacon_us
+        # A node that has promised the next epoch no longer follows this primary (R5).
         if self.primary is not None and node.promised == node.epoch:
             has_fetch_timed_out = self._fetch_us is not None and now_us - self._fetch_us > 4 * beacon_us
             has_lasting_gap = self._fetch_us is None and self._gap_us is not None and now_us - self._gap_us > beacon_us

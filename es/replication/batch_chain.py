@@ -90,6 +90,7 @@ class BatchChain:
         if not self.recent or seq + 1 < self.recent[0].first_seq:
             first_in_memory_seq = self.recent[0].first_seq if self.recent else self.head.seq + 1
             for batch in self.log.batches(seq + 1):
+                # From here on, the disk may still hold batches that a pending truncation will remove.
                 if batch.first_seq >= first_in_memory_seq:
                     break
                 yield batch

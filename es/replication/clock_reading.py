@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+LONG_AGO_US = -(1 << 62)
+"""A time before any boot, for something that has not happened yet and is therefore due at once."""
+
 
 class ClockReading(NamedTuple):
     """A simultaneous reading of the boot clock and the wall clock, in microseconds.

@@ -85,6 +85,7 @@ class DataNode:
         self._serial = 0
         self._register_serial = 0
         self._persisting: deque[tuple[int, int, LogHead]] = deque()
+        """For each unfinished write: its serial number, when it was requested, and the log's head after it."""
         self._last_write_us = 0
         self._stored_commit = self.commit_seq
 
@@ -193,6 +194,7 @@ class DataNode:
         Writes complete in order, so the record reaches the disk before any batch of its epoch.
         """
         assert register.epoch > self.epoch, "a new register must have a higher epoch (I3)"
+        # A deposed primary's clock may have been ahead of its successor's, which would shorten the next outage (R13).
         if register.primary != self.me and not self._is_continued_by(register):
             self.last_ts_us = self.chain.head.ts_us  # discard the deposed primary's log time, even if it is our own
         self.register = register
@@ -217,11 +219,8 @@ class DataNode:
 
     def _is_continued_by(self, register: Register) -> bool:
         """Return whether the membership record `register` is for the next epoch, with the same primary process."""
-        current_register = self.register
-        return current_register is not None and (register.epoch, register.author) == (
-            current_register.epoch + 1,
-            current_register.author,
-        )
+        current = self.register
+        return current is not None and register.epoch == current.epoch + 1 and register.author == current.author
 
     def promise(self, epoch: int, now_us: int) -> int:
         """Persist a promise never to follow an epoch below `epoch`, and return the write's serial number (R5)."""
@@ -277,13 +276,16 @@ class DataNode:
         """
         before_us, self._fold_time_us = self._fold_time_us, ts_us
         if self.on_digest_point is None or not before_us or not self.fold.seq:
-            return
+            return  # digests are off, no earlier time shows that an interval has ended, or there is no batch to name
         interval = interval_us(self.fold.seq)
         if ts_us // SNAPSHOT_INTERVAL_US > before_us // SNAPSHOT_INTERVAL_US:
+            # A snapshot is written only from a compared state, so a due snapshot brings the digest forward.
             if is_snapshot_due(self.fold.seq, self._seq_at_snapshot_interval):
                 interval = min(interval, SNAPSHOT_INTERVAL_US)
             self._seq_at_snapshot_interval = self.fold.seq
-        if ts_us // interval > before_us // interval and ts_us + interval > self.last_ts_us:
+        has_interval_ended = ts_us // interval > before_us // interval
+        is_recent = ts_us + interval > self.last_ts_us
+        if has_interval_ended and is_recent:
             batch_hash = self.chain.hash_at(self.fold.seq)
             assert batch_hash is not None, "the state must be at the end of a batch"
             self.on_digest_point(batch_hash, ts_us)

@@ -81,6 +81,7 @@ class DigestComparer:
         if point is None:
             return
         comparison = DigestComparison(own_digests[point], peer_digests[point])
+        # Each new digest finds the latest common point again, which must be counted only once.
         if comparison != self.latest.get(peer):
             self.latest[peer] = comparison
             self.comparisons += 1
@@ -106,7 +107,7 @@ class DigestComparer:
                 if point in node_digests
             }
             [(majority, count)] = Counter(votes.values()).most_common(1)
-            if len(votes) > count > len(self._digests) / 2:
+            if len(votes) > count > len(self._digests) / 2:  # a majority of all servers, but not every voter
                 return [
                     name for name in sorted((self._own_name, *differing_peers)) if votes.get(name, majority) != majority
                 ]

@@ -383,8 +383,14 @@ def _batch_list(value: Any) -> tuple[bytes, ...]:
 
 def _register(value: Any) -> Register:
     cluster_id, epoch, primary, in_sync, generation, author = _tuple(value)
-    fields = (_name(cluster_id), _number(epoch), _member(primary), _members(in_sync), _number(generation))
-    return Register(*fields, _run_id(author))
+    return Register(
+        cluster_id=_name(cluster_id),
+        epoch=_number(epoch),
+        primary=_member(primary),
+        in_sync=_members(in_sync),
+        witness_generation=_number(generation),
+        author=_run_id(author),
+    )
 
 
 _SCHEMA: dict[str, tuple[type[Any], tuple[_Check, ...]]] = {

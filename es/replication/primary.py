@@ -29,7 +29,7 @@ from es.limits import (
 from es.machine import Refused
 from es.replication import events
 from es.replication.application_runner import ApplicationRunner
-from es.replication.clock_reading import ClockReading
+from es.replication.clock_reading import LONG_AGO_US, ClockReading
 from es.replication.commit_point import commit_point, copies
 from es.replication.data_node import DataNode
 from es.replication.effects import BUSY, ClientAnswer, EmitBeacon, PublishFrame, Refusal, SendAnswers
@@ -124,12 +124,13 @@ class PrimaryRole:
         self._joined_at_seq = 0
         self._proposed_serial = 0
         self._timeouts_start_us = now.boot_us
-        self._swap_sent_us = -(1 << 62)
+        self._swap_sent_us = LONG_AGO_US
         self._next_beacon_us = now.boot_us
         self._stall_counted_us = now.boot_us
         self._ticked_us = now.boot_us
         self._pending_extension_us = 0
         ts_us = self._log_time_us(now)
+        # A client may need one retry interval to find this primary, however short the outage. A new log had none.
         outage_us = max(ts_us - node.last_ts_us, node.timing.retry_us) if node.last_ts_us else 0
         promote_us = now.boot_us - promote_began_us
         self._start_epoch(now, cause, outage_us, silence_us // 1000, promote_us // 1000)
@@ -155,11 +156,12 @@ class PrimaryRole:
             if batch is None:
                 return BUSY
         decision = self._applications.decide(batch, waiter, application, command, now.boot_us)
-        if type(decision) is ClientAnswer:
+        if type(decision) is ClientAnswer:  # events were recorded, so the reply waits for this batch
             self._answers.append(decision)
         elif isinstance(decision, Refused):
             return decision.answer
         else:
+            # The decision may have read uncommitted events, so its reply waits until they commit (R1).
             self.reads.append(PendingRead(batch.last_seq, ClientAnswer(waiter, decision.answer, decision.seq)))
         self._waiting += 1
         return None
@@ -220,7 +222,7 @@ class PrimaryRole:
         batch = self.open_batch
         if batch is None:
             return
-        if not batch.entries:
+        if not batch.entries:  # opened only for reads or refusals, so there is nothing to write
             self.open_batch = None
             self._release_reads(now.boot_us)
         elif not self.node.writing and len(self.flights) < PIPELINED_BATCHES:
@@ -232,7 +234,8 @@ class PrimaryRole:
         node = self.node
         node.chain.append(batch)
         self.flights.append(InFlightBatch(batch, now.boot_us, self._answers))
-        self.open_batch, self._answers, self._previous_batch_requests = None, [], len(self._answers)
+        self._previous_batch_requests = len(self._answers)
+        self.open_batch, self._answers = None, []
         node.persist(now.boot_us, (batch,))
         node.out.append(PublishFrame(Frame(node.cluster_id, node.epoch, node.commit_seq, batch.data)))
 
@@ -281,6 +284,7 @@ class PrimaryRole:
         acked = self._acked_seqs()
         commit_seq = commit_point(node.me, node.chain.durable.seq, self.required, acked)
         if commit_seq > node.commit_seq and node.register_is_durable:
+            # Measure a slow commit now, while its batch is still in flight (R13).
             self._schedule_extension(self._stall_duration_us(now.boot_us), now)
             node.commit_to(commit_seq)
             node.feed()
@@ -368,6 +372,7 @@ class PrimaryRole:
 
     def on_beacon_ack(self, ack: BeaconAck, now: ClockReading) -> None:
         """Record a backup's progress and renew the read lease, counted from when the heartbeat was sent (R7)."""
+        # This process cannot have sent that heartbeat, and its time would make the lease last too long.
         if ack.sent_us > now.boot_us:
             self.node.ignore("acknowledged a beacon of the future")
             return
@@ -382,7 +387,7 @@ class PrimaryRole:
         self._advance(now)
 
     def _record_ack(self, member: Member, peer: PeerProgress, durable_seq: int, hash_: bytes) -> bool:
-        if durable_seq <= peer.durable_seq:
+        if durable_seq <= peer.durable_seq:  # a repeated or reordered acknowledgement
             return False
         if self.node.chain.hash_at(durable_seq) != hash_:
             self.node.ignore("acknowledged another chain")
@@ -477,6 +482,7 @@ class PrimaryRole:
             return
         durable_seq = self.peers[member].durable_seq
         batches_behind = sum(1 for in_flight in self.flights if in_flight.batch.last_seq > durable_seq)
+        # Commits wait for a joining backup, so one that is far behind would block every client.
         if durable_seq < node.commit_seq or batches_behind > JOIN_WINDOW_BATCHES or self._is_late(member, now_us):
             return
         self.pending = member
@@ -500,6 +506,7 @@ class PrimaryRole:
             if peer != node.me and (peer in departed_members or self._is_late(peer, now_us))
         }
         if late_members:
+            # If only the joining backup is late, the set stays the same, and the new epoch cancels the join (R4).
             new_in_sync = set(node.register.in_sync) - late_members
         elif self.pending is not None and self._is_caught_up(self.pending) and node.is_durable(self._proposed_serial):
             new_in_sync = self.required
@@ -509,19 +516,19 @@ class PrimaryRole:
         node.swap(node.me, members(*new_in_sync, node.me))
 
     def _is_late(self, member: Member, now_us: int) -> bool:
-        peer = self.peers.get(member)
-        heard_us = max(self._timeouts_start_us, peer.beacon_us if peer is not None else 0)
-        durable_seq = peer.durable_seq if peer is not None else 0
-        oldest_unacked = next((in_flight for in_flight in self.flights if in_flight.batch.last_seq > durable_seq), None)
-        oldest_us = (
-            heard_us
-            if oldest_unacked is None
-            else min(heard_us, max(oldest_unacked.sealed_us, self._timeouts_start_us))
-        )
-        return now_us - oldest_us > self.node.timing.shrink_us
+        """Return whether a heartbeat or a batch has gone unacknowledged for longer than the `shrink` timeout (R3)."""
+        peer = self.peers.get(member) or PeerProgress()
+        waiting_since_us = peer.beacon_us
+        for in_flight in self.flights:
+            if in_flight.batch.last_seq > peer.durable_seq:
+                waiting_since_us = min(waiting_since_us, in_flight.sealed_us)
+                break
+        # The backup is not blamed for the time before this epoch, or before a pause or stall of this process ended.
+        return now_us - max(waiting_since_us, self._timeouts_start_us) > self.node.timing.shrink_us
 
     def _is_caught_up(self, member: Member) -> bool:
         peer = self.peers[member]
+        # The events must be applied too, or a takeover would have to wait for a long replay.
         return peer.durable_seq >= self._joined_at_seq and peer.applied_seq >= self._joined_at_seq
 
     def on_register(self, register: Register, now: ClockReading) -> None:
@@ -536,6 +543,7 @@ class PrimaryRole:
             self.open_batch = None
         has_open_batch = self.open_batch is not None
         node.adopt(register, now.boot_us)
+        # The open batch belongs to the old epoch, so it must be sealed before the new epoch's first batch.
         if has_open_batch:
             self._seal(now)
         self._start_epoch(now, cause, 0, 0, 0)
@@ -543,6 +551,7 @@ class PrimaryRole:
     def _start_epoch(self, now: ClockReading, cause: str, outage_us: int, silence_ms: int, promote_ms: int) -> None:
         node = self.node
         assert node.register is not None and self.open_batch is None
+        # Acknowledgements and leases count only in the epoch in which they were given (R1, R7).
         self.peers = {}
         self._replaced, self._departed = set(), set()
         self.heir = self._successor_search_us = None
@@ -571,6 +580,7 @@ class PrimaryRole:
     def _step_clock_if_behind(self, now: ClockReading) -> None:
         """Step log time forward if it is behind the wall clock. The step is logged like an outage (R13)."""
         step_us = self.clock.due_step_us(now)
+        # The clock is corrected only while no deadline is pending, so that holds keep their length.
         if step_us and self._may_expire(now.boot_us) and not self._has_deadlines(now.boot_us):
             self.clock.step(step_us, now)
             self._pending_extension_us += step_us
@@ -633,6 +643,7 @@ class PrimaryRole:
             self._emit_beacon(now)
         self._change_in_sync(now.boot_us)
         self._release_reads(now.boot_us)
+        # An idle primary opens no batch, which would otherwise advance log time and store the commit point.
         if not self.flights and self.open_batch is None:
             self.node.pass_log_time(self._log_time_us(now))
             self.node.save_commit_if_idle(now.boot_us)

@@ -24,7 +24,7 @@ from es.errors import RemoteProtocolError
 from es.log.base import EventLog
 from es.machine import Machine, UnknownEvent
 from es.replication.backup import BackupRole
-from es.replication.clock_reading import ClockReading
+from es.replication.clock_reading import LONG_AGO_US, ClockReading
 from es.replication.data_node import DataNode
 from es.replication.effects import Effect, Halt, Refusal, RoleChanged
 from es.replication.fold import Fold
@@ -100,8 +100,8 @@ class Replica:
         self._unanswered_heartbeats = 0
         self._has_queried_witness = False
         self._was_challenged = False
-        self._prevote_sent_us = -(1 << 62)
-        self._claim_sent_us = -(1 << 62)
+        self._prevote_sent_us = LONG_AGO_US
+        self._claim_sent_us = LONG_AGO_US
         self._promise_serial = 0
         self._cause = "start"
         self._silence_us = 0
@@ -164,7 +164,7 @@ class Replica:
         primary_role = self.leading
         try:
             return 0 if primary_role is None else max(0, now.boot_us - primary_role.flights[0].sealed_us)
-        except IndexError:
+        except IndexError:  # testing for an empty queue first would race with the event loop's thread
             return 0
 
     def waits_for(self, now: ClockReading) -> str | None:
@@ -175,7 +175,9 @@ class Replica:
         node, backup_role = self.node, self.following
         if self.leading is not None:
             return self._blocked_commit_reason(now)
-        if backup_role is None or (backup_role.primary and backup_role.silent_us(now.boot_us) < node.timing.grace_us):
+        if backup_role is None:  # halted, or elected and still applying its log
+            return None
+        if backup_role.primary and backup_role.silent_us(now.boot_us) < node.timing.grace_us:
             return None
         if self._is_witness_silent:
             return WITNESS_SILENT
@@ -222,6 +224,7 @@ class Replica:
     def deadline(self, now: ClockReading) -> int:
         """Return the latest time at which `tick` must be called, in µs since boot."""
         due_us = self._next_tick_us if self.leading is None else self.leading.next_due_us(now.boot_us)
+        # Each tick applies a limited number of events, so a node with a backlog asks for the next tick at once.
         return now.boot_us if self.node.lagging or self._is_opening else due_us
 
     # -- inputs
@@ -335,41 +338,29 @@ class Replica:
     # -- messages
 
     def _dispatch(self, message: Message, sender: str, now: ClockReading) -> None:
+        cluster_id = message.register.cluster_id if isinstance(message, (Beacon, Registered)) else message.cluster_id
+        if not self._is_own_cluster(cluster_id):
+            return
         match message:
-            case Registered(register):
-                if self._is_own_cluster(register.cluster_id):
-                    self._on_registered(message, now)
-            case Outdated(cluster_id, epoch):
-                if self._is_own_cluster(cluster_id):
-                    self.node.ignore("outdated")
-                    self._on_epoch_hint(epoch, now)
-            case Beacon(register):
-                if self._is_own_cluster(register.cluster_id):
-                    self._on_beacon(message, sender, now)
-            case Frame(cluster_id, epoch):
-                if self._is_own_cluster(cluster_id) and (backup_role := self._backup_role_for(epoch, sender)):
-                    backup_role.on_frame(message, now.boot_us)
-            case Batches(cluster_id, epoch):
-                if self._is_own_cluster(cluster_id) and (backup_role := self._backup_role_for(epoch, sender)):
-                    backup_role.on_batches(message, now.boot_us)
-            case Mismatch(cluster_id, epoch):
-                if self._is_own_cluster(cluster_id) and (backup_role := self._backup_role_for(epoch, sender)):
-                    backup_role.on_mismatch(message, now.boot_us)
-            case RolledBack(cluster_id, epoch):
-                if self._is_own_cluster(cluster_id) and self._backup_role_for(epoch, sender):
-                    self._on_rolled_back(message)
-            case Ack(cluster_id, epoch) | BeaconAck(cluster_id, epoch) | Fetch(cluster_id, epoch):
-                if self._is_own_cluster(cluster_id) and (primary_role := self._primary_role_for(epoch)):
+            case Ack(_, epoch) | BeaconAck(_, epoch) | Fetch(_, epoch):
+                if primary_role := self._primary_role_for(epoch):
                     self._on_backup_message(primary_role, message, now)
-            case Leaving(cluster_id):
-                if self._is_own_cluster(cluster_id):
-                    self._on_leaving(message, sender, now)
+            case Frame(_, epoch) | Batches(_, epoch) | Mismatch(_, epoch) | RolledBack(_, epoch):
+                if backup_role := self._backup_role_for(epoch, sender):
+                    self._on_primary_message(backup_role, message, now)
+            case Beacon():
+                self._on_beacon(message, sender, now)
+            case Registered():
+                self._on_registered(message, now)
+            case Outdated():
+                self.node.ignore("outdated")
+                self._on_epoch_hint(message.epoch, now)
+            case Leaving():
+                self._on_leaving(message, sender, now)
             case Granted():
-                if self._is_own_cluster(message.cluster_id):
-                    self._on_granted(message, now)
+                self._on_granted(message, now)
             case Challenge():
-                if self._is_own_cluster(message.cluster_id):
-                    self._on_challenge(message)
+                self._on_challenge(message)
             case _:
                 self.node.ignore("not for a data node")
 
@@ -421,6 +412,17 @@ class Replica:
         self._start_serving_if_ready()
         self._hand_over(now)
 
+    def _on_primary_message(self, backup_role: BackupRole, message: Message, now: ClockReading) -> None:
+        match message:
+            case Frame():
+                backup_role.on_frame(message, now.boot_us)
+            case Batches():
+                backup_role.on_batches(message, now.boot_us)
+            case Mismatch():
+                backup_role.on_mismatch(message, now.boot_us)
+            case RolledBack():
+                self._on_rolled_back(message)
+
     def _on_beacon(self, beacon: Beacon, sender: str, now: ClockReading) -> None:
         node, register = self.node, beacon.register
         if sender != register.primary.node:
@@ -428,7 +430,7 @@ class Replica:
             return
         if register.epoch < node.promised:
             node.ignore("stale epoch")
-            if register.epoch < node.epoch:
+            if register.epoch < node.epoch:  # an epoch that was only promised may never begin, so it is not reported
                 node.tell(sender, Outdated(node.cluster_id, node.epoch))
             return
         if register.epoch > node.epoch and not self._trusts_unconfirmed_epoch(sender, now):
@@ -436,7 +438,7 @@ class Replica:
             self._on_epoch_hint(register.epoch, now)
             return
         self._on_register(register, now)
-        if register != node.register:
+        if register != node.register:  # the same epoch with other contents: only the witness can say which is right
             node.ignore("another register")
             return
         backup_role = self._backup_role_for(register.epoch, sender)
@@ -457,8 +459,8 @@ class Replica:
         node, backup_role = self.node, self.following
         if backup_role is None or (node.register is not None and backup_role.primary is None):
             return False
-        is_plausible = sender == backup_role.primary or backup_role.silent_us(now.boot_us) >= node.timing.grace_us
-        return is_plausible and self._is_witness_silent
+        is_primary_silent = backup_role.silent_us(now.boot_us) >= node.timing.grace_us
+        return (sender == backup_role.primary or is_primary_silent) and self._is_witness_silent
 
     def _on_rolled_back(self, notice: RolledBack) -> None:
         """Halt if this node's disk has lost events that it acknowledged (R2).
@@ -513,7 +515,9 @@ class Replica:
         node, backup_role = self.node, self.following
         if self._left_epoch != node.epoch or (backup_role is not None and backup_role.primary is not None):
             return False
-        return backup_role is None or self._is_exiting or backup_role.silent_us(now.boot_us) < node.timing.grace_us
+        if backup_role is None or self._is_exiting:
+            return True
+        return backup_role.silent_us(now.boot_us) < node.timing.grace_us
 
     def _send_leaving(self, recipient: str) -> None:
         node = self.node
@@ -579,15 +583,17 @@ class Replica:
         node = self.node
         is_first = node.witness_said_us is None
         register, current_register = registered.register, node.register
+        # The witness grants each epoch once, so two records of one epoch mean that it was rolled back (R17).
         if current_register is not None and register.epoch == current_register.epoch and register != current_register:
             self._halt("REGISTER_CONTRADICTED", SECOND_REGISTER.format(epoch=register.epoch))
             return
         self._unanswered_heartbeats = 0
         node.witness_said_us = registered.said_us
         self._on_register(register, now)
+        # A handover waits for a reply from the witness, without which the successor could not take over (R11).
         if self.leading is not None and self.leading.heir is not None and self._left_epoch == node.epoch:
             self._step_down(self.leading.heir, now)
-        if is_first:
+        if is_first:  # a restarted primary has waited only for this reply, and need not wait for the next tick
             self._try_promotion(now)
 
     def _on_register(self, register: Register, now: ClockReading) -> None:
@@ -595,6 +601,7 @@ class Replica:
         node = self.node
         if register.epoch <= node.epoch:
             return
+        # A record that an earlier run of this process requested does not count: that run's batches may be lost (R6).
         is_own_claim = register.primary == node.me and register.author == node.life and register.epoch == node.epoch + 1
         if is_own_claim and self.leading is not None:
             self.leading.on_register(register, now)
@@ -615,8 +622,11 @@ class Replica:
         """Try to become primary if this node is in sync and no primary appears to be alive (R5, R6)."""
         node, now_us, backup_role = self.node, now.boot_us, self.following
         register = node.register
-        if backup_role is None or register is None or node.me not in register.in_sync or not self.speaks(now):
+        if backup_role is None or register is None or node.me not in register.in_sync:
             return
+        if not self.speaks(now):  # a node with a stalled disk could not commit anything (R9)
+            return
+        # A claim must quote a timestamp of the witness (R16). After a handover, the successor goes first (R11).
         if node.witness_said_us is None or self._awaits_successor(now):
             return
         if self.role is Role.CLAIMING:
@@ -639,12 +649,12 @@ class Replica:
             node.ignore("grant not asked for")
             return
         silent_us = backup_role.silent_us(now.boot_us)
-        if silent_us < node.timing.grace_us:
+        if silent_us < node.timing.grace_us:  # acknowledging that heartbeat renewed the primary's read lease (R7)
             node.ignore("grant after the primary spoke")
             return
         self._cause = "switchover" if backup_role.is_left else "failover"
         self._silence_us, self._promotion_started_us = now.boot_us - backup_role.heard_us, now.boot_us
-        if node.promised > node.epoch:
+        if node.promised > node.epoch:  # promised before a restart, so the promise is already durable (R6)
             self._claim("prevote granted for an epoch already promised", now)
             return
         self._promise_serial = node.promise(node.epoch + 1, now.boot_us)
@@ -652,7 +662,7 @@ class Replica:
 
     def _claim(self, reason: str, now: ClockReading) -> None:
         self._change_role(reason)
-        self._claim_sent_us = -(1 << 62)
+        self._claim_sent_us = LONG_AGO_US
         self._send_claim(now.boot_us)
 
     def _send_claim(self, now_us: int) -> None:
@@ -688,6 +698,7 @@ class Replica:
 
     def _take_effects(self) -> list[Effect]:
         effects, self.node.out = self.node.out, []
+        # The roles report a fatal error only as an effect, so this is the one place that sees every halt.
         for effect in effects:
             if type(effect) is Halt and self.role is not Role.HALTED:
                 self.role = TRANSITIONS[self.role, "fatal error"]

@@ -121,6 +121,7 @@ class Witness:
         if isinstance(message, Heartbeat):
             if message.epoch == 0:
                 return [SendReply(node, bootstrap.challenge)]
+            # The cluster has a history, so the register was lost and must be rebuilt instead (R10).
             bootstrap.registered |= {node}
             return self._ignore("empty witness")
         if not bootstrap.is_fresh(message):

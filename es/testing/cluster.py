@@ -102,6 +102,7 @@ class SimulatedNode:
         self.disk = SimulatedDisk(CLUSTER_ID, name)
         self.replica: Replica | None = None
         self.lives = 0
+        """Increases at every start and stop, so that a callback can tell that its process has ended."""
         self.paused_until_us = 0
         self.flush_planned = False
         self.promised = -1

@@ -283,6 +283,22 @@ def _run_command(cluster: ScriptedCluster, words: list[str]) -> None:
             cluster.run_for(int(ms) * 1_000)
         case [*command_words, "at", node] if cluster.client.ask(command_words, node):
             pass
+        case ["await", node, ms]:
+            cluster.run_until(lambda: node in cluster.active(), int(ms) * 1_000, f"{node} serves")
+        case ["log", node, type_]:
+            cluster.show_log(node, type_)
+        case ["why", node]:
+            cluster.show_why(node)
+        case ["jump", ms]:
+            cluster.jump_clock(int(ms) * 1_000)
+        case _:
+            if not any(run(cluster, words) for run in (_run_process_command, _run_disk_command, _run_network_command)):
+                raise ValueError(f"unknown command: {' '.join(words)!r}")
+
+
+def _run_process_command(cluster: ScriptedCluster, words: list[str]) -> bool:
+    """Stop, start or pause a process. Return False for any other command."""
+    match words:
         case ["crash", "w"]:
             cluster.crash_witness(FOREVER_US)
         case ["crash", node]:
@@ -297,20 +313,26 @@ def _run_command(cluster: ScriptedCluster, words: list[str]) -> None:
             cluster.leave(node)
         case ["end", node]:
             cluster.end(node, FOREVER_US)
-        case ["restore", node]:
-            cluster.restore(node)
-        case ["wipe", "w"]:
-            cluster.wipe_witness()
-        case ["wipe", node]:
-            cluster.wipe(node)
         case ["pause", "w", ms]:
             cluster.pause_witness(int(ms) * 1_000)
         case ["pause", node, ms]:
             cluster.pause(node, int(ms) * 1_000)
         case ["freeze", node, ms, *ready_sources] if ready_sources and {*ready_sources} <= {*SOURCES}:
             cluster.freeze(node, int(ms) * 1_000, ready_sources)
-        case ["await", node, ms]:
-            cluster.run_until(lambda: node in cluster.active(), int(ms) * 1_000, f"{node} serves")
+        case _:
+            return False
+    return True
+
+
+def _run_disk_command(cluster: ScriptedCluster, words: list[str]) -> bool:
+    """Replace a disk or make it misbehave. Return False for any other command."""
+    match words:
+        case ["restore", node]:
+            cluster.restore(node)
+        case ["wipe", "w"]:
+            cluster.wipe_witness()
+        case ["wipe", node]:
+            cluster.wipe(node)
         case ["stall", node, ms]:
             cluster.stall(node, int(ms) * 1_000)
         case ["fail", node]:
@@ -323,10 +345,14 @@ def _run_command(cluster: ScriptedCluster, words: list[str]) -> None:
             cluster.damage(node)
         case ["rebuild", node]:
             cluster.rebuild(node)
-        case ["log", node, type_]:
-            cluster.show_log(node, type_)
-        case ["why", node]:
-            cluster.show_why(node)
+        case _:
+            return False
+    return True
+
+
+def _run_network_command(cluster: ScriptedCluster, words: list[str]) -> bool:
+    """Change links, or hold back or forge messages. Return False for any other command."""
+    match words:
         case ["cut", first, "->", second]:
             cluster.cut([(_address(first), _address(second))], FOREVER_US)
         case ["cut", first, second]:
@@ -343,10 +369,9 @@ def _run_command(cluster: ScriptedCluster, words: list[str]) -> None:
             cluster.let_pass(kind)
         case ["forge", "Outdated" | "Beacon" as kind, sender, "->", receiver, epoch]:
             cluster.forge(kind, sender, receiver, int(epoch))
-        case ["jump", ms]:
-            cluster.jump_clock(int(ms) * 1_000)
         case _:
-            raise ValueError(f"unknown command: {' '.join(words)!r}")
+            return False
+    return True
 
 
 def _address(name: str) -> str:

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
+from types import FunctionType
 from typing import Any, NamedTuple
 
 from es.replication import primary
@@ -42,14 +43,19 @@ class Mutant(NamedTuple):
 @contextmanager
 def applied(mutant: Mutant | None) -> Iterator[None]:
     """Apply a mutant for the duration of the block; None applies nothing. Use only one at a time per process."""
-    changes = mutant.changes if mutant is not None else ()
-    originals = [(owner, name, owner.__dict__[name]) for owner, name, _ in changes]
+    changes = []
+    for owner, name, replacement in mutant.changes if mutant is not None else ():
+        original = vars(owner)[name]
+        names = [name]
+        if isinstance(original, FunctionType | property):  # if it was renamed, it has two names (`es.compat`)
+            names = [alias for alias, member in vars(owner).items() if member is original]
+        changes += [(owner, alias, original, replacement) for alias in names]
     try:
-        for owner, name, replacement in changes:
+        for owner, name, _, replacement in changes:
             setattr(owner, name, replacement)
         yield
     finally:
-        for owner, name, original in originals:
+        for owner, name, original, _ in changes:
             setattr(owner, name, original)
 
 
@@ -133,11 +139,8 @@ def _claim_before_promise(self: Replica, grant: Granted, now: ClockReading) -> N
         and is_for_this_claim
         and backup_role.silent_us(now.boot_us) >= self.node.timing.grace_us
     ):
-        self._cause, self._silence_us, self._promotion_started_us = (
-            "failover",
-            backup_role.silent_us(now.boot_us),
-            now.boot_us,
-        )
+        self._cause, self._promotion_started_us = "failover", now.boot_us
+        self._silence_us = backup_role.silent_us(now.boot_us)
         self._claim("prevote granted for an epoch already promised", now)
 
 
